@@ -185,12 +185,15 @@ impl Analysis for CapacityQuery {
 
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<CapacityReport, AnalysisError> {
         require_profile(base, &self.pod)?;
+
         let mut sandbox = working_copy(base);
         run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true)?;
         sandbox.suspend_owners(&self.pod);
+
         let before = sandbox.api().objects().pods.clone();
         let mut report = CapacityReport::new(self.pod.key(), self.may_preempt);
         report.n_pending_before = sandbox.scheduler().n_pending();
+
         let mut copies: Vec<(NamespacedName, Str)> = Vec::new();
         let mut rejected = None;
         for name in unused_names(&sandbox, &self.pod) {
@@ -202,6 +205,7 @@ impl Analysis for CapacityQuery {
                 report.stopped_early = Some(StopReason::Canceled);
                 break;
             }
+
             let mut pod = replica(&self.pod, name, self.may_preempt);
             let key = pod.key();
             let created = sandbox.apply_external_change(|api, now| {
@@ -214,11 +218,13 @@ impl Analysis for CapacityQuery {
                 break;
             }
             created.map_err(|error| AnalysisError::CreatePod(error.into()))?;
+
             if self.may_preempt {
                 run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true)?;
             } else {
                 settle(&mut sandbox, &key);
             }
+
             let Some(pod) = sandbox.api().objects().pods.get(&key) else { break };
             if !pod.is_assigned() {
                 rejected = Some(Arc::clone(pod));
@@ -226,6 +232,7 @@ impl Analysis for CapacityQuery {
             }
             copies.push((key, pod.spec.node_name.clone()));
         }
+
         sandbox.api().quota.check()?;
         if self.may_preempt {
             let after = &sandbox.api().objects().pods;
@@ -238,17 +245,19 @@ impl Analysis for CapacityQuery {
             });
             report.evicted = stopped.map(|change| change.key.clone()).collect();
         }
+
         report.n = copies.len();
         let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
         for (_, node) in copies {
             *by_node.entry(node).or_default() += 1;
         }
-        match unknown_cause(ClusterState::of(&sandbox), &self.pod)
-            .filter(|_| report.n == 0 && rejected.is_some())
-        {
-            Some(cause) => report.message = cause.to_string(),
-            None => add_node_results(&sandbox, rejected.as_ref(), by_node, &mut report),
+        let has_no_copy = report.n == 0 && rejected.is_some();
+        if has_no_copy && let Some(cause) = unknown_cause(ClusterState::of(&sandbox), &self.pod) {
+            report.message = cause.to_string();
+        } else {
+            add_node_results(&sandbox, rejected.as_ref(), by_node, &mut report);
         }
+
         report.warnings = warnings(&sandbox, self.pod, &report, rejected);
         Ok(report)
     }
@@ -265,8 +274,12 @@ fn warnings(
         Some(copy) if report.n == 0 => (copy, StatedOutcome::Unschedulable),
         _ => (pod, StatedOutcome::Counted),
     };
+
     let mut aspects = vec![Aspect::Replicas];
-    aspects.extend((report.n == 0 && report.denial.is_some()).then_some(Aspect::Certain));
+    if report.n == 0 && report.denial.is_some() {
+        aspects.push(Aspect::Certain);
+    }
+
     let copy = Arc::clone(&subject.0);
     let mut actions = vec![Action::CountsPods];
     if report.n > 0 {
@@ -279,6 +292,7 @@ fn warnings(
 fn settle(sandbox: &mut Sandbox, key: &NamespacedName) {
     let uid = sandbox.api().objects().pods.unassigned().get(key).map(|pod| pod.uid().clone());
     let Some(uid) = uid else { return };
+
     let mut n_steps = 2 * sandbox.scheduler().n_pending() + 8;
     let is_decided = |sandbox: &Sandbox| {
         !sandbox.api().objects().pods.unassigned().contains_key(key)
@@ -323,7 +337,9 @@ fn add_node_results(
     report: &mut CapacityReport,
 ) {
     let evaluation = rejected.and_then(|pod| sandbox.scheduler().evaluate_fully(pod, None));
-    if let (Some(evaluation), Some(pod)) = (&evaluation, rejected) {
+    if let Some(evaluation) = &evaluation
+        && let Some(pod) = rejected
+    {
         report.message = failure_message(sandbox.scheduler(), pod, &evaluation.trace);
         report.reasons = limiting_reasons(evaluation);
         for node in &evaluation.nodes {
@@ -336,6 +352,7 @@ fn add_node_results(
             report.nodes.push(CapacityNode { node: node.node.clone(), n, stopped_by });
         }
     }
+
     let rest = by_node.into_iter();
     report.nodes.extend(rest.map(|(node, n)| CapacityNode { node, n, stopped_by: Vec::new() }));
     report.nodes.sort_by(|a, b| b.n.cmp(&a.n).then_with(|| a.node.cmp(&b.node)));
@@ -347,6 +364,7 @@ fn limiting_reasons(evaluation: &PodEvaluation) -> Vec<CapacityReason> {
         [only] => only.status.reasons().len() == 1,
         _ => false,
     };
+
     let mut by_reason = FilterSummary::of_evaluation(evaluation).by_reason();
     by_reason.retain(|it| !it.reason.as_str().is_empty());
     let reasons = by_reason.into_iter().map(|it| CapacityReason {
@@ -355,6 +373,7 @@ fn limiting_reasons(evaluation: &PodEvaluation) -> Vec<CapacityReason> {
         n_alone: it.positions.iter().filter(|position| has_one_reason(**position)).count(),
         reason: it.reason,
     });
+
     let mut reasons: Vec<CapacityReason> = reasons.collect();
     reasons.sort_by(|a, b| {
         b.n_nodes.cmp(&a.n_nodes).then(b.n_alone.cmp(&a.n_alone)).then_with(|| a.reason.cmp(&b.reason))

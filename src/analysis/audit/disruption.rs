@@ -45,8 +45,12 @@ impl Disruption {
         if kind != DisruptionKind::ZoneOutage {
             return nodes.map(|node| Self { kind, target: node.name().clone() }).collect();
         }
+
         let zones: BTreeSet<&str> = nodes.filter_map(|node| node.label(ZONE)).collect();
-        zones.iter().filter(|_| zones.len() > 1).map(|zone| Self { kind, target: Str::from(*zone) }).collect()
+        if zones.len() < 2 {
+            return Vec::new();
+        }
+        zones.iter().map(|zone| Self { kind, target: Str::from(*zone) }).collect()
     }
 
     pub(super) fn edit(&self) -> Edit {

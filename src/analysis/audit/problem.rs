@@ -122,22 +122,26 @@ impl Problem {
         if report.verdict().is_positive() {
             return Vec::new();
         }
+
         let down = report.components.iter().find(|state| state.outage.is_some() && report.cannot_recover());
         let mut problems =
             Vec::from_iter(down.map(|state| Self::new(Harm::Down, None, Weakness::ControlPlane(*state))));
+
         for effect in report.with_outcome(PodOutcome::Blocked) {
             let mut groups = report.drain.iter().flat_map(|drain| &drain.blocked);
-            let blocker = groups
-                .find(|group| group.pods.contains(&effect.pod))
-                .map(|it| Weakness::Blocker(it.blocker.clone()));
-            problems.extend(blocker.map(|it| Self::new(Harm::Blocked, Some(&effect.workload), it)));
+            if let Some(group) = groups.find(|group| group.pods.contains(&effect.pod)) {
+                let blocker = Weakness::Blocker(group.blocker.clone());
+                problems.push(Self::new(Harm::Blocked, Some(&effect.workload), blocker));
+            }
         }
         problems.dedup();
+
         problems.extend(of_workloads(report));
         if report.checked_verdict().is_none() || problems.is_empty() {
             let reason = report.warnings.headline().unwrap_or_else(|| crate::whatif::text::summary(report));
             problems.push(Self::new(Harm::Unknown, None, Weakness::Inconclusive(reason)));
         }
+
         problems.sort_by_key(|problem| problem.harm);
         problems
     }
@@ -149,11 +153,13 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
     let mut add = |harm, workload: &WorkloadName, weakness| {
         found.entry(workload.clone()).or_insert_with(|| Problem::new(harm, Some(workload), weakness));
     };
+
     for rejection in report.other_rejections() {
         let workload =
             WorkloadName { kind: rejection.workload.kind.clone(), key: rejection.workload.key.clone() };
         add(Harm::Disrupted, &workload, Weakness::Rejected(rejection.error.cause().to_string()));
     }
+
     let displaces_pods = report.displaces_pods();
     for effect in report.pods.iter().filter(|it| displaces_pods || it.outcome != PodOutcome::Displaced) {
         if let Some(weakness) = Weakness::of(effect) {
@@ -162,6 +168,7 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
             add(Harm::Unknown, &effect.workload, Weakness::NotSimulated);
         }
     }
+
     for it in &report.workloads {
         let (harm, otherwise) = match it.impact() {
             Impact::Down => (Harm::Down, Weakness::NotReplaced),
@@ -176,10 +183,12 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
             Impact::Degraded => (Harm::Degraded, Weakness::NotReplaced),
             Impact::Unknown | Impact::BriefDowntime | Impact::AlreadyDown | Impact::Serving => continue,
         };
+
         let problem = found
             .entry(it.workload.clone())
             .or_insert_with(|| Problem::new(harm, Some(&it.workload), otherwise));
-        (problem.harm, problem.loses_majority) = (harm, it.loses_majority());
+        problem.harm = harm;
+        problem.loses_majority = it.loses_majority();
     }
     found.into_values()
 }

@@ -39,6 +39,7 @@ impl AuditQuery {
         // An outage copies a large part of the cluster, so the zones take turns on one thread. They take longest.
         let tasks: Vec<&[Disruption]> =
             [&*zones].into_iter().chain(failures.chunks(1)).chain(drains.chunks(1)).collect();
+
         let sampling = if self.is_exhaustive { Sampling::All } else { Sampling::Screening };
         let assumed = Mutex::new(Warnings::default());
         let results = workers::map(self.workers, cluster, &tasks, |cluster, task| {
@@ -52,7 +53,9 @@ impl AuditQuery {
             }
             Ok(results)
         })?;
-        let (mut checks, mut all) = (Vec::new(), std::mem::take(&mut *lock(&assumed)));
+
+        let mut checks = Vec::new();
+        let mut all = std::mem::take(&mut *lock(&assumed));
         for (check, warnings) in results.into_iter().flatten() {
             checks.push(check);
             all.merge(warnings);
@@ -71,11 +74,13 @@ impl Analysis for AuditQuery {
         let total = DisruptionKind::ALL.len() * objects.nodes.len()
             + 2 * self.max_candidates.min(objects.nodes.len());
         let progress = Progress { job: job.clone(), done: Mutex::new(0), total };
+
         let has_run_first = objects.pods.unassigned().len() > MAX_BACKLOG && base.can_step();
         let mut start = Run::new(scratch_copy(base));
         if has_run_first {
             start.settle(Duration::ZERO, &progress.subtask())?;
         }
+
         let (checks, warnings) = self.checks(&start.sandbox, &progress)?;
         let removal = RemovalPlan::search(self, &start.sandbox, &checks, &progress)?;
         let mut report =

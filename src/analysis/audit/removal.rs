@@ -83,7 +83,8 @@ impl RemovalPlan {
         let untried = candidates.split_off(query.max_candidates.min(candidates.len()));
         pins.extend(untried.into_iter().map(|node| (node, Pin::NotTried)));
 
-        let (mut order, mut drained) = (Vec::new(), cluster.clone());
+        let mut order = Vec::new();
+        let mut drained = cluster.clone();
         for node in &candidates {
             if let Ok((_, end)) =
                 attempt(&drained, drain(std::slice::from_ref(node)), Sampling::Screening, progress)?
@@ -116,7 +117,9 @@ fn candidates(cluster: &Sandbox, checks: &[Check]) -> (Vec<Str>, BTreeMap<Str, P
     let problems: BTreeMap<&Str, &Problem> =
         drains.filter_map(|check| Some((&check.disruption.target, check.problems.first()?))).collect();
     let volumes = local_volumes(cluster.api().objects());
-    let (mut candidates, mut pins) = (Vec::new(), BTreeMap::new());
+
+    let mut candidates = Vec::new();
+    let mut pins = BTreeMap::new();
     for info in &cluster.scheduler().view().nodes {
         let name = info.name().clone();
         let pin = info.node().and_then(|node| inherent_pin(cluster, node, &volumes));
@@ -125,6 +128,7 @@ fn candidates(cluster: &Sandbox, checks: &[Check]) -> (Vec<Str>, BTreeMap<Str, P
             None => candidates.push((resource_uses(info).iter().filter_map(|it| it.percent()).max(), name)),
         }
     }
+
     candidates.sort();
     (candidates.into_iter().map(|(_, name)| name).collect(), pins)
 }
@@ -143,16 +147,19 @@ fn local_volumes(objects: &ObjectStore) -> BTreeMap<Str, Str> {
 
 /// Returns what a drain does not show: the node's role, its data, and the wishes of its owners.
 fn inherent_pin(cluster: &Sandbox, node: &Node, local_volumes: &BTreeMap<Str, Str>) -> Option<Pin> {
-    let (objects, name) = (cluster.api().objects(), node.name());
+    let objects = cluster.api().objects();
+    let name = node.name();
     let components = ComponentState::affected(objects, cluster.inventory(), &[(name.clone(), false)].into());
     if components.iter().any(|it| it.after < it.before)
         || objects.nodes.control_plane().any(|it| it.name() == name)
     {
         return Some(Pin::ControlPlane);
     }
+
     if let Some(volume) = local_volumes.get(name).or_else(|| local_volumes.get(node.label(HOSTNAME)?)) {
         return Some(Pin::LocalVolume(volume.clone()));
     }
+
     let mut pods = objects.pods.on_node(name);
     pods.retain(|pod| eviction_outcome(pod) != EvictionOutcome::NodeBound);
     let mut annotated = [&node.metadata].into_iter().chain(pods.iter().map(|pod| &pod.metadata));
@@ -174,6 +181,7 @@ fn verify(
             Ok(verified) => return Ok(verified),
             Err(failure) => failure,
         };
+
         // Each round is slow, so it gives up one node more than the one before.
         n_failures += 1;
         for _ in 0..n_failures.min(order.len()) {
@@ -216,14 +224,17 @@ fn attempt(
         Ok(result) => result,
         Err(problem) => return Ok(Err(Failure { problem, nodes: Vec::new() })),
     };
+
     // The verdict on a drain is only about running pods, because the node usually returns.
     let displaced = report.with_outcome(PodOutcome::Displaced).next();
     let displaced =
         displaced.and_then(|it| Some(Problem::new(Harm::Disrupted, Some(&it.workload), Weakness::of(it)?)));
+
     // A node is not spare if another has to replace it.
     let waiting = report.growth.waiting.first_key_value();
     let waiting =
         waiting.map(|(it, pool)| Problem::new(Harm::Disrupted, Some(it), Weakness::NewNode(pool.clone())));
+
     let Some(problem) = Problem::all(&report).into_iter().next().or(displaced).or(waiting) else {
         return Ok(Ok((report.verdict(), end)));
     };

@@ -76,10 +76,13 @@ impl AuditFinding {
                 exposure.is_certain |= check.is_certain();
             }
         }
+
         let needs_zone = |it: &Exposure| it.disruptions[0].kind == DisruptionKind::ZoneOutage;
         let mut findings: Vec<Self> =
             groups.into_values().map(|group| Self { exposures: group.into_values().collect() }).collect();
-        findings.iter_mut().for_each(|finding| finding.exposures.sort_by_key(needs_zone));
+        for finding in &mut findings {
+            finding.exposures.sort_by_key(needs_zone);
+        }
         findings.sort_by_key(|it| {
             (
                 it.example().problem.harm,

@@ -32,12 +32,14 @@ pub fn summary(report: &AuditReport) -> String {
         let shares: Vec<String> = DisruptionKind::ALL.into_iter().filter_map(share).collect();
         (!shares.is_empty()).then(|| listed(&shares, usize::MAX))
     };
+
     let clauses = [
         shares(|it| it == Verdict::Blocked).map(|it| format!("{it} cannot finish")),
         shares(|it| Verdict::Blocked < it && it < Verdict::Unknown)
             .map(|it| format!("workloads are harmed in {it}")),
         shares(|it| it == Verdict::Unknown).map(|it| format!("the result of {it} is unknown")),
     ];
+
     let reason = match report.verdict() {
         _ if report.checks.is_empty() => Some("the input has no nodes".to_owned()),
         Verdict::Safe => shares(|_| true).map(|it| format!("all workloads keep serving and recover in {it}")),
@@ -53,7 +55,8 @@ fn waiting_sentence(report: &AuditReport) -> Option<String> {
     let n_checks = report.checks.iter().filter(|check| !check.waiting.is_empty()).count();
     let workloads: BTreeSet<_> = report.checks.iter().flat_map(|check| &check.waiting).collect();
     let names: Vec<String> = workloads.iter().map(|it| format!("{it} in {}", it.key.namespace)).collect();
-    let (checks, names) = (counted(n_checks, "check"), listed(&names, MAX_TARGETS));
+    let checks = counted(n_checks, "check");
+    let names = listed(&names, MAX_TARGETS);
     (n_checks > 0).then(|| {
         format!(
             " In {checks}, pods of {names} wait for a new node, which can come if the cloud has capacity."
@@ -91,6 +94,7 @@ pub fn title(finding: &AuditFinding) -> String {
         Harm::Degraded => "Fewer replicas until someone acts",
         Harm::Unknown => "Unknown result",
     };
+
     match problem.workload {
         Some(_) => {
             format!("{harm} ({}, {})", problem.weakness.code(), counted(finding.exposures.len(), "workload"))

@@ -16,8 +16,10 @@ pub(super) fn map<T: Sync, R: Send>(
     tasks: &[T],
     simulate: impl Fn(&Sandbox, &T) -> Result<R, Canceled> + Sync,
 ) -> Result<Vec<R>, Canceled> {
-    let (cluster, next) = (Mutex::new(cluster.clone()), AtomicUsize::new(0));
+    let cluster = Mutex::new(cluster.clone());
+    let next = AtomicUsize::new(0);
     let results = Mutex::new(Vec::from_iter(tasks.iter().map(|_| Err(Canceled))));
+
     workers(&|| {
         let cluster = lock(&cluster).clone();
         loop {
@@ -26,6 +28,7 @@ pub(super) fn map<T: Sync, R: Send>(
             lock(&results)[at] = Ok(result);
         }
     });
+
     lock(&results).drain(..).collect()
 }
 

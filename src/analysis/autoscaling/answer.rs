@@ -199,6 +199,7 @@ impl PoolAnswer {
     fn clause(&self) -> String {
         let autoscaler = self.pool.autoscaler;
         let is_certain = self.arrival == Arrival::CannotCome;
+
         match &self.reason {
             PoolReason::Taint(_) | PoolReason::Label(_) | PoolReason::TooSmall { .. } if !is_certain => {
                 let certain = Self { arrival: Arrival::CannotCome, ..self.clone() };

@@ -45,7 +45,31 @@ const CONCLUSIVE_PLUGINS: [&str; 5] = [
 ];
 
 /// Why a node is not offered.
-type Refusal = (Arrival, PoolReason);
+#[derive(Clone)]
+struct Refusal {
+    /// Whether no node can come, or that is unknown.
+    arrival: Arrival,
+    reason: PoolReason,
+}
+
+impl Refusal {
+    const fn cannot_come(reason: PoolReason) -> Self {
+        Self { arrival: CannotCome, reason }
+    }
+
+    const fn unknown(reason: PoolReason) -> Self {
+        Self { arrival: Unknown, reason }
+    }
+}
+
+/// A node that a pool could add for a pod.
+enum Candidate {
+    /// A copy of a node that exists, so one like it can come.
+    Copied(Node),
+    /// A node that only shows that the pool's rules allow the pod. No instance type may provide it.
+    MadeUp(Node),
+}
+
 /// A node's zone, and its values for a pod's topology keys. If the scheduler rejects it, no instance type helps.
 type Domain = Vec<Option<Str>>;
 
@@ -61,7 +85,8 @@ pub(crate) struct Estimator<'a> {
 
 impl<'a> Estimator<'a> {
     pub fn new(cluster: ClusterState<'a>) -> Self {
-        let (pools, trial) = (Pool::all(cluster), TrialScheduler::new(cluster.scheduler));
+        let pools = Pool::all(cluster);
+        let trial = TrialScheduler::new(cluster.scheduler);
         Self { cluster, pools, trial, failed_zones: None, launch_options: OnceCell::new() }
     }
 
@@ -74,8 +99,11 @@ impl<'a> Estimator<'a> {
     /// Counts only the nodes that have joined, so that those on their way are room that is left.
     pub(super) fn without_requested_nodes(mut self) -> Self {
         for pool in &mut self.pools {
-            (pool.group.status.target_size, pool.group.status.usage) = Default::default();
-            pool.members.clone().iter().for_each(|node| pool.count(node));
+            pool.group.status.target_size = 0;
+            pool.group.status.usage = Default::default();
+            for node in &pool.members.clone() {
+                pool.count(node);
+            }
         }
         self
     }
@@ -106,41 +134,59 @@ impl<'a> Estimator<'a> {
     /// it could add. With [`PoolReason::NoExample`], that node is made up to fit the pod.
     pub fn offer(&self, pool: &Pool, pod: &Arc<Pod>) -> (PoolAnswer, Option<Node>) {
         let mut terms = terms_of(self.cluster.objects(), pod);
-        terms.iter_mut().for_each(|term| term.extend(self.failed_zones.clone().map(|it| (it, None))));
-        let found = match (&pool.group.status.fault, pool.group.autoscaler) {
-            (Some(Fault::NotInInput | Fault::Invalid(_)), _) if pool.is_autoscaler_down => {
-                Err((CannotCome, PoolReason::AutoscalerDown))
+        for term in &mut terms {
+            term.extend(self.failed_zones.clone().map(|zones| (zones, None)));
+        }
+
+        let answer = |arrival, reason| PoolAnswer { pool: pool.group.id(), arrival, reason };
+        match (self.find_candidate(pool, pod, &terms), &pool.group.status.fault) {
+            (Err(refusal), _) => {
+                let Refusal { arrival, reason } = self.refine(refusal, pool, pod, &terms);
+                (answer(arrival, reason), None)
             }
-            (Some(fault @ (Fault::NotInInput | Fault::Invalid(_))), _) => {
-                Err((Unknown, PoolReason::Fault(fault.clone())))
+            (Ok(_), Some(fault)) => (answer(Unknown, PoolReason::Fault(fault.clone())), None),
+            (Ok(Candidate::Copied(node)), None) => (answer(CanCome, PoolReason::Fits), Some(node)),
+            (Ok(Candidate::MadeUp(node)), None) => (answer(Unknown, PoolReason::NoExample), Some(node)),
+        }
+    }
+
+    fn find_candidate(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Candidate, Refusal> {
+        if let Some(fault @ (Fault::NotInInput | Fault::Invalid(_))) = &pool.group.status.fault {
+            if pool.is_autoscaler_down {
+                return Err(Refusal::cannot_come(PoolReason::AutoscalerDown));
             }
-            _ if is_too_large(&terms) => Err((Unknown, PoolReason::NotSimulated)),
-            (_, Autoscaler::Karpenter) => self.choose_node(pool, pod, &terms),
-            (_, Autoscaler::ClusterAutoscaler) => {
-                self.copy_member(pool, pod, &terms).map(|node| (CanCome, node))
-            }
-        };
-        let ((arrival, reason), node) = match (found, &pool.group.status.fault) {
-            (Err((CannotCome, _)), _) if let Some(key) = self.misread_label(pool, pod, &terms) => {
-                ((Unknown, PoolReason::Misread(key)), None)
-            }
-            (Err((arrival, PoolReason::Label(it))), _)
-                if self.failed_zones.iter().any(|zones| it.required.contains(zones)) =>
-            {
-                ((arrival, PoolReason::ZoneFailed), None)
-            }
-            (Err(refusal), _) => (refusal, None),
-            (Ok(_), Some(fault)) => ((Unknown, PoolReason::Fault(fault.clone())), None),
-            (Ok((CanCome, node)), None) => ((CanCome, PoolReason::Fits), Some(node)),
-            (Ok((_, node)), None) => ((Unknown, PoolReason::NoExample), Some(node)),
-        };
-        (PoolAnswer { pool: pool.group.id(), arrival, reason }, node)
+            return Err(Refusal::unknown(PoolReason::Fault(fault.clone())));
+        }
+        if is_too_large(terms) {
+            return Err(Refusal::unknown(PoolReason::NotSimulated));
+        }
+
+        match pool.group.autoscaler {
+            Autoscaler::Karpenter => self.choose_node(pool, pod, terms),
+            Autoscaler::ClusterAutoscaler => self.copy_member(pool, pod, terms).map(Candidate::Copied),
+        }
+    }
+
+    /// Replaces a refusal that only follows from a misread label, or from the exclusion of a failed zone.
+    fn refine(&self, refusal: Refusal, pool: &Pool, pod: &Pod, terms: &[Term]) -> Refusal {
+        if refusal.arrival == CannotCome
+            && let Some(key) = self.misread_label(pool, pod, terms)
+        {
+            return Refusal::unknown(PoolReason::Misread(key));
+        }
+
+        if let PoolReason::Label(conflict) = &refusal.reason
+            && self.failed_zones.iter().any(|zones| conflict.required.contains(zones))
+        {
+            return Refusal { reason: PoolReason::ZoneFailed, ..refusal };
+        }
+        refusal
     }
 
     /// cluster-autoscaler takes any node of a group as its template, so all kinds of members have to agree.
     fn copy_member(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Node, Refusal> {
         if requires_node_name(pod) {
-            return Err((CannotCome, PoolReason::SelectsByName));
+            return Err(Refusal::cannot_come(PoolReason::SelectsByName));
         }
 
         let has_healthy = pool.members.iter().any(|node| !is_down(node));
@@ -153,30 +199,36 @@ impl<'a> Estimator<'a> {
                 .entry((matches, n_resources(node), node.label(ZONE), node.label(INSTANCE_TYPE)))
                 .or_insert(node);
         }
-        let (mut fitting, mut refusal) = (None, None);
+
+        let mut fitting = None;
+        let mut refusal = None;
         for member in kinds.into_values().take(MAX_EVALUATIONS) {
             match self.check_template(pod, terms, member) {
                 Ok(()) => fitting = Some(Node::clone(member)),
                 Err(found) => refusal = Some(found),
             }
         }
-        if let (None, Some(refusal)) = (&fitting, &refusal) {
-            return Err(refusal.clone());
+        if fitting.is_none()
+            && let Some(refusal) = refusal
+        {
+            return Err(refusal);
         }
+
         self.check_state(pool)?;
         if pod.priority() < PRIORITY_CUTOFF {
-            return Err((CannotCome, PoolReason::Expendable));
+            return Err(Refusal::cannot_come(PoolReason::Expendable));
         }
+
         match refusal {
-            Some((_, reason)) => Err((Unknown, reason)),
-            None => fitting.ok_or((Unknown, PoolReason::NoTemplate)),
+            Some(refusal) => Err(Refusal::unknown(refusal.reason)),
+            None => fitting.ok_or(Refusal::unknown(PoolReason::NoTemplate)),
         }
     }
 
     fn check_template(&self, pod: &Arc<Pod>, terms: &[Term], member: &Node) -> Result<(), Refusal> {
         let (node, daemons) = self.instantiate(member);
         if let Some(conflict) = conflict_with(terms, &node.metadata.labels) {
-            return Err((CannotCome, PoolReason::Label(conflict)));
+            return Err(Refusal::cannot_come(PoolReason::Label(conflict)));
         }
         check_taints(pod, &node)?;
         check_size(&self.requests(pod, &daemons), |resource| {
@@ -185,18 +237,22 @@ impl<'a> Estimator<'a> {
         self.check_filters(pod, member, daemons, &[])
     }
 
-    /// Returns a copy of an example that can come, or else a made-up node that only shows that the rules allow the pod.
-    fn choose_node(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<(Arrival, Node), Refusal> {
+    /// Karpenter chooses among instance types, of which only those of existing nodes are known.
+    fn choose_node(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Candidate, Refusal> {
         if NodeRequirement::of_pod(pod)
             .any(|it| it.source == SelectorSource::Field || it.declared.key == HOSTNAME)
         {
-            return Err((CannotCome, PoolReason::SelectsByName));
+            return Err(Refusal::cannot_come(PoolReason::SelectsByName));
         }
+
         let options = &self.launch_options()[&pool.group.id()];
         let solved: Vec<_> = terms.iter().map(|term| options.solve(pool, pod, term)).collect();
-        if let Some(Err(reason)) = solved.first().filter(|_| solved.iter().all(Result::is_err)) {
-            return Err((CannotCome, reason.clone()));
+        if solved.iter().all(Result::is_err)
+            && let Some(Err(reason)) = solved.first()
+        {
+            return Err(Refusal::cannot_come(reason.clone()));
         }
+
         check_taints(pod, &pool.group.spec.template)?;
         self.check_state(pool)?;
 
@@ -207,30 +263,37 @@ impl<'a> Estimator<'a> {
         // Karpenter counts the domains of one term at a time, and the scheduler those of all.
         let are_domains_known = topology_keys(pod).iter().all(|key| [ZONE, CAPACITY_TYPE].contains(key))
             && (terms.len() == 1 || spread_keys(pod).next().is_none());
-        let (mut refusals, mut rejected) = (Vec::new(), BTreeMap::new());
+
+        let mut refusals = Vec::new();
+        let mut rejected = BTreeMap::new();
         for (term, labels) in candidates.take(MAX_ALTERNATIVES) {
             let domain = domain_of(pod, &labels);
             match self.make_up(pool, pod, term, labels) {
                 Ok(made_up) => {
-                    return Ok(self
-                        .copy_example(pool, pod, terms, rejected)?
-                        .map_or((Unknown, made_up), |it| (CanCome, it)));
+                    let copy = self.copy_example(pool, pod, terms, rejected)?;
+                    return Ok(copy.map_or(Candidate::MadeUp(made_up), Candidate::Copied));
                 }
-                Err((arrival, reason @ PoolReason::Rejected(_))) => {
+                Err(Refusal { arrival, reason: reason @ PoolReason::Rejected(_) }) => {
                     rejected.insert(domain, reason.clone());
-                    refusals.push((if are_domains_known { arrival } else { Unknown }, reason));
+                    let arrival = if are_domains_known { arrival } else { Unknown };
+                    refusals.push(Refusal { arrival, reason });
                 }
                 Err(refusal) => refusals.push(refusal),
             }
         }
+
+        // If the search was cut short, an alternative that it has not tried may work.
         let is_complete = refusals.len() < MAX_ALTERNATIVES;
-        let best = refusals.into_iter().min_by_key(|(arrival, _)| *arrival).filter(|_| is_complete);
-        Err(best.unwrap_or((Unknown, PoolReason::NoExample)))
+        match refusals.into_iter().min_by_key(|refusal| refusal.arrival) {
+            Some(best) if is_complete => Err(best),
+            _ => Err(Refusal::unknown(PoolReason::NoExample)),
+        }
     }
 
     /// Returns a label that Karpenter misreads, if that is all that keeps a NodePool from adding a node.
     fn misread_label(&self, pool: &Pool, pod: &Pod, terms: &[Term]) -> Option<Str> {
-        let (options, template) = (self.launch_options().get(&pool.group.id())?, &pool.group.spec.template);
+        let options = self.launch_options().get(&pool.group.id())?;
+        let template = &pool.group.spec.template;
         check_taints(pod, template).and_then(|()| self.check_state(pool)).ok()?;
         terms.iter().find_map(|term| {
             let (misread, rest): (Term, Term) = term
@@ -268,28 +331,33 @@ impl<'a> Estimator<'a> {
         mut rejected: BTreeMap<Domain, PoolReason>,
     ) -> Result<Option<Node>, Refusal> {
         let LaunchOptions { space, examples, .. } = &self.launch_options()[&pool.group.id()];
-        let (domains, mut refusal) = (LazyCell::new(|| self.spread_domains(pool, pod)), None);
+        let domains = LazyCell::new(|| self.spread_domains(pool, pod));
+        let mut refusal = None;
+
         let holds = |node: &Node, daemons: &[Pod]| {
             check_size(&self.requests(pod, daemons), |resource| {
                 Some(amount(&node.status.allocatable, resource))
             })
             .is_ok()
         };
+
         for term in reliable_terms(pod, &pool.group.spec.template, terms) {
             let copies = examples.iter().filter(|example| holds(example, &[])).flat_map(|example| {
                 let label_sets = space.solve(pod, term, Some(example)).into_iter().flatten();
                 label_sets.map(|labels| Node { status: example.status.clone(), ..node_of(pool, labels) })
             });
+
             let mut fitting: Vec<Node> = Vec::new();
             for node in copies {
                 let domain = domain_of(pod, &node.metadata.labels);
                 if let Some(reason) = rejected.get(&domain) {
-                    refusal.get_or_insert_with(|| (Unknown, reason.clone()));
+                    refusal.get_or_insert_with(|| Refusal::unknown(reason.clone()));
                     continue;
                 }
                 if rejected.len() + fitting.len() >= MAX_EVALUATIONS {
                     continue;
                 }
+
                 let daemons = self.daemons_in_any_zone(pool, &node);
                 if !holds(&node, &daemons) {
                     continue;
@@ -298,11 +366,14 @@ impl<'a> Estimator<'a> {
                     .and_then(|()| self.check_filters(pod, &node, daemons, &domains))
                 {
                     Ok(()) => fitting.push(node),
-                    Err((_, reason)) => {
-                        rejected.extend((!reason.is_limit()).then(|| (domain, reason.clone())));
-                        refusal.get_or_insert((Unknown, reason));
+                    Err(Refusal { reason, .. }) => {
+                        if !reason.is_limit() {
+                            rejected.insert(domain, reason.clone());
+                        }
+                        refusal.get_or_insert(Refusal::unknown(reason));
                     }
                 }
+
                 let n_values =
                     |key: &str| fitting.iter().filter_map(|it| it.label(key)).collect::<BTreeSet<_>>().len();
                 if !fitting.is_empty()
@@ -339,11 +410,14 @@ impl<'a> Estimator<'a> {
             if of_pool(&self.launch_options()[&pool.group.id()]).contains(OTHER_VALUE) {
                 values.remove(OTHER_VALUE);
             }
+
             let constraints = &pod.spec.topology_spread_constraints;
             if constraints.len() == 1 && constraints[0].node_taints_policy.as_deref() != Some("Honor") {
                 let affinity = RequiredNodeAffinity::of(pod);
                 let eligible = self.cluster.objects().nodes.values().filter(|node| affinity.matches(node));
-                eligible.filter_map(|node| node.label(key)).for_each(|counted| _ = values.remove(counted));
+                for counted in eligible.filter_map(|node| node.label(key)) {
+                    values.remove(counted);
+                }
             }
             domains.extend(values.into_iter().map(|value| (Str::from(key), value)));
         }
@@ -352,21 +426,23 @@ impl<'a> Estimator<'a> {
 
     /// Checks what keeps a pool from adding a node for any pod.
     fn check_state(&self, pool: &Pool) -> Result<(), Refusal> {
-        let (spec, status) = (&pool.group.spec, &pool.group.status);
+        let spec = &pool.group.spec;
+        let status = &pool.group.status;
         let now = self.cluster.inventory.captured_at;
         let age = now.zip(status.updated).map_or(Duration::ZERO, |(now, at)| now.saturating_since(at));
+
         Err(match &status.fault {
-            _ if pool.is_autoscaler_down => (CannotCome, PoolReason::AutoscalerDown),
-            _ if age > MAX_STATUS_AGE => (Unknown, PoolReason::Stale(age)),
+            _ if pool.is_autoscaler_down => Refusal::cannot_come(PoolReason::AutoscalerDown),
+            _ if age > MAX_STATUS_AGE => Refusal::unknown(PoolReason::Stale(age)),
             // A static pool replaces a node that it has lost, but not with regard to any pod.
             Some(Fault::Static) if status.target_size < spec.min => {
-                (Unknown, PoolReason::Fault(Fault::Static))
+                Refusal::unknown(PoolReason::Fault(Fault::Static))
             }
-            Some(fault) if pool.group.name().is_empty() => (Unknown, PoolReason::Fault(fault.clone())),
+            Some(fault) if pool.group.name().is_empty() => Refusal::unknown(PoolReason::Fault(fault.clone())),
             Some(fault) if !matches!(fault, Fault::NoStatus | Fault::NodesFail(_)) => {
-                (CannotCome, PoolReason::Fault(fault.clone()))
+                Refusal::cannot_come(PoolReason::Fault(fault.clone()))
             }
-            _ if status.target_size >= spec.max => (CannotCome, PoolReason::MaxSize(spec.max)),
+            _ if status.target_size >= spec.max => Refusal::cannot_come(PoolReason::MaxSize(spec.max)),
             _ => return Ok(()),
         })
     }
@@ -380,22 +456,27 @@ impl<'a> Estimator<'a> {
         domains: &[(Str, Str)],
     ) -> Result<(), Refusal> {
         if !pod.spec.resource_claims.is_empty() {
-            return Err((Unknown, PoolReason::Devices));
+            return Err(Refusal::unknown(PoolReason::Devices));
         }
-        let (mut trial, name) = (self.trial.clone(), self.next_name());
+
+        let mut trial = self.trial.clone();
+        let name = self.next_name();
         let node = healthy_copy(like, &name);
         for (index, (key, value)) in domains.iter().enumerate() {
             let mut empty = healthy_copy(&node, &format!("{name}-{index}").into());
             let aliases = empty.metadata.labels.iter_mut().filter(|(it, _)| canonical(it) == canonical(key));
-            aliases.for_each(|(_, old)| *old = value.clone());
+            for (_, old) in aliases {
+                old.clone_from(value);
+            }
             trial.add_node(empty, Vec::new());
         }
         trial.add_node(node, daemons);
+
         let refusals = trial.into_rejections(pod, &name).into_iter().map(|it| {
             let arrival = if CONCLUSIVE_PLUGINS.contains(&it.plugin) { CannotCome } else { Unknown };
-            (arrival, PoolReason::Rejected(it.status.message()))
+            Refusal { arrival, reason: PoolReason::Rejected(it.status.message()) }
         });
-        refusals.max_by_key(|(arrival, _)| *arrival).map_or(Ok(()), Err)
+        refusals.max_by_key(|refusal| refusal.arrival).map_or(Ok(()), Err)
     }
 
     fn next_name(&self) -> Str {
@@ -464,13 +545,17 @@ fn requires_node_name(pod: &Pod) -> bool {
 
 fn check_taints(pod: &Pod, node: &Node) -> Result<(), Refusal> {
     let taint = untolerated(&node.spec.taints, &pod.spec.tolerations, true).next();
-    taint.map_or(Ok(()), |taint| Err((CannotCome, PoolReason::Taint(taint.clone()))))
+    taint.map_or(Ok(()), |taint| Err(Refusal::cannot_come(PoolReason::Taint(taint.clone()))))
 }
 
 fn check_size(needed: &ResourceList, available: impl Fn(&str) -> Option<Quantity>) -> Result<(), Refusal> {
     for (resource, &needed) in needed {
         if let Some(available) = available(resource).filter(|it| *it < needed) {
-            return Err((CannotCome, PoolReason::TooSmall { resource: resource.clone(), needed, available }));
+            return Err(Refusal::cannot_come(PoolReason::TooSmall {
+                resource: resource.clone(),
+                needed,
+                available,
+            }));
         }
     }
     Ok(())
@@ -480,7 +565,7 @@ fn check_limits(pool: &Pool, node: &Node) -> Result<(), Refusal> {
     for (resource, &limit) in &pool.group.spec.rules.limits {
         let used = amount(&pool.group.status.usage, resource);
         if used + amount(capacity(node), resource) > limit {
-            return Err((CannotCome, PoolReason::Limit { resource: resource.clone(), limit, used }));
+            return Err(Refusal::cannot_come(PoolReason::Limit { resource: resource.clone(), limit, used }));
         }
     }
     Ok(())

@@ -88,6 +88,7 @@ impl LaunchOptions {
     pub fn solve(&self, pool: &Pool, pod: &Pod, term: &Term) -> Result<Vec<Labels>, PoolReason> {
         let solutions = self.space.solve(pod, term, None).map_err(PoolReason::Label)?;
         let Some(names) = self.listed(INSTANCE_TYPE, term) else { return Ok(solutions) };
+
         let labels_of = |name: &Str| match self.example(name) {
             Some(node) => node.metadata.labels.clone(),
             None => implied_labels(name, &self.provider).unwrap_or_default(),
@@ -101,11 +102,13 @@ impl LaunchOptions {
                 .find(|it| labels.get(it.key.as_str()).is_some_and(|value| !allows(it, Some(value))))?;
             Some(PoolReason::TypeExcluded(name.clone(), unmet.clone()))
         };
+
         if let Some(reason) =
             names.iter().map(unmet).collect::<Option<Vec<_>>>().and_then(|mut all| all.pop())
         {
             return Err(reason);
         }
+
         let mut minimums =
             pool.group.spec.rules.min_values.iter().filter(|(key, _)| key.contains("/instance-"));
         match minimums.find(|(_, n)| **n > names.len()) {
@@ -138,22 +141,31 @@ impl LaunchOptions {
                 sizes.iter().map(|[capacity, _]| amount(capacity, resource)).min().unwrap_or_default();
             return (least, sizes.iter().map(|[_, allocatable]| amount(allocatable, resource)).max());
         }
+
         let categories = self.listed(&format!("{}/instance-category", self.provider), term);
         if resource.ends_with("/gpu")
             && categories.is_some_and(|all| all.iter().all(|it| PLAIN_CATEGORIES.contains(&&**it)))
         {
             return (Quantity::default(), Some(Quantity::default()));
         }
-        let (mut least, mut most) = (Quantity::from_value(is_hardware.into()), None);
+
+        let mut least = Quantity::from_value(is_hardware.into());
+        let mut most = None;
         for (key, _, unit) in SIZE_LABELS.iter().filter(|(_, name, _)| *name == resource) {
             let values: Vec<Str> = self.space.values(key, term, None).into_iter().flatten().collect();
             let numbers = values.iter().filter_map(|value| value.parse::<i64>().ok());
             let sizes =
                 numbers.map(|n| Quantity::from_value(n.saturating_mul(*unit)).with_format(Format::BinarySi));
+
             // The capacity of memory is less than its label, by what the hypervisor takes.
-            least = sizes.clone().min().filter(|_| resource == CPU).unwrap_or_default().max(least);
-            most = most.or(sizes.max().filter(|_| !values.contains(&OTHER_VALUE.into())));
+            if resource == CPU {
+                least = sizes.clone().min().unwrap_or_default().max(least);
+            }
+            if !values.contains(&OTHER_VALUE.into()) {
+                most = most.or(sizes.max());
+            }
         }
+
         (least, most.map(|size| if resource == CPU { size - self.reserved_cpu(size) } else { size }))
     }
 

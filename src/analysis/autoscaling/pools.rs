@@ -155,13 +155,20 @@ pub(super) fn age(inventory: &Inventory, at: Option<Time>) -> Duration {
 
 /// Karpenter never withdraws this Event, but a later NodeClaim shows that the pool was corrected.
 fn lacks_instance_types(inventory: &Inventory, group: &NodeGroup) -> bool {
+    if group.status.is_superseded {
+        return false;
+    }
+
     let has_later_claim = |at: Option<Time>| {
         let mut claims = inventory.autoscaling.claims.values();
         claims.any(|it| it.pool() == Some(group.name()) && it.metadata.creation_timestamp > at)
     };
-    let reported = inventory.reported.get(&ObjectId::new("NodePool", "", group.name()));
-    let mut events =
-        reported.filter(|_| !group.status.is_superseded).into_iter().flat_map(|it| &it.observations);
+
+    let mut events = inventory
+        .reported
+        .get(&ObjectId::new("NodePool", "", group.name()))
+        .into_iter()
+        .flat_map(|it| &it.observations);
     events.any(|it| {
         *it.reason == *"NoCompatibleInstanceTypes"
             && age(inventory, it.at) <= PROVISION_TIMEOUT
@@ -170,7 +177,11 @@ fn lacks_instance_types(inventory: &Inventory, group: &NodeGroup) -> bool {
 }
 
 fn has_events(inventory: &Inventory, autoscaler: Autoscaler) -> bool {
-    let pods = inventory.pending_pods.keys().filter(|_| !inventory.reported.is_empty());
+    if inventory.reported.is_empty() {
+        return false;
+    }
+
+    let pods = inventory.pending_pods.keys();
     let reported =
         pods.filter_map(|key| inventory.reported.get(&ObjectId::new("Pod", &key.namespace, &key.name)));
     reported
@@ -208,6 +219,7 @@ fn members<'a>(
     let mut unlabeled: Vec<&NodeGroup> = groups.values().filter(|it| it.status.n_registered > 0).collect();
     let mut members: BTreeMap<GroupId, Vec<Arc<Node>>> = BTreeMap::new();
     let mut by_label: BTreeMap<&str, Vec<Arc<Node>>> = BTreeMap::new();
+
     for node in nodes {
         let namesakes = unlabeled.iter().filter(|group| is_named_after(node, group.name()));
         let id = match karpenter_pool_of(node) {
@@ -221,6 +233,7 @@ fn members<'a>(
             (None, None) => {}
         }
     }
+
     unlabeled.retain(|group| !members.contains_key(&group.id()));
     let mut claims: BTreeMap<&str, BTreeSet<GroupId>> = BTreeMap::new();
     for group in unlabeled {
@@ -232,6 +245,7 @@ fn members<'a>(
             claims.entry(label).or_default().insert(group.id());
         }
     }
+
     for (label, ids) in claims.into_iter().filter(|(_, ids)| ids.len() == 1) {
         members.extend(ids.into_iter().zip(by_label.remove(label)));
     }

@@ -105,22 +105,25 @@ impl Reports<'_> {
     fn answers_of(&self, autoscaler: Autoscaler) -> Vec<PoolAnswer> {
         let pools = self.estimator.pools.iter().filter(|pool| pool.group.autoscaler == autoscaler);
         let is_down = pools.clone().any(|pool| pool.is_autoscaler_down);
-        let event = latest_event(self.inventory, self.pod, autoscaler).filter(|_| !is_down);
+        let event = if is_down { None } else { latest_event(self.inventory, self.pod, autoscaler) };
         let is_refused = event.is_some_and(|it| REFUSALS.contains(&&*it.reason));
-        let promised = event
-            .filter(|_| !is_refused)
-            .map(|it| self.promised(autoscaler, &it.message))
-            .unwrap_or_default();
+        let promised = match event {
+            Some(event) if !is_refused => self.promised(autoscaler, &event.message),
+            _ => Vec::new(),
+        };
+
         let mut answers: Vec<PoolAnswer> = pools
             .map(|pool| {
                 let (answer, _) = self.estimator.offer(pool, self.pod);
                 if is_refused || !promised.is_empty() { answer } else { self.without_event(pool, answer) }
             })
             .collect();
+
         let Some(event) = event else { return answers };
         answers.retain(|answer| {
             promised.iter().all(|it| it.pool != answer.pool && !answer.pool.name.is_empty())
         });
+
         // As long as Karpenter counts on a node, no pool adds another.
         let is_awaited = |it: &&PoolAnswer| {
             matches!(it.reason, PoolReason::Stuck(..) | PoolReason::NominationRejected(..))
@@ -128,16 +131,23 @@ impl Reports<'_> {
         let awaited = promised.iter().find(is_awaited);
         for answer in answers.iter_mut().filter(|it| it.arrival != CannotCome) {
             match (awaited, &answer.reason) {
-                (Some(it), _) => (answer.arrival, answer.reason) = (it.arrival, it.reason.clone()),
+                (Some(awaited), _) => {
+                    answer.arrival = awaited.arrival;
+                    answer.reason = awaited.reason.clone();
+                }
                 (None, PoolReason::Fault(Fault::NotInInput | Fault::Invalid(_)))
                     if !answer.pool.name.is_empty() => {}
                 (None, _) if !is_refused => {}
                 (None, PoolReason::Limit { .. }) if event.message.contains("limits") => {
                     answer.arrival = CannotCome
                 }
-                (None, _) => (answer.arrival, answer.reason) = (CannotCome, refusal(event, &answer.pool)),
+                (None, _) => {
+                    answer.arrival = CannotCome;
+                    answer.reason = refusal(event, &answer.pool);
+                }
             }
         }
+
         [promised, answers].concat()
     }
 
@@ -157,8 +167,8 @@ impl Reports<'_> {
             return state;
         }
 
-        let (terms, needed) =
-            (terms_of(self.estimator.cluster.objects(), self.pod), self.estimator.requests(self.pod, &[]));
+        let terms = terms_of(self.estimator.cluster.objects(), self.pod);
+        let needed = self.estimator.requests(self.pod, &[]);
         let claims = self.inventory.autoscaling.claims.values().filter(|claim| {
             let is_launched = claim.awaited_condition().is_none_or(|it| it.type_ != "Launched");
             let size = claim.allocatable();
@@ -221,16 +231,19 @@ impl Reports<'_> {
         let named = |prefix: &str| {
             message.split([' ', ',']).find_map(|word| word.strip_prefix(prefix)).map(Str::from)
         };
+
         let claim_name = named("nodeclaim/");
         let claim = claim_name.as_ref().and_then(|name| self.inventory.autoscaling.claims.get(name));
         if let Some(answer) = claim.and_then(|claim| progress(self.inventory, claim)) {
             return Some(answer);
         }
+
         let node = named("node/").or_else(|| claim?.node_name().cloned());
         let node = node.and_then(|name| self.estimator.cluster.objects().node(&name));
         let is_starting = claim.is_none()
             && claim_name.is_some()
             && node.is_none_or(|it| it.label("karpenter.sh/initialized").is_none());
+
         if !is_starting {
             let node = node?;
             let rejection =
@@ -245,6 +258,7 @@ impl Reports<'_> {
                 reason,
             });
         }
+
         let name = claim_name?;
         let pool = node_pool(name.rsplit_once('-').map(|(pool, _)| pool));
         let events = self.inventory.reported.get(&ObjectId::new("NodeClaim", "", &name));
@@ -255,6 +269,7 @@ impl Reports<'_> {
                 reason: PoolReason::Refused(NO_CAPACITY.into()),
             });
         }
+
         let is_deleted = *self.inventory.coverage("NodeClaim") == Coverage::Listed
             || !self.inventory.autoscaling.claims.is_empty();
         (!is_deleted).then_some(PoolAnswer {
@@ -280,6 +295,7 @@ fn refusal(event: &Observation, pool: &GroupId) -> PoolReason {
         }
         _ => None,
     };
+
     PoolReason::Refused(
         gist.map_or_else(|| event.reason.clone(), |it| format!("{}: {}", event.reason, it.trim()).into()),
     )
@@ -317,10 +333,15 @@ fn registration(inventory: &Inventory, pool: &Pool) -> Option<PoolAnswer> {
 
 /// Returns whether the node of a claim is coming or stuck, or `None` if it is in service or being removed.
 fn progress(inventory: &Inventory, claim: &NodeClaim) -> Option<PoolAnswer> {
-    let awaited = claim.awaited_condition().filter(|_| claim.metadata.deletion_timestamp.is_none())?;
+    if claim.metadata.deletion_timestamp.is_some() {
+        return None;
+    }
+    let awaited = claim.awaited_condition()?;
+
     let has_failed =
         awaited.type_ == "Launched" && !matches!(&*awaited.reason, "" | "AwaitingReconciliation");
-    let (pool, name) = (node_pool(claim.pool().map(|it| &**it)), claim.metadata.name.clone());
+    let pool = node_pool(claim.pool().map(|it| &**it));
+    let name = claim.metadata.name.clone();
     // Karpenter replaces a claim that does not register in time, so only its pool shows that this keeps happening.
     let is_repeated = awaited.type_ == "Registered"
         && inventory
@@ -328,6 +349,7 @@ fn progress(inventory: &Inventory, claim: &NodeClaim) -> Option<PoolAnswer> {
             .groups
             .get(&pool)
             .is_some_and(|it| matches!(it.status.fault, Some(Fault::NodesFail(_))));
+
     let age = age(inventory, claim.metadata.creation_timestamp);
     let arrival = if has_failed || is_repeated || age > PROVISION_TIMEOUT {
         CannotCome

@@ -151,6 +151,7 @@ pub(super) fn reliable_terms<'t>(pod: &Pod, template: &Node, terms: &'t [Term]) 
         || for_pods.any(|it| !it.preferred.is_empty())
         || pod.spec.topology_spread_constraints.iter().any(|it| it.when_unsatisfiable == "ScheduleAnyway")
         || is_avoided;
+
     let mut on_own_nodes = terms.first().map(|term| with_preferences(pod, term)).unwrap_or_default();
     on_own_nodes.push((requirement::<&str>(NODE_POOL, "Exists", []), None));
     match terms {
@@ -238,6 +239,7 @@ impl LabelSpace {
         let on_key: Vec<_> = self.all(term).filter(|it| canonical(&it.key) == key).collect();
         let some = |values: &[&str]| values.iter().map(|it| Some(Str::from(*it))).collect::<Vec<_>>();
         let all_zones = self.cluster_zones.iter().cloned().map(Some);
+
         let mut values: Vec<Option<Str>> = match (key, example) {
             (CAPACITY_TYPE, Some(_)) => some(&["on-demand", "spot"]),
             (CAPACITY_TYPE, None) => some(&["on-demand", "spot", "reserved"]),
@@ -259,6 +261,7 @@ impl LabelSpace {
             }
             _ => vec![None],
         };
+
         let mut seen = BTreeSet::new();
         values.retain(|value| {
             seen.insert(value.clone()) && on_key.iter().all(|it| allows(it, value.as_deref()))
@@ -268,10 +271,17 @@ impl LabelSpace {
 
     /// Returns the values of a label that the pool names or an example has, and [`OTHER_VALUE`] for further zones.
     pub fn domains(&self, key: &str, examples: &[Node]) -> BTreeSet<Str> {
-        let shown = examples.iter().flat_map(|node| self.values(key, &Term::new(), Some(node))).flatten();
-        let mut domains: BTreeSet<Str> = shown.filter(|_| describes_instance(key)).collect();
+        let mut domains = BTreeSet::new();
+        if describes_instance(key) {
+            domains.extend(
+                examples.iter().flat_map(|node| self.values(key, &Term::new(), Some(node))).flatten(),
+            );
+        }
+
         let mut lists = self.on(key).filter(|it| it.operator == "In").peekable();
-        domains.extend((key == ZONE && lists.peek().is_none()).then(|| OTHER_VALUE.into()));
+        if key == ZONE && lists.peek().is_none() {
+            domains.insert(OTHER_VALUE.into());
+        }
         domains.extend(lists.take(1).flat_map(|it| &it.values).map(|value| Str::from(value.as_str())));
         domains
     }

@@ -51,9 +51,12 @@ impl ScaleDownBlocker {
         let objects = estimator.cluster.objects();
         let own = estimator.pools.iter().find(|pool| pool.has_member(name));
         let pool = own.or_else(|| estimator.pools.iter().find(|pool| pool.has_unknown_members()));
-        let (Some(Pool { group, .. }), Some(node)) = (pool, objects.node(name)) else { return Vec::new() };
+        let Some(Pool { group, .. }) = pool else { return Vec::new() };
+        let Some(node) = objects.node(name) else { return Vec::new() };
+
         let mut pods = objects.pods.on_node(name);
         pods.retain(|pod| eviction_outcome(pod) != EvictionOutcome::NodeBound && !pod.is_terminating());
+
         let mut found = Vec::new();
         if group.autoscaler == Autoscaler::Karpenter {
             let reported = estimator.cluster.inventory.reported.get(&ObjectId::new("Node", "", name));
@@ -70,12 +73,15 @@ impl ScaleDownBlocker {
                 policy => found.push(Self::Policy(group.id(), policy)),
             }
         } else {
-            found.extend(
-                own.filter(|_| group.status.target_size <= group.spec.min).map(|_| Self::MinSize(group.id())),
-            );
+            if own.is_some() && group.status.target_size <= group.spec.min {
+                found.push(Self::MinSize(group.id()));
+            }
             found.extend(pods.iter().filter_map(|pod| Self::of_pod(estimator, pod)));
-            found.extend(is_half_used(estimator, node).then_some(Self::Utilization));
+            if is_half_used(estimator, node) {
+                found.push(Self::Utilization);
+            }
         }
+
         found.sort();
         found.dedup_by_key(|it| it.code());
         found
@@ -94,6 +100,7 @@ impl ScaleDownBlocker {
                     .split(',')
                     .any(|name| volume.get("name").is_some_and(|it| *it == name))
         });
+
         if annotation(SAFE_TO_EVICT) == "true" || pod.priority() < PRIORITY_CUTOFF {
             None
         } else if pod.metadata.controller().is_none() {

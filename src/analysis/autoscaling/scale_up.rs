@@ -66,21 +66,27 @@ impl ScaleUp {
         review: Review<'_>,
         job: &JobHandle,
     ) -> Result<Self, Canceled> {
-        let (mut plan, mut added) = (Self::default(), BTreeMap::<Str, GroupId>::new());
+        let mut plan = Self::default();
+        let mut added = BTreeMap::<Str, GroupId>::new();
         let mut refused_sets = BTreeSet::new();
         estimator.trial.activate_all();
+
         for pod in pods {
             job.check()?;
+
+            // The pods of a ReplicaSet are alike, so one refusal stands for all of them.
             let set = pod.metadata.controller().filter(|owner| owner.kind == "ReplicaSet");
             let set =
                 set.map(|owner| NamespacedName::new(pod.metadata.namespace.clone(), owner.name.as_str()));
             if set.as_ref().is_some_and(|it| refused_sets.contains(it)) {
                 continue;
             }
+
             if let Some(node) = estimator.trial.schedule(pod) {
                 plan.served.extend(added.get(&node).map(|pool| (Arc::clone(pod), pool.clone())));
                 continue;
             }
+
             match best_offer(estimator, pod, review) {
                 Some((answer, Some(mut like))) if answer.arrival == Arrival::CanCome => {
                     like.metadata.annotations.insert(PREDICTED.into(), "true".into());
@@ -125,6 +131,7 @@ fn best_offer(
         if answer.reason.is_limit() && pool.has_grown && pool.group.autoscaler == Autoscaler::Karpenter {
             answer.arrival = Arrival::Unknown;
         }
+
         match review(pod, answer) {
             answer if answer.arrival == Arrival::CanCome && node.is_some() => return Some((answer, node)),
             answer => refusals.push(answer),

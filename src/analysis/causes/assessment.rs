@@ -87,9 +87,11 @@ impl<'a> Assessment<'a> {
         has_unusable_claim: bool,
     ) -> Self {
         let trace = &evaluation.trace;
-        let (info, snapshot) = (&*trace.pod_info, &trace.snapshot);
+        let info = &*trace.pod_info;
+        let snapshot = &trace.snapshot;
         let own_node = daemon_node(&info.pod).filter(|name| snapshot.get(name).is_some());
         let classifier = Classifier { trace, own_node, has_unusable_claim };
+
         let candidates = evaluation.nodes.iter().enumerate().filter_map(|(at, result)| {
             // An evaluation of all nodes is in the order of the snapshot.
             let in_order = snapshot.list().get(at).filter(|info| *info.name() == result.node);
@@ -102,6 +104,7 @@ impl<'a> Assessment<'a> {
             }
             Some(node)
         });
+
         let mut nodes: Vec<Candidate<'a>> = candidates.collect();
         nodes.sort_by_cached_key(|node| -> &'a str { node.info.name() });
         Self { cluster, evaluation, info, pod: &info.pod, nodes }
@@ -114,6 +117,7 @@ impl<'a> Assessment<'a> {
         let is_attempted = |node: &Candidate<'_>, obstacle: &Obstacle| {
             node.taint(obstacle).is_some_and(|taint| near_toleration(self.pod, taint).is_some())
         };
+
         let mut intent = Intent { nodes, set_aside: Vec::new() };
         let mut set_aside = |is_foreign: &dyn Fn(&Candidate<'_>, &Obstacle) -> bool| {
             let reason = |node: &'s Candidate<'s>| node.obstacles.iter().find(|it| is_foreign(node, it));
@@ -122,6 +126,8 @@ impl<'a> Assessment<'a> {
                 intent.nodes.retain(|node| reason(node).is_none());
             }
         };
+
+        // Each step applies only if it leaves a node, so the order decides which nodes count as intended.
         set_aside(&|_, it| matches!(it, OtherNode));
         set_aside(&|_, it| matches!(it, Selector));
         set_aside(&|_, it| matches!(it, Lacks(_)));
@@ -135,6 +141,7 @@ impl<'a> Assessment<'a> {
             });
         }
         set_aside(&|node, it| matches!(it, Dedicated(..)) && !is_attempted(node, it));
+
         // If only dedicated nodes are left, the workload's other revisions show which of them it is meant for.
         let siblings = LazyCell::new(|| self.cluster.pods_of(&self.cluster.replica_owner(self.pod)));
         let is_usual =
@@ -142,6 +149,7 @@ impl<'a> Assessment<'a> {
         set_aside(&|node, it| {
             matches!(it, Dedicated(..)) && !is_attempted(node, it) && !node.taint(it).is_some_and(is_usual)
         });
+
         set_aside(&|node, it| it.is_node_state() && node.is_unusable_and_unfit());
         intent
     }
@@ -156,6 +164,7 @@ impl<'a> Assessment<'a> {
         let nodes = prefer(nodes, |node| !self.has_replica_conflict(node));
         let first: &'s Candidate<'s> = nodes.first()?;
         let mut shared = first.obstacles.iter().filter(|it| nodes.iter().all(|node| node.has(it)));
+
         // Other pods can make room for a pod's CPU or memory, but a node has a fixed number of devices.
         let is_device =
             |it: &&Obstacle| matches!(it, Obstacle::Insufficient(resource) if resource.contains('/'));
@@ -163,6 +172,7 @@ impl<'a> Assessment<'a> {
             Obstacle::Insufficient(_) if !is_device(&it) => shared.find(is_device).unwrap_or(it),
             _ => it,
         });
+
         // These two restrict the pod to other nodes, and their causes include what blocks it there.
         let restricting = || {
             let mut sole = nodes
@@ -172,6 +182,7 @@ impl<'a> Assessment<'a> {
                 .flat_map(|node| &node.obstacles);
             sole.find(|it| matches!(it, Obstacle::Skew | Obstacle::Affinity))
         };
+
         let most_frequent = || {
             let mut counts: BTreeMap<&'s Obstacle, (usize, usize)> = BTreeMap::new();
             for node in nodes.iter().copied() {
@@ -182,6 +193,7 @@ impl<'a> Assessment<'a> {
             }
             counts.into_iter().min_by_key(|(_, counts)| Reverse(*counts)).map(|(obstacle, _)| obstacle)
         };
+
         let root = common.or_else(restricting).or_else(most_frequent)?;
         Some((root, having(intended, root)))
     }

@@ -431,8 +431,8 @@ impl Cause {
             }
             Self::AntiAffinity { topology_key, n_domains, replicas, holders, .. } => {
                 let unit = unit(topology_key);
-                let (taken, verb) =
-                    (counted(*n_domains, &unit), if *n_domains == 1 { "has" } else { "have" });
+                let taken = counted(*n_domains, &unit);
+                let verb = if *n_domains == 1 { "has" } else { "have" };
                 match replicas {
                     Some(n) => format!(
                         "Pod anti-affinity allows one replica per {unit}: there are {n} replicas, and {taken} already {verb} one"

@@ -39,8 +39,10 @@ impl Describer<'_> {
     }
 
     fn specific_cause(self, obstacle: &Obstacle, nodes: &Nodes<'_>, n_eligible: usize) -> Option<Cause> {
-        let (assessment, first) = (self.assessment, *nodes.first()?);
+        let assessment = self.assessment;
+        let first = *nodes.first()?;
         let set = assessment.node_set(nodes, n_eligible);
+
         match obstacle {
             Obstacle::Claim => volumes::unusable_claim(assessment.cluster.objects(), assessment.evaluation),
             Obstacle::OtherNode | Obstacle::Selector => {

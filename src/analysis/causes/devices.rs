@@ -27,11 +27,13 @@ struct Supply {
 /// Describes the claim that cannot be allocated on any of `nodes`. Returns `None` if each request could be satisfied
 /// on its own, so that a constraint between them is the cause.
 pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> Option<Cause> {
-    let (objects, pod) = (assessment.cluster.objects(), assessment.pod);
+    let objects = assessment.cluster.objects();
+    let pod = assessment.pod;
     if let Some(cause) = pod.spec.resource_claims.iter().find_map(|claim| missing_object(objects, pod, claim))
     {
         return Some(cause);
     }
+
     let mut holders: BTreeMap<DeviceId, Vec<NamespacedName>> = BTreeMap::new();
     for claim in objects.resource_claims.values() {
         for result in claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.results) {
@@ -39,6 +41,7 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
         }
     }
     let holders_of = |id: &DeviceId| holders.get(id).cloned().unwrap_or_default();
+
     let state = &assessment.evaluation.trace.filter_state;
     let mut supplies: BTreeMap<(NamespacedName, Str), Supply> = BTreeMap::new();
     for node in nodes {
@@ -47,9 +50,12 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
                 // The alternatives of `firstAvailable` are named `request/alternative`, and any one suffices.
                 let name = request.name.split('/').next().unwrap_or_default();
                 let supply = supplies.entry((claim.claim.clone(), name.into())).or_default();
+
                 if supply.requested == 0 || request.count < supply.requested {
-                    (supply.class, supply.requested) = (request.class, request.count.max(1));
+                    supply.class = request.class;
+                    supply.requested = request.count.max(1);
                 }
+
                 let n_free = request.devices.iter().filter(|it| it.is_usable).count();
                 supply.most_free = supply.most_free.max(n_free);
                 let taints = request.devices.iter().filter_map(|it| it.taint.as_ref());
@@ -58,6 +64,7 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
                 {
                     supply.taint = supply.taint.take().or_else(|| taints.next().cloned());
                 }
+
                 for device in request.devices.into_iter().filter(|it| it.is_on_node) {
                     let failed: Vec<_> =
                         device.selectors.iter().filter(|it| !matches!(it.verdict, Ok(true))).collect();
@@ -76,26 +83,29 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
             }
         }
     }
-    supplies.into_iter().find_map(
-        |((claim, _), Supply { class, requested, has_match, closest, most_free, holders, taint })| {
-            let problem = if !has_match {
-                DeviceProblem::NoMatch { class, selector: closest.map(|(_, it)| it) }
-            } else if usize::try_from(requested).is_ok_and(|requested| most_free < requested) {
-                match taint {
-                    Some(taint) => DeviceProblem::Tainted(Box::new(taint)),
-                    None => DeviceProblem::Exhausted {
-                        class,
-                        requested,
-                        most_free,
-                        holders: holders.into_iter().collect(),
-                    },
-                }
-            } else {
-                return None;
+
+    for ((claim, _), supply) in supplies {
+        let Supply { class, requested, has_match, closest, most_free, holders, taint } = supply;
+        if !has_match {
+            let problem =
+                DeviceProblem::NoMatch { class, selector: closest.map(|(_, expression)| expression) };
+            return Some(Cause::Devices { claim, problem });
+        }
+
+        if usize::try_from(requested).is_ok_and(|requested| most_free < requested) {
+            let problem = match taint {
+                Some(taint) => DeviceProblem::Tainted(Box::new(taint)),
+                None => DeviceProblem::Exhausted {
+                    class,
+                    requested,
+                    most_free,
+                    holders: holders.into_iter().collect(),
+                },
             };
-            Some(Cause::Devices { claim, problem })
-        },
-    )
+            return Some(Cause::Devices { claim, problem });
+        }
+    }
+    None
 }
 
 /// Describes the claim, template or class that an entry of `spec.resourceClaims` needs and that does not exist.
@@ -103,15 +113,18 @@ fn missing_object(objects: &ObjectStore, pod: &Pod, entry: &PodResourceClaim) ->
     let key = |name: &str| NamespacedName::new(pod.metadata.namespace.clone(), name);
     let status = pod.status.resource_claim_statuses.iter().find(|status| status.name == entry.name);
     let generated = status.and_then(|status| status.resource_claim_name.as_deref());
+
     let Some(claim) = entry.resource_claim_name.as_deref().or(generated).map(key) else {
         let template = entry.resource_claim_template_name.as_deref()?;
         let is_missing = !objects.resource_claim_templates.contains_key(&key(template));
         let problem = DeviceProblem::TemplateMissing(template.into());
         return is_missing.then(|| Cause::Devices { claim: key(&entry.name), problem });
     };
+
     let Some(object) = objects.resource_claims.get(&claim) else {
         return Some(Cause::Devices { claim, problem: DeviceProblem::ClaimMissing });
     };
+
     let mut classes = object.spec.devices.requests.iter().flat_map(|request| {
         let alternatives = request.first_available.iter().map(|it| &it.device_class_name);
         request.exactly.iter().map(|it| &it.device_class_name).chain(alternatives)

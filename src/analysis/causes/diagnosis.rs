@@ -228,6 +228,7 @@ pub fn diagnose_evaluated(
     evaluation: Option<&PodEvaluation>,
 ) -> Diagnosis {
     let mut diagnosis = without_evidence(cluster, pod, evaluation);
+
     if let DiagnosisOutcome::Blocked(cause) = &diagnosis.outcome {
         diagnosis.reports = pod_reports(cluster, pod, cause, &diagnosis.nodes);
         if autoscaling::is_about_nodes(pod, cause) {
@@ -237,6 +238,7 @@ pub fn diagnose_evaluated(
                 estimator.pools().iter().map(|it| (it.group.id(), it.members.clone())).collect();
         }
     }
+
     diagnosis.findings = findings(cluster, pod, &diagnosis);
     diagnosis
 }
@@ -249,6 +251,7 @@ fn without_evidence(
     if pod.is_terminal() {
         return Diagnosis::of(DiagnosisOutcome::Finished);
     }
+
     let mut diagnosis = match evaluation {
         _ if pod.is_assigned() => Diagnosis::of(DiagnosisOutcome::Bound { node: pod.spec.node_name.clone() }),
         Some(evaluation) => by_scheduler(cluster, pod, evaluation),
@@ -258,11 +261,16 @@ fn without_evidence(
         }
     };
     mark_unknown(cluster, pod, &mut diagnosis);
+
     if let Some(cause) = outside::find(cluster, pod) {
         let previous = diagnosis.replace_root(Cause::Outside(cause));
-        diagnosis.further.splice(..0, previous.filter(|_| evaluation.is_some()));
+        if evaluation.is_some() {
+            diagnosis.further.splice(..0, previous);
+        }
+
         // The scheduler does not attempt the pod, so it emits no message.
-        (diagnosis.message, diagnosis.preemption) = (None, None);
+        diagnosis.message = None;
+        diagnosis.preemption = None;
     }
     diagnosis
 }
@@ -271,6 +279,7 @@ fn without_evidence(
 fn by_scheduler(cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation) -> Diagnosis {
     let mut diagnosis = by_filters(cluster, evaluation);
     let fits = matches!(diagnosis.outcome, DiagnosisOutcome::Fits { .. });
+
     if let Some(block) = gang::find(cluster, pod, fits) {
         let next = block.unplaced.and_then(|(scheduler, member)| {
             let evaluation = scheduler.evaluate_fully(&member, None)?;
@@ -278,11 +287,15 @@ fn by_scheduler(cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation
         });
         let previous = diagnosis.replace_root(block.cause);
         diagnosis.further.splice(..0, previous.or(next));
-    } else if let Some(cause) =
-        if fits { held_by_plugin(cluster, pod) } else { preempting(cluster, pod, evaluation) }
-    {
+        return diagnosis;
+    }
+
+    let wait = if fits { held_by_plugin(cluster, pod) } else { preempting(cluster, pod, evaluation) };
+    if let Some(cause) = wait {
         diagnosis.outcome = DiagnosisOutcome::Blocked(cause);
-        (diagnosis.further, diagnosis.elsewhere, diagnosis.preemption) = (Vec::new(), Vec::new(), None);
+        diagnosis.further.clear();
+        diagnosis.elsewhere.clear();
+        diagnosis.preemption = None;
     }
     diagnosis
 }
@@ -327,13 +340,15 @@ fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Diagnosi
         volumes::unusable_claim(cluster.objects(), evaluation).is_some(),
     );
     let intent = intent_of(&assessment);
-    let root = assessment.root(&intent.nodes).filter(|_| evaluation.n_feasible == 0);
+    let root = if evaluation.n_feasible == 0 { assessment.root(&intent.nodes) } else { None };
+
     let message = match &trace.outcome {
         CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => {
             Some(message.clone())
         }
         _ => None,
     };
+
     let evidence = trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref());
     let preempted = evidence.and_then(|it| it.selected_candidate());
     let mut diagnosis = match (&trace.outcome, preempted, &root) {
@@ -351,6 +366,7 @@ fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Diagnosi
             Diagnosis::of(DiagnosisOutcome::Blocked(Cause::Plugin { plugin: "".into(), message }))
         }
     };
+
     diagnosis.funnel = Funnel::new(&assessment, &intent, root.map(|(obstacle, _)| obstacle));
     diagnosis.intended_nodes = names_of(&intent.nodes);
     diagnosis.message = message;
@@ -397,9 +413,8 @@ fn blocked<'s>(
     // The cause of a skew or an affinity already includes what blocks the pod on the other nodes.
     let has_others = !matches!(root, Obstacle::Skew | Obstacle::Affinity);
     for node in intent.nodes.iter().copied().filter(|node| has_others && !node.has(root)) {
-        if let Some(first) =
-            node.obstacles.first().filter(|_| is_too_small(root) || !node.obstacles.iter().any(is_too_small))
-        {
+        let is_relevant = is_too_small(root) || !node.obstacles.iter().any(is_too_small);
+        if is_relevant && let Some(first) = node.obstacles.first() {
             others.entry(first).or_default().push(node);
         }
     }
@@ -416,9 +431,11 @@ fn blocked<'s>(
         ..Diagnosis::of(DiagnosisOutcome::Blocked(cause))
     };
     count_too_small(&mut diagnosis, &intent.nodes);
+
     if let Some(cause) = terminating::find(assessment) {
         return Diagnosis { nodes: diagnosis.nodes, ..Diagnosis::of(DiagnosisOutcome::Blocked(cause)) };
     }
+
     match revision::find(describer) {
         Some(block) if block.is_root => {
             let previous = diagnosis.replace_root(block.cause);
@@ -428,7 +445,8 @@ fn blocked<'s>(
                 .elsewhere
                 .retain(|it| !matches!(it, Cause::AntiAffinity { .. } | Cause::HostPort { .. }));
             diagnosis.elsewhere.splice(..0, previous.filter(|it| is_separate || it.blocker().is_some()));
-            (diagnosis.further, diagnosis.preemption) = (Vec::new(), None);
+            diagnosis.further.clear();
+            diagnosis.preemption = None;
         }
         Some(block) => diagnosis.elsewhere.push(block.cause),
         None => {}
@@ -451,6 +469,7 @@ fn no_preemption(assessment: &Assessment<'_>, root: &Obstacle, nodes: &Nodes<'_>
     if is_virtual || !matches!(root, Obstacle::Insufficient(_) | Obstacle::PodLimit) {
         return None;
     }
+
     let priority = assessment.pod.priority();
     let mut others = nodes.iter().flat_map(|node| node.info.summarized_pods());
     if assessment.pod.spec.preemption_policy.as_deref() == Some("Never") {

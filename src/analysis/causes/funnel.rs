@@ -46,6 +46,7 @@ impl Funnel {
     pub(super) fn new(assessment: &Assessment<'_>, intent: &Intent<'_>, root: Option<&Obstacle>) -> Self {
         let set_aside: BTreeMap<&Str, &Obstacle> =
             intent.set_aside.iter().map(|(node, reason)| (node.info.name(), *reason)).collect();
+
         let mut rows: BTreeMap<&Obstacle, FunnelRow> = BTreeMap::new();
         let mut is_regrouped = false;
         for node in &assessment.nodes {
@@ -55,6 +56,7 @@ impl Funnel {
             let common = root.filter(|root| matches!(root, Obstacle::Claim | Obstacle::Selector));
             let Some(reason) = common.or(aside_for).or(root).or(node.obstacles.first()) else { continue };
             is_regrouped |= node.rejections.first().is_some_and(|first| first.plugin != reason.plugin());
+
             let row = rows.entry(reason).or_insert_with(|| FunnelRow {
                 reason: reason.clone(),
                 plugin: reason.plugin(),
@@ -71,6 +73,7 @@ impl Funnel {
             row.is_set_aside &= aside_for.is_some();
             row.n_fit_otherwise += usize::from(node.obstacles.len() == 1);
         }
+
         let mut rows: Vec<FunnelRow> = rows.into_values().collect();
         rows.sort_by_key(|row| (!row.is_set_aside, Some(&row.reason) == root, Reverse(row.nodes.len())));
         Self {

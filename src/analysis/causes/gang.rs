@@ -24,6 +24,7 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod, fits: bool) -> Option<G
     let name = pod.pod_group_name()?;
     let profile = cluster.scheduler.profiles().find(|it| it.profile_name == pod.spec.scheduler_name)?;
     profile.plugins.permit.iter().find(|plugin| plugin.name() == names::GANG_SCHEDULING)?;
+
     let group = NamespacedName::new(pod.metadata.namespace.clone(), name.clone());
     let pods = cluster.objects().pods_in(&pod.metadata.namespace);
     let members: Vec<&Arc<Pod>> = pods.filter(|other| other.pod_group_name() == Some(name)).collect();
@@ -31,6 +32,7 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod, fits: bool) -> Option<G
         Some(object) => Some(usize::try_from(object.gang_min_count()?).ok()?),
         None => None,
     };
+
     let cause = Cause::Gang { group, min_count, n_members: members.len() };
     let Some(min_count) = min_count.filter(|min_count| *min_count <= members.len()) else {
         return Some(GangBlock { cause, unplaced: None });
@@ -38,10 +40,13 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod, fits: bool) -> Option<G
     if !fits {
         return None;
     }
+
     let is_placed =
         |member: &Pod| member.is_assigned() || cluster.scheduler.waiting_pods().get(member.uid()).is_some();
     let mut n_placed = members.iter().filter(|member| is_placed(member)).count();
-    let (mut scheduler, mut unplaced) = (cluster.scheduler.clone(), None);
+    let mut scheduler = cluster.scheduler.clone();
+    let mut unplaced = None;
+
     for member in members.into_iter().filter(|member| !is_placed(member)) {
         if n_placed >= min_count {
             break;
@@ -56,5 +61,6 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod, fits: bool) -> Option<G
             unplaced.get_or_insert_with(|| Arc::clone(member));
         }
     }
+
     (n_placed < min_count).then(|| GangBlock { cause, unplaced: unplaced.map(|member| (scheduler, member)) })
 }

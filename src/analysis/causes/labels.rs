@@ -44,10 +44,12 @@ fn typo_distance(a: &str, b: &str) -> Option<usize> {
     if a.len().abs_diff(b.len()) > 3 || a.len() > MAX_NAME_LENGTH {
         return None;
     }
+
     let words = |name: &str| -> Vec<String> {
         name.split(|c: char| !c.is_alphanumeric()).map(str::to_lowercase).collect()
     };
-    let (a, b) = (words(a), words(b));
+    let a = words(a);
+    let b = words(b);
     if a.concat() == b.concat() {
         // The separators in `10-1-11` and `10-11-1` are significant.
         let numbers = |words: &[String]| -> Vec<String> {
@@ -56,9 +58,16 @@ fn typo_distance(a: &str, b: &str) -> Option<usize> {
         };
         return (numbers(&a) == numbers(&b)).then_some(0);
     }
+
+    // A typo is in exactly one word.
     let mut different = a.iter().zip(&b).filter(|(a, b)| a != b);
-    let (x, y) = different.next().filter(|_| a.len() == b.len() && different.next().is_none())?;
-    let (distance, length) = (strsim::osa_distance(x, y), x.len().max(y.len()));
+    let (x, y) = different.next()?;
+    if a.len() != b.len() || different.next().is_some() {
+        return None;
+    }
+
+    let distance = strsim::osa_distance(x, y);
+    let length = x.len().max(y.len());
     let has_digit = x.chars().chain(y.chars()).any(|c| c.is_ascii_digit());
     let is_size = x.trim_start_matches('x') == y.trim_start_matches('x');
     let starts_alike = x.chars().take(distance).eq(y.chars().take(distance));
@@ -155,7 +164,8 @@ fn is_satisfied(requirement: &NodeRequirement, node: &Compared<'_>) -> bool {
 
 fn first_unmet(all: &[&NodeRequirement], nodes: &[Compared<'_>]) -> Option<SelectorMismatch> {
     let describe = |unmet: &NodeRequirement, others: &[&NodeRequirement]| {
-        let (source, requirement) = (unmet.source, unmet.declared.clone());
+        let source = unmet.source;
+        let requirement = unmet.declared.clone();
         let left = nodes.iter().filter(|node| others.iter().all(|other| is_satisfied(other, node)));
         let left: Vec<&Node> = left.map(|it| it.node).collect();
         let values: BTreeSet<&Str> =
@@ -170,10 +180,13 @@ fn first_unmet(all: &[&NodeRequirement], nodes: &[Compared<'_>]) -> Option<Selec
             requirement,
         }
     };
+
     if let Some(unmet) = all.iter().find(|it| !nodes.iter().any(|node| is_satisfied(it, node))) {
         return Some(describe(unmet, &[]));
     }
-    let (mut left, mut narrowing) = (Vec::from_iter(nodes), Vec::new());
+
+    let mut left = Vec::from_iter(nodes);
+    let mut narrowing = Vec::new();
     for &next in all {
         let n_before = left.len();
         left.retain(|node| is_satisfied(next, node));
@@ -199,6 +212,7 @@ fn suggestion(
     if !matches!(&*unmet.operator, "In" | "Exists") {
         return None;
     }
+
     if values.is_empty() {
         let key = nearest_key(&unmet.key, nodes)?;
         // Only the presence of a role label matters, and distributions give it different values.
@@ -210,6 +224,7 @@ fn suggestion(
         let value = nodes.iter().filter_map(|node| node.metadata.labels.get(&key)).find(is_accepted)?.clone();
         return Some(LabelSuggestion { is_replacement: replacement(&unmet.key) == Some(&*key), key, value });
     }
+
     let existing = || values.iter().map(|value| &***value);
     // Generated host names differ in a letter or two, so a similar name is another node.
     let same_host = |wanted: &str| {
@@ -224,6 +239,7 @@ fn suggestion(
         "aarch64" => existing().find(|name| *name == "arm64"),
         _ => None,
     };
+
     let meant = |wanted: &str| match &*unmet.key {
         "kubernetes.io/hostname" => same_host(wanted),
         _ => nearest(wanted, existing()).or_else(|| alias(wanted)),

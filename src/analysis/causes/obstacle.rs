@@ -154,7 +154,9 @@ impl Classifier<'_> {
         let mut obstacles = Vec::new();
         for rejection in rejections {
             let n_before = obstacles.len();
-            let (plugin, status) = (rejection.plugin, &rejection.status);
+            let plugin = rejection.plugin;
+            let status = &rejection.status;
+
             if rejection.is_for_nominated {
                 let message =
                     format!("{}, counting the pods that are nominated to the node", status.message());
@@ -167,12 +169,14 @@ impl Classifier<'_> {
                 obstacles
                     .extend(status.reasons().iter().filter_map(|reason| self.obstacle(node, plugin, reason)));
             }
+
             if obstacles.len() == n_before {
                 let message = Some(status.message()).filter(|message| !message.is_empty());
                 obstacles
                     .push(Obstacle::Plugin(plugin, message.unwrap_or_else(|| status.code().to_string())));
             }
         }
+
         obstacles.sort();
         obstacles.dedup();
         obstacles
@@ -254,5 +258,8 @@ fn is_daemon(pod: &Pod) -> bool {
 /// Returns the node that the DaemonSet controller has created a pod for.
 pub(crate) fn daemon_node(pod: &Pod) -> Option<&str> {
     let field = required_terms(pod).first()?.match_fields.first()?;
-    field.values.first().filter(|_| controller_of(pod).0 == "DaemonSet").map(String::as_str)
+    if controller_of(pod).0 != "DaemonSet" {
+        return None;
+    }
+    field.values.first().map(String::as_str)
 }

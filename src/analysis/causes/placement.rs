@@ -39,10 +39,12 @@ fn selected<'s>(assessment: &'s Assessment<'_>, term: &AffinityTerm) -> Vec<(&'s
     let snapshot = &assessment.evaluation.trace.snapshot;
     let drops_selector = assessment.evaluation.trace.gates.has(Behavior::NamespaceSelectorFix);
     let term = term.clone().with_selected_namespaces(assessment.cluster.objects(), drops_selector);
+
     let candidates = snapshot.pods().candidates_of(&term).into_iter();
     let classes = candidates.filter(|it| term.matches(it.key().namespace(), it.key().labels(), &NO_LABELS));
     let positions: BTreeSet<usize> =
         classes.flat_map(|class| class.nodes()).map(|(position, _)| position).collect();
+
     let mut found = Vec::new();
     for node in positions.into_iter().filter_map(|position| snapshot.list().get(position)) {
         let Some(domain) = node.node().and_then(|node| node.label(term.topology_key())) else { continue };
@@ -66,12 +68,14 @@ pub(super) fn anti_affinity(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
         let n_domains = pods.iter().map(|(_, domain)| *domain).collect::<BTreeSet<_>>().len();
         let holders = assessment.cluster.holders(assessment.pod, pods.into_iter().map(|(pod, _)| (pod, 1)));
         let first = holders.first()?;
+
         let n_pods = || assessment.cluster.pods_of(&first.workload).len();
         let declared =
             assessment.cluster.declared_workload(assessment.pod, true).and_then(|it| it.replicas());
         let replicas = (holders.len() == 1 && first.is_own).then(|| {
             declared.and_then(|n| usize::try_from(n).ok()).filter(|n| *n > n_domains).unwrap_or_else(n_pods)
         });
+
         Some(Cause::AntiAffinity {
             term: index,
             topology_key: term.topology_key().clone(),
@@ -100,6 +104,7 @@ pub(super) fn existing_anti_affinity(assessment: &Assessment<'_>, nodes: &Nodes<
             }
         }
     }
+
     let topology_key = found.first()?.0.clone();
     let pods = found.iter().filter(|(key, _)| **key == topology_key).map(|(_, other)| (&*other.pod, 1));
     let holders = assessment.cluster.holders(assessment.pod, pods);
@@ -117,6 +122,7 @@ pub(super) fn affinity(
     if let Some(term) = terms.iter().find(|term| domains_of(nodes, term.topology_key()).is_empty()) {
         return Some(label_missing(assessment, term.topology_key(), set));
     }
+
     let first = nodes.first()?.node;
     let unmet = terms.iter().enumerate().filter_map(|(index, term)| {
         let pods = selected(assessment, term);
@@ -124,9 +130,11 @@ pub(super) fn affinity(
         (!is_satisfied).then_some((index, term, pods))
     });
     let (index, term, pods) = unmet.min_by_key(|(.., pods)| !pods.is_empty())?;
+
     let declared = assessment.pod.spec.affinity.as_ref()?.pod_affinity.as_ref()?.required.get(index)?;
     let selector = Selector::from_label_selector(declared.label_selector.as_ref()).ok()?;
     let topology_key = term.topology_key().clone();
+
     let domains: BTreeSet<&str> = pods.into_iter().map(|(_, domain)| domain).collect();
     let targets = if domains.is_empty() {
         let others =
@@ -150,6 +158,7 @@ pub(super) fn affinity(
         let blocker = blocker(near);
         AffinityTargets::Blocked { domains: domains.into_iter().map(Str::from).collect(), blocker }
     };
+
     Some(Cause::PodAffinity { term: index, selector: selector_text(&selector), topology_key, targets })
 }
 
@@ -182,6 +191,7 @@ pub(super) fn spread(
     if violated.domain.is_none() {
         return Some(label_missing(assessment, key, set));
     }
+
     let mut constraints = assessment.pod.spec.topology_spread_constraints.iter();
     let declared =
         constraints.find(|it| *it.topology_key == **key && it.when_unsatisfiable == "DoNotSchedule");
@@ -195,10 +205,11 @@ pub(super) fn spread(
         let has_labels = spreads.iter().all(|spread| node.node.label(&spread.key).is_some());
         let is_counted =
             has_labels && (is_selected || ignores_affinity) && !(honors_taints && is_tainted(node));
-        if let Some(domain) = node.node.label(key).filter(|_| is_counted) {
+        if is_counted && let Some(domain) = node.node.label(key) {
             members.entry(domain).or_default().push(node);
         }
     }
+
     let counts: BTreeMap<&str, i64> = violated.domains.iter().map(|(domain, n)| (&**domain, *n)).collect();
     let count = |domain: &str| counts.get(domain).copied().unwrap_or_default();
     let mut domains: Vec<(Str, i64)> =
@@ -211,6 +222,7 @@ pub(super) fn spread(
     let allowed: Vec<Str> = members.keys().copied().map(Str::from).collect();
     let mut nodes: Vec<&Candidate<'_>> = members.into_values().flatten().collect();
     nodes.sort_by(|a, b| a.info.name().cmp(b.info.name()));
+
     let reason = match blocker(nodes) {
         _ if allowed.is_empty() => SkewReason::MinDomains(*min_domains),
         Some(blocker) if is_all_tainted => SkewReason::TaintedDomains { domains: allowed, blocker },

@@ -39,15 +39,18 @@ pub(super) fn not_advertised(assessment: &Assessment<'_>, resource: &Str, nodes:
         node.node.status.allocatable.contains_key(resource)
             || node.node.status.capacity.contains_key(resource)
     };
+
     // A device plugin renames its resource when devices are shared or partitioned, as in `nvidia.com/gpu.shared`.
     let of_vendor = || {
         let own = device_family(resource)?;
         advertised.iter().copied().find(|name| device_family(name) == Some(own))
     };
-    let similar = nearest(resource, advertised.iter().copied()).or_else(of_vendor);
+    let similar =
+        if is_elsewhere { None } else { nearest(resource, advertised.iter().copied()).or_else(of_vendor) };
+
     Cause::ResourceNotAdvertised {
         resource: resource.clone(),
-        nearest: similar.filter(|_| !is_elsewhere).map(Str::from),
+        nearest: similar.map(Str::from),
         zero_on: nodes.iter().filter(is_listed).map(|node| node.info.name().clone()).collect(),
         is_elsewhere,
     }
@@ -72,6 +75,7 @@ pub(super) fn too_large(
     });
     let (node, Demand { requested, allocatable, .. }, daemon_overhead) =
         sizes.min_by_key(|(_, demand, overhead)| Reverse(demand.allocatable.saturating_sub(*overhead)))?;
+
     let requester = requester(assessment, resource);
     Some(Cause::TooLarge(Oversize {
         nodes: set,
@@ -92,6 +96,7 @@ fn probably_meant(resource: &str, amount: i64, allocatable: i64) -> Option<Strin
     if amount / 4 < allocatable {
         return None;
     }
+
     match resource {
         CPU => {
             let millicores = [1000 * MI, 1_000_000_000, 1000].into_iter().find_map(in_units)?;
@@ -116,9 +121,11 @@ pub(super) fn shortage(
     let mut by_free: Vec<_> =
         nodes.iter().filter_map(|node| Some((node, node.shortage(resource)?))).collect();
     by_free.sort_by_key(|(_, demand)| Reverse(free(demand)));
+
     let n_listed = if matches!(&**resource, CPU | MEMORY) { MAX_HOLDER_NODES } else { usize::MAX };
     let pods = by_free.iter().take(n_listed).flat_map(|(node, _)| node.info.pods());
     let held = pods.map(|it| (&*it.pod, amount_of(&it.resources.requests, resource))).filter(|(_, n)| *n > 0);
+
     let (best, demand) = by_free.first()?;
     let shortage = Shortage {
         nodes: set,
@@ -131,6 +138,7 @@ pub(super) fn shortage(
         holders: assessment.cluster.holders(assessment.pod, held),
         n_too_small: 0,
     };
+
     Some(if shortage.total_free >= shortage.requested {
         Cause::Fragmented(shortage)
     } else {
@@ -146,6 +154,7 @@ fn requester(assessment: &Assessment<'_>, resource: &str) -> Requester {
     };
     let part =
         |kind, amount| Requester { kind, name: "".into(), amount, is_alone: false, is_from_limit: false };
+
     let template = assessment.cluster.declared_workload(assessment.pod, false).map(|it| &it.template().spec);
     let of_container = |container: &Container, kind| {
         let declared = template
@@ -156,6 +165,7 @@ fn requester(assessment: &Assessment<'_>, resource: &str) -> Requester {
                 spec.containers.len() + spec.init_containers.len() > 1 && INJECTED.contains(&&*container.name)
             }
         };
+
         let is_from_limit = declared.flatten().is_some_and(|it| {
             !it.resources.requests.contains_key(resource) && it.resources.limits.contains_key(resource)
         });
@@ -166,6 +176,7 @@ fn requester(assessment: &Assessment<'_>, resource: &str) -> Requester {
             ..part(kind, amount(&container.resources.requests))
         }
     };
+
     let mut parts = match spec.resources.as_ref().map(|it| amount(&it.requests)).filter(|n| *n > 0) {
         Some(amount) => vec![part(RequesterKind::Pod, amount)],
         None => {
@@ -176,6 +187,7 @@ fn requester(assessment: &Assessment<'_>, resource: &str) -> Requester {
         }
     };
     parts.push(part(RequesterKind::Overhead, amount(&spec.overhead)));
+
     let is_alone = parts.iter().filter(|part| part.amount > 0).count() <= 1;
     let largest = parts.into_iter().min_by_key(|part| Reverse(part.amount));
     Requester { is_alone, ..largest.unwrap_or_else(|| part(RequesterKind::Pod, 0)) }

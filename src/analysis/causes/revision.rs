@@ -21,9 +21,15 @@ pub(super) struct RevisionBlock {
 /// Evaluates the pod without the running pods of older revisions, and returns the cause if it then fits.
 pub(super) fn find(describer: Describer<'_>) -> Option<RevisionBlock> {
     let assessment = describer.assessment;
-    let (cluster, pod) = (assessment.cluster, assessment.pod);
+    let cluster = assessment.cluster;
+    let pod = assessment.pod;
+
     // A StatefulSet deletes a pod before it creates the replacement.
-    let revision = revision_of(pod).filter(|_| controller_of(pod).0 != "StatefulSet")?;
+    if controller_of(pod).0 == "StatefulSet" {
+        return None;
+    }
+
+    let revision = revision_of(pod)?;
     let workload = cluster.replica_owner(pod);
     let mut old = cluster.pods_of(&workload);
     old.retain(|other| {
@@ -31,6 +37,7 @@ pub(super) fn find(describer: Describer<'_>) -> Option<RevisionBlock> {
             && revision_of(other).is_some_and(|it| it != revision)
             && !is_newer(cluster, other, pod)
     });
+
     let node = assessment.node_without(&old)?;
     let is_deadlock = keeps_all_old_pods(cluster, pod);
     let (conflict, is_root) = match describer.cause(node.obstacles.first()?, &[node], 1) {
@@ -50,6 +57,7 @@ pub(super) fn find(describer: Describer<'_>) -> Option<RevisionBlock> {
         }
         _ => return None,
     };
+
     if controller_of(pod).0 == "DaemonSet" {
         old.retain(|other| other.spec.node_name == *node.info.name());
     }

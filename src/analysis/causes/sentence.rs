@@ -61,7 +61,8 @@ impl Wording {
 
     /// Names the nodes as the object of a sentence.
     pub(super) fn nodes(self, nodes: &NodeSet) -> String {
-        let (n, eligible) = (nodes.names.len(), nodes.n_eligible);
+        let n = nodes.names.len();
+        let eligible = nodes.n_eligible;
         let kind = if eligible == nodes.n_total || self.is_nested { "nodes" } else { "eligible nodes" };
         match nodes.names.as_slice() {
             [only] => format!("node {only}"),
@@ -87,6 +88,7 @@ impl Wording {
             ("In", [value]) => format!("{}={value}", it.key),
             _ => describe(it),
         };
+
         let field = match (source, requirement.values.as_slice()) {
             (SelectorSource::Field, [node]) if requirement.operator == "In" && !self.is_nested => {
                 return format!("The pod requires node {node}, which is not in the cluster");
@@ -94,9 +96,11 @@ impl Wording {
             (SelectorSource::NodeSelector, _) => "nodeSelector",
             _ => "Node affinity",
         };
+
         let others: Vec<String> = together_with.iter().map(show).collect();
         let with =
             if others.is_empty() { String::new() } else { format!(" with {}", listed(&others, MAX_NAMES)) };
+
         let hint = match suggestion {
             Some(it) if it.is_replacement => format!(" (the label is deprecated; nodes have {})", it.key),
             Some(it) if *it.key == *requirement.key => did_you_mean(Some(&it.value)),
@@ -107,6 +111,7 @@ impl Wording {
                 format!(" (found: {})", first_and_more(existing_values.iter().map(|it| format!("{it:?}")), 5))
             }
         };
+
         let origin = match author {
             SelectorAuthor::User | SelectorAuthor::DaemonSetController => String::new(),
             SelectorAuthor::Namespace(annotation) => {
@@ -114,6 +119,7 @@ impl Wording {
             }
             SelectorAuthor::Admission => self.aside("it is not in the pod template, so admission added it"),
         };
+
         format!("{field} {} matches no node{with}{hint}{origin}", show(requirement))
     }
 
@@ -128,6 +134,7 @@ impl Wording {
         let Some(NodeCondition { type_, status, reason, message, .. }) = condition else {
             return format!("{state} (taint {})", taint.key);
         };
+
         let node = nodes.names.first().map_or("", |name| name);
         if *status == if type_ == "Ready" { "True" } else { "False" } {
             let subject = self.subject(nodes, "has", "have");
@@ -137,6 +144,7 @@ impl Wording {
                 self.aside("check kube-controller-manager, which removes it")
             );
         }
+
         let detail = [message, reason].into_iter().find(|text| !text.is_empty());
         let detail = detail.map_or_else(|| format!("{type_}={status}"), |text| quoted(text));
         if nodes.names.len() == 1 {
@@ -149,6 +157,7 @@ impl Wording {
     pub(super) fn taint(self, nodes: &NodeSet, taint: &Taint, near_toleration: Option<&str>) -> String {
         let subject = self.subject(nodes, "has", "have");
         let known = known_taint(taint);
+
         match (known.filter(|known| known.class.is_lifecycle()), near_toleration) {
             (Some(known), _) => {
                 format!(
@@ -187,12 +196,14 @@ impl Wording {
         let offered = offered.max(0);
         let scale = Scale::of(resource, &[it.requested, offered]);
         let [requested, offered] = [it.requested, offered].map(|amount| scale.show(amount));
+
         let largest = match nodes.names.len() {
             1 => format!("node {node}"),
             n if n < nodes.n_eligible || self.is_nested => "the largest of them".to_owned(),
             _ if nodes.n_eligible == nodes.n_total => "the largest node".to_owned(),
             _ => "the largest eligible node".to_owned(),
         };
+
         format!(
             "{}: requests {requested}{}, {largest} has {offered}{after}{}",
             self.insufficient(resource, nodes),
@@ -206,6 +217,7 @@ impl Wording {
         let scale = Scale::of(resource, &[it.requested, it.most_free]);
         let [requested, most, total] =
             [it.requested, it.most_free, it.total_free].map(|amount| scale.show(amount));
+
         let is_device = resource.contains('/');
         let free = match (nodes.names.len(), it.most_free) {
             (1, 0) => format!("node {node} has none free"),
@@ -216,6 +228,7 @@ impl Wording {
             }
             (n, _) => format!("at most {most} is free on any of {n} nodes"),
         };
+
         let holders =
             it.holders.iter().map(|holder| format!("{} ({})", namespaced(holder), scale.show(holder.amount)));
         let held = if (is_device || nodes.names.len() == 1) && !it.holders.is_empty() {
@@ -223,12 +236,14 @@ impl Wording {
         } else {
             String::new()
         };
+
         let by = requested_by(resource, &it.requester, scale);
         let too_small = match it.n_too_small {
             0 => String::new(),
             1 => self.aside("1 other node is too small even if drained"),
             n => self.aside(&format!("{n} other nodes are too small even if drained")),
         };
+
         format!("{}: requests {requested}{by}, {free}{held}{too_small}", self.insufficient(resource, nodes))
     }
 }
@@ -276,6 +291,7 @@ pub(super) fn spread(wording: Wording, skew: &Skew) -> String {
     let unit = unit(topology_key);
     let counts = first_and_more(domains.iter().map(|(domain, n)| format!("{domain}: {n}")), 4);
     let start = format!("Topology spread (maxSkew {max_skew}; pods in {counts})");
+
     match reason {
         SkewReason::MinDomains(min) => {
             format!(
@@ -318,6 +334,7 @@ pub(super) fn old_revision(
             format!("an old pod uses the ReadWriteOncePod claim {}", claim.name)
         }
     };
+
     let end = if is_deadlock { ", and maxUnavailable is 0, so no old pod is removed first" } else { "" };
     format!("The rollout of {workload} is blocked by its old revision: {how}{end}")
 }
@@ -327,6 +344,7 @@ pub(super) fn claim_problem(problem: &ClaimProblem) -> String {
         [] => " (there is no StorageClass)".to_owned(),
         _ => format!(" (found: {})", first_and_more(existing.iter(), MAX_NAMES)),
     };
+
     match problem {
         ClaimProblem::Missing { nearest } => format!("does not exist{}", did_you_mean(nearest.as_ref())),
         ClaimProblem::Terminating => "is being deleted".to_owned(),

@@ -66,27 +66,31 @@ impl<'a> ClusterState<'a> {
         let Some(controller) = pod.metadata.controller().filter(|owner| owner.kind != "Node") else {
             return named("Pod", &pod.metadata.name);
         };
+
         if controller.kind == "ReplicaSet" {
             if let Some(Owner::Workload(parent)) = self.workloads.owners(pod).get(1).copied() {
                 return named(parent.workload.kind_name(), &parent.workload.metadata.name);
             }
+
             let key = NamespacedName::new(namespace.clone(), controller.name.as_str());
             if let Some(top) = self.objects().replica_sets.get(&key).and_then(|set| set.metadata.controller())
             {
                 return named(&top.kind, &top.name);
             }
+
             for (label, kind) in
                 [("pod-template-hash", "Deployment"), ("rollouts-pod-template-hash", "Rollout")]
             {
-                let hash =
-                    pod.metadata.labels.get(label).filter(|_| self.declared_workload(pod, false).is_none());
+                let hash = pod.metadata.labels.get(label);
                 if let Some(name) =
                     hash.and_then(|hash| controller.name.strip_suffix(&**hash)?.strip_suffix('-'))
+                    && self.declared_workload(pod, false).is_none()
                 {
                     return named(kind, name);
                 }
             }
         }
+
         named(&controller.kind, &controller.name)
     }
 
@@ -145,11 +149,13 @@ impl<'a> ClusterState<'a> {
         for (pod, amount) in pods {
             groups.entry((&pod.metadata.namespace, controller_of(pod))).or_default().push((pod, amount));
         }
+
         // The runs of a CronJob belong together.
         let owner = |pod: &Pod| {
             if controller_of(pod).0 == "Job" { self.workload_of(pod) } else { self.replica_owner(pod) }
         };
         let own = owner(own);
+
         let mut holders: BTreeMap<WorkloadName, Holder> = BTreeMap::new();
         for group in groups.into_values() {
             let Some((first, _)) = group.first() else { continue };
@@ -164,8 +170,11 @@ impl<'a> ClusterState<'a> {
                 holder.amount = holder.amount.saturating_add(amount);
             }
         }
+
         let mut holders: Vec<Holder> = holders.into_values().collect();
-        holders.iter_mut().for_each(|holder| holder.pods.sort());
+        for holder in &mut holders {
+            holder.pods.sort();
+        }
         holders.sort_by_key(|holder| std::cmp::Reverse(holder.amount));
         holders
     }

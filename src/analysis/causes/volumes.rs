@@ -59,9 +59,11 @@ fn why_unbound(objects: &ObjectStore, claim: &PersistentVolumeClaim) -> ClaimPro
     classes
         .sort_by_key(|it| it.metadata.annotations.get(DEFAULT_CLASS).is_none_or(|value| &**value != "true"));
     let existing: Vec<Str> = classes.iter().map(|it| it.metadata.name.clone()).collect();
+
     // A class name without a StorageClass is valid for volumes that an administrator creates.
     let is_static = !claim.spec.volume_name.is_empty()
         || objects.persistent_volumes.values().any(|it| *it.class() == class && it.status.phase != "Bound");
+
     match classes.iter().find(|it| it.metadata.name == class) {
         Some(found) if &*found.provisioner != NO_PROVISIONER && claim.spec.volume_name.is_empty() => {
             let provisioner = provisioner_of(objects, claim).unwrap_or_else(|| found.provisioner.clone());
@@ -89,6 +91,7 @@ fn no_volume(
     let Ok(requirements) = ClaimRequirements::new(claim) else {
         return ClaimProblem::NoVolume { class, closest: None };
     };
+
     let mismatch = |volume: &PersistentVolume| {
         let is_in_class = *volume.class() == class;
         Some(match requirements.check(volume) {
@@ -112,6 +115,7 @@ fn no_volume(
             Err(_) => return None,
         })
     };
+
     let named = &claim.spec.volume_name;
     let volumes = objects.persistent_volumes.values().filter(|it| named.is_empty() || it.name() == named);
     let closest = volumes.filter_map(|volume| Some((mismatch(volume)?, volume.name()))).min();
@@ -166,11 +170,15 @@ pub(super) fn attach_limit(assessment: &Assessment<'_>, nodes: &Nodes<'_>, set: 
         let migrated = InTreePlugin::of_persistent(volume).map(|plugin| Str::from(plugin.driver()));
         volume.spec.csi.as_ref().map(|csi| csi.driver.clone()).or(migrated)
     };
+
     let used: Vec<Str> = claim_keys(assessment.pod).filter_map(driver_of).collect();
     let csi_node = objects.csi_nodes.get(&NamespacedName::cluster(nodes.first()?.info.name().clone()))?;
     let drivers = csi_node.spec.drivers.iter().filter(|driver| used.contains(&driver.name));
     let mut limits = drivers.filter_map(|driver| Some((&driver.name, driver.allocatable.as_ref()?.count?)));
-    let (driver, limit) = limits.next().filter(|_| limits.next().is_none())?;
+    let (driver, limit) = limits.next()?;
+    if limits.next().is_some() {
+        return None;
+    }
     Some(Cause::AttachLimit { nodes: set, driver: driver.clone(), limit: limit.into() })
 }
 
@@ -179,6 +187,7 @@ pub(super) fn locations(assessment: &Assessment<'_>) -> Vec<(VolumeLocation, Vec
     let objects = assessment.cluster.objects();
     let zones =
         |node: &Node| explain_zones(&assessment.evaluation.trace.filter_state, node).unwrap_or_default();
+
     let locate = |claim: NamespacedName| {
         let volume = volume_of(objects, objects.persistent_volume_claims.get(&claim)?)?;
         let required = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
@@ -187,8 +196,9 @@ pub(super) fn locations(assessment: &Assessment<'_>) -> Vec<(VolumeLocation, Vec
             |node: &Node| zones(node).into_iter().find(|it| it.claim == claim && !it.is_admitted);
         let is_selected = |node: &Node| selector.as_ref().is_none_or(|it| it.matches(node));
         let all = || assessment.nodes.iter().map(|it| it.node);
-        let (key, values) = match required.filter(|_| !all().all(is_selected)) {
-            Some(required) => {
+
+        let (key, values) = match required {
+            Some(required) if !all().all(is_selected) => {
                 let expressions =
                     || required.node_selector_terms.iter().flat_map(|term| &term.match_expressions);
                 let accepting = || expressions().filter(|it| it.operator == "In");
@@ -197,11 +207,13 @@ pub(super) fn locations(assessment: &Assessment<'_>) -> Vec<(VolumeLocation, Vec
                 let values = accepting().filter(|it| it.key == *key).flat_map(|it| it.values.clone());
                 (Str::from(key.as_str()), values.collect::<Vec<String>>())
             }
-            None => all().find_map(wrong_zone).map(|zone| (Str::from(zone.key), zone.wanted))?,
+            _ => all().find_map(wrong_zone).map(|zone| (Str::from(zone.key), zone.wanted))?,
         };
+
         let accessible = all().filter(|node| is_selected(node) && wrong_zone(node).is_none());
         let accessible: Vec<Str> = accessible.map(|node| node.name().clone()).collect();
         let values: Vec<Str> = values.into_iter().map(Str::from).collect();
+
         let is_key_unused = all().all(|node| node.label(&key).is_none());
         let unlabeled = all().filter(|node| {
             node.label(&key).is_none()
@@ -213,5 +225,6 @@ pub(super) fn locations(assessment: &Assessment<'_>) -> Vec<(VolumeLocation, Vec
             accessible,
         ))
     };
+
     claim_keys(assessment.pod).filter_map(locate).collect()
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use schedscope_api::{Str, Time};
 use schedscope_scheduler::framework::ClusterEvent;
-use schedscope_scheduler::pod_log::{Attempt, AttemptTrigger, NodeVerdicts, PodLog, VerdictClass};
+use schedscope_scheduler::pod_log::{Attempt, AttemptTrigger, NodeVerdicts, PodLog, PodMove, VerdictClass};
 use schedscope_scheduler::trace::{CycleOutcome, PoppedFrom};
 use schedscope_scheduler::view::View;
 use schedscope_scheduler::{HintResult, PluginHint, QueueMove, QueueName, QueueingStrategy};
@@ -44,22 +44,20 @@ pub fn since_last_attempt(view: &View, log: &PodLog) -> Vec<EventLine> {
             QueueMove::HintsEvaluated { event, object, in_flight, answers, strategy, .. } => {
                 let has_moved = *strategy != QueueingStrategy::Skip;
                 // The next entry holds the destination queue.
-                let to = has_moved
-                    .then(|| {
-                        moves.next_if(|next| match &next.entry {
-                            QueueMove::Entered { event: by, queue, .. } => {
-                                (by == event || *by == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE)
-                                    && *queue != QueueName::Unschedulable
-                            }
-                            QueueMove::HintsEvaluated { .. } => false,
-                        })
-                    })
-                    .flatten();
+                let is_destination = |next: &&PodMove| match &next.entry {
+                    QueueMove::Entered { event: by, queue, .. } => {
+                        (by == event || *by == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE)
+                            && *queue != QueueName::Unschedulable
+                    }
+                    QueueMove::HintsEvaluated { .. } => false,
+                };
+                let to = if has_moved { moves.next_if(is_destination) } else { None };
                 let to = match to.map(|to| &to.entry) {
                     Some(QueueMove::Entered { queue, .. }) => format!("moved to {}", queue.label()),
                     _ if has_moved => "requeued".to_owned(),
                     _ => "stayed".to_owned(),
                 };
+
                 let times =
                     if moved.times > 1 { format!(" {} times, last", moved.times) } else { String::new() };
                 let object = object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();
@@ -115,6 +113,7 @@ pub fn triggered_by(trigger: &AttemptTrigger) -> String {
     if event == ClusterEvent::UNSCHEDULABLE_TIMEOUT {
         return "the unschedulablePods timeout".to_owned();
     }
+
     let object = trigger.object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();
     let plugins: Vec<&str> = trigger
         .answers
@@ -204,6 +203,7 @@ fn differences(before: &Attempt, after: &Attempt) -> Vec<AttemptDifference> {
             _ => format!("the verdicts of cycle {} are not available", missing.number),
         })];
     };
+
     let mut unmatched: BTreeMap<&Str, &VerdictClass> = earlier.iter().collect();
     let mut changed: BTreeMap<(&VerdictClass, &VerdictClass), Vec<&Str>> = BTreeMap::new();
     let mut added = Vec::new();
@@ -214,6 +214,7 @@ fn differences(before: &Attempt, after: &Attempt) -> Vec<AttemptDifference> {
             Some(from) => changed.entry((from, to)).or_default().push(node),
         }
     }
+
     let mut changed: Vec<_> = changed.into_iter().collect();
     changed.sort_by_key(|((_, to), nodes)| (**to != VerdictClass::Feasible, std::cmp::Reverse(nodes.len())));
     let list = |nodes: &[&Str]| format!("{}: {}", counted(nodes.len(), "node"), listed(nodes, N_NODES_NAMED));
@@ -222,11 +223,13 @@ fn differences(before: &Attempt, after: &Attempt) -> Vec<AttemptDifference> {
         is_now_feasible: *to == VerdictClass::Feasible,
     });
     let mut lines: Vec<AttemptDifference> = changed.collect();
+
     if !added.is_empty() {
         // List new nodes with their verdicts, because those affect the outcome.
         let added = added.iter().map(|(node, class)| format!("{node} {}", verdict(class)));
         lines.push(other(format!("new: {}", first_and_more(added, N_NODES_NAMED))));
     }
+
     let removed: Vec<&Str> =
         earlier.iter().map(|(node, _)| node).filter(|node| unmatched.contains_key(node)).collect();
     if !removed.is_empty() {

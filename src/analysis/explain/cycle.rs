@@ -26,6 +26,7 @@ pub enum DecisionMode {
 pub fn cycle_status_line(trace: &CycleTrace, decision: DecisionMode) -> String {
     let is_predicted = decision == DecisionMode::Predicted;
     let bound = if is_predicted { "would bind" } else { "bound" };
+
     match &trace.outcome {
         CycleOutcome::InProgress => progress_text(trace),
         CycleOutcome::Tried { node } if trace.pod_info.pod.pod_group_name().is_none() => {
@@ -83,12 +84,14 @@ fn progress_text(trace: &CycleTrace) -> String {
             (None, None) => String::from("no node nominated"),
         };
     }
+
     if trace.score.is_some() {
         return leader(trace);
     }
     if let Some(filter) = &trace.filter {
         return filtered(trace, filter);
     }
+
     let n_nodes = counted(trace.nodes().len(), "node");
     let Some(verdicts) = &trace.pre_filter else {
         let after = human_duration(trace.queued_for);
@@ -99,6 +102,7 @@ fn progress_text(trace: &CycleTrace) -> String {
     {
         return format!("{} rejects the pod: {}", rejection.plugin, rejection.status.message());
     }
+
     let narrowing =
         verdicts.iter().filter_map(|verdict| Some((verdict.plugin, verdict.node_names.as_ref()?)));
     match narrowing.min_by_key(|(_, names)| names.len()) {
@@ -223,6 +227,7 @@ pub fn preemption(evidence: &PreemptionEvidence) -> String {
             (n, _) => format!("preemption found {} and selected none", counted(n, "candidate")),
         };
     };
+
     let candidate = evidence.selected_candidate();
     let cost = candidate.map_or_else(String::new, |candidate| format!(" costs {}", victims(candidate)));
     let by = match evidence.criterion {
@@ -253,18 +258,22 @@ pub fn victims(candidate: &Candidate) -> String {
 
 /// Returns the next phase, or `None` if the outcome is final.
 pub fn next_phase(trace: &CycleTrace) -> Option<Phase> {
-    trace.next.filter(|_| !trace.outcome.is_final())
+    if trace.outcome.is_final() { None } else { trace.next }
 }
 
 /// Returns each plugin's weighted score difference between the selected node and the runner-up, largest
 /// first. Empty unless a node won by its total score.
 pub fn margins(trace: &CycleTrace) -> Vec<(&'static str, i64)> {
-    let (Some(score), Some(selection)) = (&trace.score, &trace.selection) else { return Vec::new() };
-    let wins = selection.reason == SelectionReason::HighestTotal;
-    let Some((runner_up, _)) = selection.runner_up.as_ref().filter(|_| wins) else { return Vec::new() };
-    let (Some(winner), Some(second)) = (score.position(&selection.host), score.position(runner_up)) else {
+    let Some(score) = &trace.score else { return Vec::new() };
+    let Some(selection) = &trace.selection else { return Vec::new() };
+    if selection.reason != SelectionReason::HighestTotal {
         return Vec::new();
-    };
+    }
+
+    let Some((runner_up, _)) = &selection.runner_up else { return Vec::new() };
+    let Some(winner) = score.position(&selection.host) else { return Vec::new() };
+    let Some(second) = score.position(runner_up) else { return Vec::new() };
+
     let mut margins: Vec<(&'static str, i64)> = score
         .scores
         .plugins

@@ -141,12 +141,14 @@ fn request(evidence: &RequestEvidence) -> RequestEvaluation {
         evidence.class,
         counted(evidence.devices.len(), "device"),
     );
+
     let first = evidence.devices.first();
     let selectors = first.map_or(&[][..], |device| device.selectors.as_slice()).iter().zip('a'..='z');
     let selectors = selectors.map(|(selector, letter)| {
         let source = if selector.is_from_class { "class" } else { "request" };
         (letter, format!("{} ({source})", selector.expression))
     });
+
     let mut devices: Vec<&DeviceEvidence> = evidence.devices.iter().collect();
     devices.sort_by_key(|device| !device.is_usable);
     let n_more = devices.len().saturating_sub(DEVICES_LISTED);
@@ -170,6 +172,7 @@ fn device(evidence: &DeviceEvidence) -> DeviceEvaluation {
         verdicts.push(format!("{letter} {verdict}"));
         why_not.extend(reason);
     }
+
     let holders: Vec<String> = evidence.holders.iter().map(|claim| format!("claim {claim}")).collect();
     if !evidence.is_on_node {
         why_not.push("it is not on this node".to_owned());
@@ -180,6 +183,7 @@ fn device(evidence: &DeviceEvidence) -> DeviceEvaluation {
             holders => format!("allocated to {}", listed(holders, N_HOLDERS)),
         });
     }
+
     if let Some(taint) = &evidence.taint {
         why_not.push(format!("taint {taint} is not tolerated"));
     }
@@ -197,6 +201,7 @@ fn device(evidence: &DeviceEvidence) -> DeviceEvaluation {
             holders => format!("insufficient capacity, shared with {}", listed(holders, N_HOLDERS)),
         });
     }
+
     DeviceEvaluation {
         device: evidence.id.to_string(),
         is_usable: evidence.is_usable,

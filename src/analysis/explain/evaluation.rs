@@ -61,6 +61,7 @@ fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> 
     let info = evaluation.trace.snapshot.get(node);
     let FilterEvidence { shortages: missing, taints, .. } =
         info.map(|info| evaluation.trace.evidence(plugin, info)).unwrap_or_default();
+
     let message = rejection.status.message();
     let taints: Vec<String> = taints.iter().map(ToString::to_string).collect();
     let mut reason = if !taints.is_empty() {
@@ -73,6 +74,7 @@ fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> 
     if rejection.is_for_nominated {
         reason.push_str(" (including nominated pods)");
     }
+
     let millionths = |demand: &Demand| percent(demand.shortfall().saturating_mul(10_000), demand.allocatable);
     let shortage =
         missing.iter().map(|demand| millionths(demand).unwrap_or(i64::MAX)).max().unwrap_or_default();
@@ -129,8 +131,10 @@ pub struct PluginVerdict {
 pub fn plugin_verdicts(evaluation: &PodEvaluation) -> Vec<PluginVerdict> {
     let Some(node) = evaluation.nodes.first() else { return Vec::new() };
     let Some(info) = evaluation.trace.snapshot.get(&node.node) else { return Vec::new() };
+
     let rejecting = node.rejections.iter().map(|rejection| rejection.plugin);
     let at_pre_filter = rejecting.filter(|plugin| !evaluation.plugins.contains(plugin));
+
     let verdict = |plugin: &'static str| {
         let rejection = node.rejections.iter().find(|rejection| rejection.plugin == plugin);
         let trace = &evaluation.trace;
@@ -147,6 +151,7 @@ pub fn plugin_verdicts(evaluation: &PodEvaluation) -> Vec<PluginVerdict> {
         }
         PluginVerdict { plugin, explanation }
     };
+
     at_pre_filter.chain(evaluation.plugins.iter().copied()).map(verdict).collect()
 }
 
@@ -175,6 +180,7 @@ pub fn score_comparison(scores: &PairScores, is_feasible: bool) -> String {
     let others = scores.nodes.iter().zip(&scores.outcome.totals).enumerate().filter(|(i, _)| *i != scores.at);
     let best =
         others.map(|(_, (node, total))| (*total, node)).max_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(a.1)));
+
     let has = if is_feasible { "It has" } else { "If it passed all filters, it would have" };
     match best {
         None => format!("{has} {total} points; no other node fits."),

@@ -85,6 +85,7 @@ impl<'a> FilterSummary<'a> {
     /// Like [`Self::of_cycle`], and includes the nodes that PreFilter ruled out, as the pod's Event does.
     pub(crate) fn of_cycle_with_pre_filter(trace: &'a CycleTrace) -> Self {
         let mut summary = Self::of_cycle(trace);
+
         let is_ruled_out = |position: &usize| {
             trace
                 .filter
@@ -92,7 +93,10 @@ impl<'a> FilterSummary<'a> {
                 .is_none_or(|filter| matches!(filter.verdicts.get(*position), Some(NodeVerdict::Excluded)))
         };
         let positions: Vec<usize> = (0..trace.nodes().len()).filter(is_ruled_out).collect();
-        if let Some((plugin, status)) = pre_filter_rejection(trace).filter(|_| !positions.is_empty()) {
+
+        if !positions.is_empty()
+            && let Some((plugin, status)) = pre_filter_rejection(trace)
+        {
             summary.groups.push(RejectedNodes {
                 plugin,
                 mildest_code: status.code(),
@@ -135,6 +139,7 @@ impl<'a> FilterSummary<'a> {
             group.mildest_code = group.mildest_code.min(status.code());
             group.n_alone += usize::from(is_alone);
         }
+
         let mut groups: Vec<RejectedNodes<'a>> = groups.into_values().collect();
         groups.sort_by_key(|group| group.positions.first().copied());
         Self { plugins, groups }
@@ -152,7 +157,8 @@ impl<'a> FilterSummary<'a> {
     pub fn by_reason(&self) -> Vec<ReasonRejections<'a>> {
         let mut by_reason: BTreeMap<(&'a str, Reason), ReasonRejections<'a>> = BTreeMap::new();
         for group in &self.groups {
-            let (plugin, code) = (group.plugin, group.status.code());
+            let plugin = group.plugin;
+            let code = group.status.code();
             let without_reason = group.status.reasons().is_empty().then(Reason::default);
             for reason in group.status.reasons().iter().cloned().chain(without_reason) {
                 let rejections = by_reason
@@ -161,6 +167,7 @@ impl<'a> FilterSummary<'a> {
                 rejections.positions.extend(&group.positions);
             }
         }
+
         let mut all: Vec<ReasonRejections<'a>> = by_reason.into_values().collect();
         for rejections in &mut all {
             rejections.positions.sort_unstable();
@@ -172,6 +179,7 @@ impl<'a> FilterSummary<'a> {
     /// Returns the plugins that reject nodes in the profile's order, followed by the extenders as one.
     pub fn by_plugin(&self) -> Vec<PluginRejections> {
         let by_reason = self.by_reason();
+
         let rejections_by = |plugin: &'static str| {
             let groups = self.groups_of(plugin);
             let largest =
@@ -187,6 +195,7 @@ impl<'a> FilterSummary<'a> {
                 message: largest.status.message(),
             })
         };
+
         self.plugins.iter().copied().filter_map(rejections_by).collect()
     }
 }

@@ -65,6 +65,7 @@ pub fn gang(view: &View, pod: &Pod) -> Option<Gang> {
         other.metadata.namespace == *namespace
             && other.spec.scheduling_group.as_ref().is_some_and(|other| other.pod_group_name == *group)
     };
+
     let mut members: Vec<GangMember> = Vec::new();
     let mut add = |pod: &Pod, state: GangMemberState| {
         let pod = pod.key();
@@ -72,6 +73,7 @@ pub fn gang(view: &View, pod: &Pod) -> Option<Gang> {
             members.push(GangMember { pod, state });
         }
     };
+
     for row in view.waiting.iter().filter(|row| is_member(&row.pod)) {
         add(&row.pod, GangMemberState::Waiting(row.node.clone()));
     }
@@ -83,6 +85,7 @@ pub fn gang(view: &View, pod: &Pod) -> Option<Gang> {
             add(&info.pod, GangMemberState::Bound(node.name().clone()));
         }
     }
+
     let queues = [("activeQ", &view.active_q), ("backoffQ", &view.backoff_q)];
     for (queue, rows) in queues {
         for row in rows.iter().filter(|row| is_member(&row.pod)) {
@@ -96,6 +99,7 @@ pub fn gang(view: &View, pod: &Pod) -> Option<Gang> {
         add(pod, GangMemberState::InCycle);
     }
     members.sort_by(|a, b| (&a.state, &a.pod).cmp(&(&b.state, &b.pod)));
+
     let object = view
         .pod_groups
         .iter()
@@ -130,15 +134,18 @@ pub fn gang_headline(gang: &Gang) -> String {
     let Some(min) = gang.min_count else {
         return format!("Group {name} is not a gang: its pods are bound individually.");
     };
+
     let needed = usize::try_from(min).unwrap_or_default();
     let n_members = gang.members.len();
     if n_placed >= needed {
         return format!("Gang {name} has its quorum: {n_placed} reserved, minCount {min}.");
     }
+
     let has = format!("Gang {name}: {n_placed} of {min} pods reserved");
     if n_members < needed {
         return format!("{has}; only {n_members} of its pods exist, {} more needed.", needed - n_members);
     }
+
     let blocking = gang.members.iter().filter(|member| !member.state.counts_toward_quorum());
     let blocking: Vec<&str> = blocking.map(|member| &*member.pod.name).collect();
     format!("{has}; waiting for {} more: {}.", needed - n_placed, listed(&blocking, 4))

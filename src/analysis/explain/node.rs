@@ -44,7 +44,8 @@ pub fn resource_uses(node: &NodeInfo) -> Vec<ResourceUse> {
 
 /// Returns the usage of the resources that every node has: CPU, memory and pods.
 pub fn main_uses(node: &NodeInfo) -> [ResourceUse; 3] {
-    let (used, allocatable) = (node.requested(), node.allocatable());
+    let used = node.requested();
+    let allocatable = node.allocatable();
     let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
     [
         (resources::CPU, used.milli_cpu, allocatable.milli_cpu),
@@ -56,7 +57,8 @@ pub fn main_uses(node: &NodeInfo) -> [ResourceUse; 3] {
 
 /// Returns the usage of ephemeral storage, if requested, and of extended resources.
 fn other_uses(node: &NodeInfo) -> impl Iterator<Item = ResourceUse> {
-    let (used, allocatable) = (node.requested(), node.allocatable());
+    let used = node.requested();
+    let allocatable = node.allocatable();
     let storage = (resources::EPHEMERAL_STORAGE, used.ephemeral_storage, allocatable.ephemeral_storage);
     let storage = (used.ephemeral_storage > 0).then(|| ResourceUse::new(storage));
     let extended = allocatable.scalar_resources.iter().filter(|(_, amount)| **amount > 0);
@@ -123,6 +125,7 @@ fn restrictions(info: &NodeInfo) -> Vec<String> {
             });
         }
     }
+
     let uses = resource_uses(info);
     let free: Vec<String> = uses
         .iter()
@@ -136,6 +139,7 @@ fn restrictions(info: &NodeInfo) -> Vec<String> {
         let pod_slots = counted(usize::try_from(pod_slots).unwrap_or(usize::MAX), "more pod");
         lines.push(format!("Capacity for {pod_slots}, with total requests of up to {}.", listed(&free, 6)));
     }
+
     if !info.used_ports().is_empty() {
         let ports: Vec<String> =
             info.used_ports().iter().map(|port| format!("{}/{}", port.port, port.protocol)).collect();

@@ -85,6 +85,7 @@ pub fn node_outcome(trace: &CycleTrace, node: &str) -> Option<NodeOutcome> {
     if selection.is_some_and(|selection| selection.host.as_ref() == node) {
         return Some(NodeOutcome::Chosen);
     }
+
     if let Some(status) = filter.by_extenders.get(node).filter(|status| !status.is_success()) {
         return Some(rejected(trace, filter, node, status));
     }
@@ -94,6 +95,7 @@ pub fn node_outcome(trace: &CycleTrace, node: &str) -> Option<NodeOutcome> {
         NodeVerdict::NotEvaluated => return Some(NodeOutcome::NotConsidered(not_evaluated(filter))),
         NodeVerdict::Feasible => {}
     }
+
     if let Some(picked) = selection.filter(|selection| selection.reason == SelectionReason::Operator) {
         return Some(NodeOutcome::NotConsidered(format!("It fits. The operator picked {}.", picked.host)));
     }
@@ -131,6 +133,7 @@ fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<NodeOutc
     let subject = score.position(node)?;
     let highest = totals.iter().copied().max()?;
     let subject_total = *totals.get(subject)?;
+
     let n_best = totals.iter().filter(|total| **total == highest).count();
     if subject_total == highest {
         return Some(match n_best {
@@ -140,10 +143,12 @@ fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<NodeOutc
             n_nodes => NodeOutcome::Tie { n_nodes },
         });
     }
+
     let chosen = trace.selection.as_ref().and_then(|selection| score.position(&selection.host));
     let chosen = chosen.filter(|chosen| totals.get(*chosen) == Some(&highest));
     let best = chosen.or_else(|| totals.iter().position(|total| *total == highest))?;
     let distance = highest.saturating_sub(subject_total);
+
     let plugins = score.scores.plugins.iter();
     let mut gaps: Vec<Gap> = plugins
         .filter_map(|scores| {
@@ -165,6 +170,7 @@ fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<NodeOutc
         .collect();
     gaps.retain(|gap| gap.points != 0 || gap.needed.is_some());
     gaps.sort_by_key(|gap| std::cmp::Reverse(gap.points));
+
     Some(NodeOutcome::Behind(Behind {
         best: score.nodes.get(best)?.to_string(),
         totals: (highest, subject_total),
@@ -201,6 +207,7 @@ fn rejected_lines(plugin: &str, reasons: &[String], sentence: &str, not_called: 
             format!("{plugin} must stop rejecting it for all of: {}.", several.join(", "))
         }
     };
+
     let mut lines = vec![summary];
     if !sentence.is_empty() {
         lines.push(sentence.to_owned());
@@ -222,6 +229,7 @@ impl Behind {
             "Needs {more} more points: it has {subject}, {} has {best}, {distance} ahead.",
             self.best
         )];
+
         let sufficient: Vec<String> = self
             .gaps
             .iter()
@@ -231,6 +239,7 @@ impl Behind {
             [] => String::from("No single plugin's score is enough, even at 100."),
             some => format!("Any one of these is enough: {}.", listed(some, 8)),
         });
+
         for gap in self.gaps.iter().filter(|gap| gap.points != 0) {
             let Gap { plugin, weight, scores: (best_score, score), points, .. } = gap;
             lines.push(format!("{plugin}: ({best_score} - {score}) x {weight} = {points:+}"));

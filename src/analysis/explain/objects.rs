@@ -125,6 +125,7 @@ impl ObjectDescriber<'_> {
         let mode = self.store.storage_classes.get(&NamespacedName::cluster(class));
         let selected_node = claim.metadata.annotations.get(SELECTED_NODE);
         let waits = mode.is_some_and(|class| waits_for_consumer(class));
+
         let headline = match (claim.metadata.deletion_timestamp.is_some(), volume.is_empty(), waits) {
             (true, ..) => "It is being deleted: VolumeBinding rejects pods that use it.".to_owned(),
             (false, false, _) => format!("It is bound to volume {volume}: its pods can run only where that volume is accessible."),
@@ -144,6 +145,7 @@ impl ObjectDescriber<'_> {
                 "It is unbound, and its class uses Immediate binding: its pods are rejected until it is bound.".to_owned()
             }
         };
+
         let mut related = Vec::new();
         if !volume.is_empty() {
             related.push(self.link_to("volume", Kind::PersistentVolume, volume));
@@ -153,6 +155,7 @@ impl ObjectDescriber<'_> {
             related.push(self.link("class", Kind::StorageClass, NamespacedName::cluster(class), note));
         }
         related.extend(self.pods("used by"));
+
         let fields = vec![
             ("phase", claim.status.phase.clone()),
             ("requests", claim.request().map(|size| size.to_string()).unwrap_or_default()),
@@ -178,6 +181,7 @@ impl ObjectDescriber<'_> {
             }
             (None, None) => "It is available to a claim of at most its size, on any node.".to_owned(),
         };
+
         let mut related = Vec::new();
         if let Some(claim) = &volume.spec.claim_ref {
             related.push(self.link("claim", Kind::PersistentVolumeClaim, claim.key(), ""));
@@ -189,6 +193,7 @@ impl ObjectDescriber<'_> {
             related
                 .push(RelatedObject { exists: true, ..self.link_to("driver", Kind::CSIDriver, &csi.driver) });
         }
+
         let fields = vec![
             ("phase", volume.status.phase.clone()),
             ("size", volume.size().map(|size: Quantity| size.to_string()).unwrap_or_default()),
@@ -205,12 +210,14 @@ impl ObjectDescriber<'_> {
         } else {
             "Its volumes are bound immediately: pods wait for the binding, then run where the volume is accessible."
         };
+
         let fields = vec![
             ("binding", binding_mode(class).to_owned()),
             ("reclaim", class.reclaim_policy.clone().unwrap_or_default()),
             ("topologies", counted_or_none(class.allowed_topologies.len(), "term")),
             ("capacity", counted_or_none(self.store.csi_storage_capacities.len(), "report")),
         ];
+
         let mut related = vec![self.link_to("driver", Kind::CSIDriver, &class.provisioner)];
         let claims = self.store.persistent_volume_claims.values();
         related.extend(
@@ -237,6 +244,7 @@ impl ObjectDescriber<'_> {
                 "No pod of its {n} may be evicted now: preemption selects them last, and violates the budget only if necessary."
             )
         };
+
         let bound = |prefix: &str, value: &Option<IntOrString>| match value {
             Some(IntOrString::Int(n)) => format!("{prefix} {n}"),
             Some(IntOrString::String(text)) => format!("{prefix} {text}"),
@@ -263,6 +271,7 @@ impl ObjectDescriber<'_> {
                 "A group without a quorum: its {n} pods are bound one by one; {n_placed} are on nodes."
             ),
         };
+
         let conditions: Vec<String> = group
             .status
             .conditions
@@ -294,6 +303,7 @@ impl ObjectDescriber<'_> {
                 format!("It has {}, reserved for {}.", counted(results.len(), "device"), counted(n, "pod"))
             }
         };
+
         let mut fields: Vec<(&'static str, String)> = Vec::new();
         for request in &claim.spec.devices.requests {
             let requested = match &request.exactly {
@@ -312,13 +322,18 @@ impl ObjectDescriber<'_> {
             };
             fields.push(("requests", format!("{}: {requested}", request.name)));
         }
+
         for result in &results {
-            let (device, pool, driver) = (&result.device, &result.pool, &result.driver);
+            let device = &result.device;
+            let pool = &result.pool;
+            let driver = &result.driver;
             fields.push(("has", format!("{device} of pool {pool}, driver {driver}, for {}", result.request)));
         }
+
         let location =
             claim.status.allocation.as_ref().and_then(|allocation| allocation.node_selector.as_ref());
         fields.push(("where", location.map(describe_node_selector).unwrap_or_default()));
+
         let mut related: Vec<RelatedObject> = Vec::new();
         let classes = self.store.device_classes.keys();
         related.extend(classes.map(|key| self.link("class", Kind::DeviceClass, key.clone(), "")));
@@ -340,18 +355,21 @@ impl ObjectDescriber<'_> {
                 results.into_iter().any(|it| it.device == *device && it.pool == spec.pool.name)
             })
         };
+
         let n_allocated = spec.devices.iter().filter(|device| is_allocated(&device.name)).count();
         let headline = format!(
             "{} of pool {}, {n_allocated} of them allocated to claims.",
             counted(spec.devices.len(), "device"),
             spec.pool.name
         );
+
         let location = match (&spec.node_name, &spec.node_selector, spec.all_nodes) {
             (Some(node), ..) => format!("node {node}"),
             (None, Some(selector), _) => describe_node_selector(selector),
             (None, None, Some(true)) => "every node".to_owned(),
             (None, None, _) => "set per device".to_owned(),
         };
+
         let suffix = |device: &Str| if is_allocated(device) { " (allocated)" } else { "" };
         let devices =
             spec.devices.iter().take(40).map(|device| format!("{}{}", device.name, suffix(&device.name)));
@@ -363,6 +381,7 @@ impl ObjectDescriber<'_> {
             ("where", location),
             ("devices", devices.join(", ")),
         ];
+
         let mut related: Vec<_> =
             spec.node_name.iter().map(|node| self.link_to("node", Kind::Node, node)).collect();
         let claims = self.store.resource_claims.keys();

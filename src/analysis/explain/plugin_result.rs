@@ -40,6 +40,7 @@ fn filter_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) -> ResultExp
     let Some(order) = filter.plugins.iter().position(|name| *name == plugin) else {
         return ResultExplanation::not_called(format!("{plugin} does not filter in this profile."));
     };
+
     match verdict {
         NodeVerdict::Excluded => return ResultExplanation::not_called(excluded(trace, node.name())),
         NodeVerdict::NotEvaluated => return ResultExplanation::not_called(not_evaluated(filter)),
@@ -48,6 +49,7 @@ fn filter_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) -> ResultExp
     if filter.skipped.contains(plugin) {
         return ResultExplanation::skipped(format!("{plugin} skipped: {}.", skip_reason(trace, plugin)));
     }
+
     let rejection = match verdict {
         NodeVerdict::Rejected(status) if status.plugin() == plugin => Some(status),
         NodeVerdict::Rejected(status) if is_after(filter, order, status) => {
@@ -58,6 +60,7 @@ fn filter_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) -> ResultExp
         }
         _ => None,
     };
+
     if plugin == EXTENDER_NAME {
         return extender_results::filter_result(trace, filter, node.name(), rejection);
     }
@@ -70,7 +73,7 @@ pub(super) fn explain_evaluated(
     node: &NodeInfo,
     rejection: &Rejection,
 ) -> ResultExplanation {
-    let nominated = trace.nominated.get(node.name()).filter(|_| rejection.is_for_nominated);
+    let nominated = if rejection.is_for_nominated { trace.nominated.get(node.name()) } else { None };
     explain_filter_result(trace, node, rejection.plugin, Some(&rejection.status), nominated)
 }
 
@@ -91,6 +94,7 @@ pub(super) fn explain_filter_result(
         }
         Some(own)
     };
+
     let mut own = explain(&trace.filter_state, node);
     if let Some(pass) = nominated {
         let state = pass.state_on(node);
@@ -99,6 +103,7 @@ pub(super) fn explain_filter_result(
             own = both_passes(pass, first, own, rejection.is_some());
         }
     }
+
     let PluginExplanation { sentence, arithmetic, hint } =
         own.unwrap_or_else(|| PluginExplanation::new(describe_status(plugin, rejection)));
     let hint = hint.or_else(|| preemption_hint(trace, node, code).map(String::from));
@@ -116,8 +121,9 @@ fn both_passes(
     let names: Vec<String> = pass.pods.iter().map(|pod| pod.pod.key().to_string()).collect();
     let noun = if names.len() == 1 { "pod" } else { "pods" };
     let pods = format!("the nominated {noun} {}", listed(&names, 4));
+
     // The second pass does not run after a rejection in the first.
-    let second = second.filter(|_| first.is_none() || !is_rejected);
+    let second = if first.is_some() && is_rejected { None } else { second };
     let mut arithmetic = Vec::new();
     for (word, explanation) in [("with", &first), ("without", &second)] {
         if let Some(explanation) = explanation.as_ref().filter(|it| !it.arithmetic.is_empty()) {
@@ -125,6 +131,7 @@ fn both_passes(
             arithmetic.extend(explanation.arithmetic.iter().map(|line| format!("  {line}")));
         }
     }
+
     let verb = if first.is_some() { "counts" } else { "does not count" };
     let PluginExplanation { sentence, hint, .. } = first.or(second)?;
     Some(PluginExplanation { sentence: format!("{sentence} This {verb} {pods}."), arithmetic, hint })
@@ -164,20 +171,17 @@ pub fn no_filter(trace: &CycleTrace) -> String {
         .iter()
         .flatten()
         .find(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
-    match rejection {
-        Some(verdict) => {
-            let mut sentences = vec![format!(
-                "Filter did not run: {} ended the attempt at PreFilter: {}.",
-                verdict.plugin,
-                verdict.status.message()
-            )];
-            if let Some(explainer) = trace.explainers.get(verdict.plugin) {
-                sentences.extend(explainer.explain_pre_filter(&trace.cycle_state));
-            }
-            sentences.join(" ")
-        }
-        None => String::from("Filter has not run yet."),
+    let Some(verdict) = rejection else { return String::from("Filter has not run yet.") };
+
+    let mut sentences = vec![format!(
+        "Filter did not run: {} ended the attempt at PreFilter: {}.",
+        verdict.plugin,
+        verdict.status.message()
+    )];
+    if let Some(explainer) = trace.explainers.get(verdict.plugin) {
+        sentences.extend(explainer.explain_pre_filter(&trace.cycle_state));
     }
+    sentences.join(" ")
 }
 
 pub(super) fn excluded(trace: &CycleTrace, node: &str) -> String {

@@ -55,7 +55,8 @@ fn placement_progress(trace: &GroupTrace, run: &RunTrace) -> String {
     if run.placement_names.len() < 2 && placement.name.is_empty() {
         return member;
     }
-    let (n, total) = (run.placements.len(), run.placement_names.len());
+    let n = run.placements.len();
+    let total = run.placement_names.len();
     format!("placement {} ({n} of {total}): {member}", placement.name)
 }
 

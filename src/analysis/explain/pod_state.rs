@@ -65,6 +65,7 @@ impl<'a> PodLocation<'a> {
 /// Locates a pod, or returns `None` if the scheduler does not track it.
 pub fn locate_pod<'a>(view: &'a View, key: &NamespacedName) -> Option<PodLocation<'a>> {
     let is_match = |pod: &Pod| pod.metadata.name == key.name && pod.metadata.namespace == key.namespace;
+
     // A pod has only one location, and there can be many pods, so try the cheap lookups first.
     if let Some(row) = unschedulable_row(view, key) {
         return Some(PodLocation::Unschedulable(row));
@@ -75,6 +76,7 @@ pub fn locate_pod<'a>(view: &'a View, key: &NamespacedName) -> Option<PodLocatio
     if let Some(row) = view.binding.iter().find(|row| is_match(&row.pod)) {
         return Some(PodLocation::Binding(row));
     }
+
     let cycle = view.cycle.as_ref().filter(|cycle| !cycle.outcome.is_final());
     if let Some(cycle) = cycle.filter(|cycle| is_match(&cycle.pod_info.pod)) {
         return Some(PodLocation::InCycle(&cycle.pod_info.pod));
@@ -84,6 +86,7 @@ pub fn locate_pod<'a>(view: &'a View, key: &NamespacedName) -> Option<PodLocatio
     if let Some(pod) = view.in_flight.iter().find(|pod| is_match(pod)).filter(|pod| is_member(pod.uid())) {
         return Some(PodLocation::InGroup(pod));
     }
+
     let on_node = |node: &'a Arc<NodeInfo>| {
         let info = node.pods().iter().find(|info| is_match(&info.pod))?;
         Some(PodLocation::Assigned(&info.pod, node.name()))
@@ -91,7 +94,11 @@ pub fn locate_pod<'a>(view: &'a View, key: &NamespacedName) -> Option<PodLocatio
     let on_node_named = |name: &Str| {
         on_node(view.nodes.get(view.nodes.binary_search_by(|node| node.name().cmp(name)).ok()?)?)
     };
-    let reported = view.pods.get(key).filter(|_| !view.foreign_pods.contains_key(key))?;
+
+    if view.foreign_pods.contains_key(key) {
+        return None;
+    }
+    let reported = view.pods.get(key)?;
     // Until a watch reports the binding, only the last attempt has the node.
     let attempt = view.pod_logs.get(key).and_then(|log| log.attempts.back());
     let bound = attempt.and_then(|attempt| match &attempt.outcome {
@@ -194,6 +201,7 @@ fn in_group(view: &View, key: &NamespacedName) -> PodDescription {
         (Some(verdict), _) => format!("it {}", member_verdict(verdict)),
         (None, _) => String::from("not evaluated yet"),
     };
+
     PodDescription {
         headline: format!("Being scheduled with its group {}: {progress}.", group.group),
         next: format!("The group: {}.", group_status_line(group)),
@@ -208,6 +216,7 @@ fn active(view: &View, position: usize, row: &QueueRow) -> PodDescription {
             next: String::from("Next to be scheduled."),
         };
     }
+
     let ahead = position - 1;
     let n_higher =
         view.active_q.iter().take(ahead).filter(|other| other.pod.priority() > row.pod.priority()).count();
@@ -255,6 +264,7 @@ fn unschedulable(view: &View, row: &QueueRow, decision: DecisionMode) -> PodDesc
     if let Some(gate) = &row.gated_by {
         return gated(view, row, gate);
     }
+
     let since = human_duration(view.now.saturating_since(row.since));
     let headline = match rejectors(row).as_slice() {
         [] => format!("Unschedulable for {since}; no rejecting plugin was recorded."),
@@ -271,6 +281,7 @@ fn unschedulable(view: &View, row: &QueueRow, decision: DecisionMode) -> PodDesc
         Some(node) => format!("Nominated to {node}: waiting for capacity to be freed. {headline}"),
         None => headline,
     };
+
     let flush = row.flush_at.map(|at| human_duration(at.saturating_since(view.now)));
     let registrations = registered_events(view, row).into_iter();
     let mut events: Vec<String> = registrations.filter_map(|registration| registration.description).collect();
@@ -293,6 +304,7 @@ fn gated(view: &View, row: &QueueRow, plugin: &str) -> PodDescription {
             next: format!("It enters activeQ when {them} removed."),
         };
     }
+
     PodDescription {
         headline: format!("Blocked by {plugin} at PreEnqueue."),
         next: match registered_events(view, row).into_iter().find_map(|registration| registration.description)
@@ -333,7 +345,9 @@ pub fn first_in_queue(view: &View) -> String {
     let mut rows = view.active_q.iter();
     let Some(first) = rows.next() else { return String::from("activeQ is empty") };
     let Some(second) = rows.next() else { return String::from("the only pod in activeQ") };
-    let (a, b) = (first.pod.priority(), second.pod.priority());
+
+    let a = first.pod.priority();
+    let b = second.pod.priority();
     if a > b {
         return format!("priority {a} before {b}");
     }
@@ -341,6 +355,7 @@ pub fn first_in_queue(view: &View) -> String {
         // An out-of-tree QueueSort plugin uses a different order.
         return String::from("first by the profile's QueueSort plugin");
     }
+
     let earlier = second.since.saturating_since(first.since);
     if earlier.is_zero() {
         format!("same priority {a}, same time")

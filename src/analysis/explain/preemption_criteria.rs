@@ -52,6 +52,7 @@ pub fn criterion_results(evidence: &PreemptionEvidence) -> Vec<CriterionResult> 
         |candidate: &Candidate| Some((candidate.node_name.to_string(), candidate_numbers(candidate)?));
     let mut remaining: Vec<(String, CandidateNumbers)> =
         evidence.candidates.iter().filter_map(numbered).collect();
+
     let mut results = Vec::new();
     let mut is_decided = decided == Criterion::OnlyCandidate;
     for criterion in CRITERIA {
@@ -60,6 +61,7 @@ pub fn criterion_results(evidence: &PreemptionEvidence) -> Vec<CriterionResult> 
             results.push(CriterionResult { criterion, role, text: String::new() });
             continue;
         }
+
         let value = |numbers: &CandidateNumbers| value(criterion, numbers);
         let Some(best) = remaining.iter().map(|(_, numbers)| value(numbers)).max() else { break };
         let n_before = remaining.len();
@@ -70,6 +72,7 @@ pub fn criterion_results(evidence: &PreemptionEvidence) -> Vec<CriterionResult> 
             .cloned();
         remaining.retain(|(_, numbers)| value(numbers) == best);
         is_decided = criterion == decided;
+
         let best_value =
             remaining.first().map(|(_, numbers)| format_value(criterion, numbers)).unwrap_or_default();
         let text = match (&next, is_decided) {
@@ -83,6 +86,7 @@ pub fn criterion_results(evidence: &PreemptionEvidence) -> Vec<CriterionResult> 
                 format!("{best_value} on {} of {n_before}; the others are eliminated", remaining.len())
             }
         };
+
         let role = if is_decided { CriterionRole::Decided } else { CriterionRole::Inconclusive };
         results.push(CriterionResult { criterion, role, text });
     }
@@ -139,6 +143,7 @@ pub fn reprieves(candidate: &Candidate, pdbs: &[Arc<PodDisruptionBudget>]) -> Ve
                 format!("budget {}/{name} allows {allowed} more now", pod.metadata.namespace)
             })
             .collect();
+
         let mut text = format!("{}. {} prio {}", at + 1, pod.key(), pod.priority());
         if !budgets.is_empty() {
             text.push_str(&format!(", {}", budgets.join(", ")));
@@ -150,8 +155,10 @@ pub fn reprieves(candidate: &Candidate, pdbs: &[Arc<PodDisruptionBudget>]) -> Ve
             None => text.push_str(": reprieved, the pod still fits"),
             Some(rejection) => text.push_str(&format!(": victim, otherwise {}", rejection.message())),
         }
+
         ReprieveLine { is_reprieved: reprieve.rejection.is_none(), text }
     };
+
     candidate.victims.tried.iter().enumerate().map(line).collect()
 }
 

@@ -30,6 +30,7 @@ pub struct RegisteredEvents {
 pub fn registered_events(view: &View, row: &QueueRow) -> Vec<RegisteredEvents> {
     let no_plugins = BTreeMap::new();
     let events_by_plugin = view.listeners.get(&row.pod.spec.scheduler_name).unwrap_or(&no_plugins);
+
     // Where DefaultPreemption registers no events, those of the rejecting plugins ungate a preemptor.
     let defers_to_rejectors = |gate: &Str| {
         **gate == *names::DEFAULT_PREEMPTION && events_by_plugin.get(gate).is_some_and(Vec::is_empty)
@@ -38,6 +39,7 @@ pub fn registered_events(view: &View, row: &QueueRow) -> Vec<RegisteredEvents> {
         Some(gate) if !defers_to_rejectors(gate) => vec![gate],
         Some(_) | None => row.unschedulable_plugins.iter().chain(&row.pending_plugins).collect(),
     };
+
     let registration = |plugin: &Str| {
         let events = events_by_plugin.get(plugin).map_or(&[][..], Vec::as_slice);
         // A manually constructed view has no registered events.
@@ -50,6 +52,7 @@ pub fn registered_events(view: &View, row: &QueueRow) -> Vec<RegisteredEvents> {
         };
         RegisteredEvents { plugin: plugin.clone(), description, events }
     };
+
     rejectors.into_iter().map(registration).collect()
 }
 

@@ -53,6 +53,7 @@ pub fn node_rejections(view: &View, node: &str) -> NodeRejections {
     let mut rejections = NodeRejections::default();
     let mut by_reason: BTreeMap<(Str, Str), Vec<NamespacedName>> = BTreeMap::new();
     let mut verdict = last_verdict_on(view, node);
+
     for row in pending(view).take(N_PODS) {
         match verdict(row) {
             Some(VerdictClass::Feasible) => rejections.n_fit += 1,
@@ -65,6 +66,7 @@ pub fn node_rejections(view: &View, node: &str) -> NodeRejections {
             Some(VerdictClass::NotEvaluated | VerdictClass::Other) | None => rejections.n_unknown += 1,
         }
     }
+
     rejections.n_left_out = pending(view).count().saturating_sub(N_PODS);
     rejections.by_reason = by_reason.into_iter().collect();
     rejections.by_reason.sort_by(|(a, x), (b, y)| y.len().cmp(&x.len()).then_with(|| a.cmp(b)));
@@ -94,6 +96,7 @@ pub fn plugin_activity(view: &View, plugin: &str) -> PluginActivity {
     let mut activity = PluginActivity::default();
     let mut nodes: BTreeMap<Str, usize> = BTreeMap::new();
     let is_plugin = |name: &Str| **name == *plugin;
+
     for row in pending(view).take(N_PODS) {
         let rejects = row.unschedulable_plugins.iter().chain(&row.pending_plugins).any(is_plugin);
         let gates = row.gated_by.as_ref().is_some_and(is_plugin);
@@ -101,7 +104,7 @@ pub fn plugin_activity(view: &View, plugin: &str) -> PluginActivity {
             let is_alone = row.unschedulable_plugins.len() + row.pending_plugins.len() <= 1;
             activity.pods.push((row.pod.key(), is_alone));
         }
-        if let Some(verdicts) = last_verdicts(view, row).filter(|_| rejects) {
+        if rejects && let Some(verdicts) = last_verdicts(view, row) {
             for (class, n) in verdicts.counts() {
                 if let VerdictClass::Rejected { plugin, reason } = class
                     && is_plugin(plugin)
@@ -111,13 +114,16 @@ pub fn plugin_activity(view: &View, plugin: &str) -> PluginActivity {
             }
         }
     }
+
     activity.n_left_out = pending(view).count().saturating_sub(N_PODS);
     activity.pods.sort_by_key(|(_, is_alone)| !is_alone);
     activity.nodes = nodes.into_iter().collect();
     activity.nodes.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
+
     for (profile, plugins) in view.listeners.iter() {
         activity.events.extend(plugins.get(plugin).map(|events| (profile.clone(), by_resource(events))));
     }
+
     activity.hints = view
         .moves
         .iter()
@@ -127,6 +133,7 @@ pub fn plugin_activity(view: &View, plugin: &str) -> PluginActivity {
                 return None;
             };
             let hint = answers.iter().find(|hint| hint.plugin == plugin)?;
+
             let result = match &hint.result {
                 HintResult::Skip => "Skip".to_owned(),
                 HintResult::Queue => "Queue".to_owned(),

@@ -23,6 +23,7 @@ pub fn rules(pod: &Pod) -> Vec<Rule> {
     let spec = &pod.spec;
     let mut rules = Vec::new();
     let mut add = |kind, text| rules.push(Rule { kind, text });
+
     for toleration in &spec.tolerations {
         add("tolerates", describe_toleration(toleration));
     }
@@ -31,6 +32,7 @@ pub fn rules(pod: &Pod) -> Vec<Rule> {
             spec.node_selector.iter().map(|(key, value)| format!("{key}={value}")).collect();
         add("selects", labels.join(", "));
     }
+
     if let Some(affinity) = spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref()) {
         let terms = affinity.required.iter().flat_map(|required| &required.node_selector_terms);
         for (i, term) in terms.enumerate() {
@@ -40,6 +42,7 @@ pub fn rules(pod: &Pod) -> Vec<Rule> {
             add("prefers", format!("{} (weight {})", describe_term(&preferred.preference), preferred.weight));
         }
     }
+
     let ports: Vec<String> = host_ports(pod).iter().map(describe_port).collect();
     if !ports.is_empty() {
         add("host ports", ports.join(", "));

@@ -16,6 +16,7 @@ pub(super) fn score_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) ->
         let reason = trace.explainers.about(plugin).skips_score_if.unwrap_or(NOT_APPLICABLE);
         return ResultExplanation::skipped(format!("{plugin} skipped: {reason}."));
     }
+
     let Some(scores) = score.of_plugin(plugin) else {
         return ResultExplanation::not_called(format!("{plugin} does not score in this profile."));
     };
@@ -25,6 +26,7 @@ pub(super) fn score_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) ->
     }) else {
         return ResultExplanation::not_called("Not scored: the node did not pass the filters.");
     };
+
     let weighted = normalized.saturating_mul(scores.weight);
     let normalizing = if raw == normalized { String::new() } else { format!("{raw} raw, ") };
     let sentence = format!(
@@ -37,6 +39,7 @@ pub(super) fn score_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) ->
         return ResultExplanation::new(Code::Success, sentence)
             .with_arithmetic(score_lines(call, raw, normalized));
     }
+
     let scored = score.from_extenders.get(index).map_or(node, |returned| &**returned);
     let context = ExplainContext { state: &trace.cycle_state, ..trace.filter_context(scored) };
     let explainer = trace.explainers.get(plugin);
@@ -60,6 +63,7 @@ fn rank(score: &ScoreTrace, scores: &PluginScores, normalized: i64) -> String {
     if scores.normalized.iter().all(|other| *other == normalized) {
         return String::from("All nodes score the same.");
     }
+
     if normalized == best {
         return match n_best {
             1 => String::from("This is the highest score."),
@@ -67,6 +71,7 @@ fn rank(score: &ScoreTrace, scores: &PluginScores, normalized: i64) -> String {
             n => format!("Tied for highest with {} other nodes.", n - 1),
         };
     }
+
     let leader = scores.normalized.iter().position(|score| *score == best);
     match leader.and_then(|leader| score.nodes.get(leader)) {
         Some(name) if n_best == 1 => {
@@ -96,17 +101,22 @@ fn normalization(scores: &PluginScores, index: usize) -> Option<String> {
     if scores.raw == scores.normalized {
         return None;
     }
-    let (raw, normalized) = (scores.raw.get(index)?, scores.normalized.get(index)?);
+    let raw = scores.raw.get(index)?;
+    let normalized = scores.normalized.get(index)?;
+
     // A raw score of 0 is the best for PodTopologySpread, unless it ignores the node.
     let is_ignored = |pair: (i64, i64)| scores.plugin == names::POD_TOPOLOGY_SPREAD && pair == (0, 0);
     if is_ignored((*raw, *normalized)) {
         return Some(String::from("normalized: the node lacks a topology key, so it is ignored and gets 0"));
     }
+
     let pairs = scores.raw.iter().copied().zip(scores.normalized.iter().copied());
     let pairs = pairs.filter(|pair| !is_ignored(*pair));
     let raws = pairs.clone().map(|(raw, _)| raw);
-    let (min, max) = (raws.clone().min()?, raws.max()?);
+    let min = raws.clone().min()?;
+    let max = raws.max()?;
     let all = |rule: &dyn Fn(i64) -> i64| pairs.clone().all(|(raw, normalized)| rule(raw) == normalized);
+
     if min == max && (max == 0 || scores.plugin == names::INTER_POD_AFFINITY) {
         return all(&|_| *normalized)
             .then(|| format!("normalized: every raw score is {raw}, so the node gets {normalized}"));
@@ -118,6 +128,7 @@ fn normalization(scores: &PluginScores, index: usize) -> Option<String> {
             "normalized: 100 x ({raw} - {min} (the lowest)) / ({max} (the highest) - {min}) = {value}"
         ));
     }
+
     if max <= 0 {
         return None;
     }

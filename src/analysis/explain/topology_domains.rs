@@ -143,19 +143,17 @@ impl Constraint<'_> {
 /// Evaluates a pod's spread constraints on the nodes of a view. The profile's default constraints are not included.
 pub fn spreads(view: &View, pod: &Pod) -> Vec<SpreadView> {
     let has_comparison_operators = view.gates.is_enabled(Gate::TaintTolerationComparisonOperators);
-    let parsed: Vec<Constraint<'_>> = pod
-        .spec
-        .topology_spread_constraints
-        .iter()
-        .filter_map(|spec| {
-            let selector = Selector::from_label_selector(spec.label_selector.as_ref()).ok()?;
-            let labels = &pod.metadata.labels;
-            let shared_labels = spec.match_label_keys.iter().filter(|_| !selector.is_nothing());
-            let shared_labels = shared_labels.filter_map(|key| labels.get_key_value(key.as_str()));
-            let shared_labels = shared_labels.map(|(key, value)| (key.clone(), value.clone())).collect();
-            Some(Constraint { spec, selector, shared_labels, has_comparison_operators })
-        })
-        .collect();
+
+    let mut parsed = Vec::new();
+    for spec in &pod.spec.topology_spread_constraints {
+        let Ok(selector) = Selector::from_label_selector(spec.label_selector.as_ref()) else { continue };
+        // A selector that matches nothing is not narrowed by `matchLabelKeys`.
+        let keys: &[_] = if selector.is_nothing() { &[] } else { &spec.match_label_keys };
+        let shared_labels = keys.iter().filter_map(|key| pod.metadata.labels.get_key_value(key.as_str()));
+        let shared_labels = shared_labels.map(|(key, value)| (key.clone(), value.clone())).collect();
+        parsed.push(Constraint { spec, selector, shared_labels, has_comparison_operators });
+    }
+
     parsed.iter().map(|constraint| spread(&view.nodes, pod, constraint, &parsed)).collect()
 }
 
@@ -167,6 +165,7 @@ fn spread(
 ) -> SpreadView {
     let key = constraint.spec.topology_key.as_str();
     let required = RequiredNodeAffinity::of(pod);
+
     // A node is eligible only if it has the topology keys of all constraints with the same
     // `whenUnsatisfiable`.
     let other_keys: Vec<&str> = all
@@ -175,18 +174,22 @@ fn spread(
         .map(|other| other.spec.topology_key.as_str())
         .filter(|other| *other != key)
         .collect();
+
     let mut examples = Vec::new();
     let mut domains: BTreeMap<&Str, (usize, i64)> = BTreeMap::new();
     let mut n_left_out = 0;
     let needed = LabelBits::needed_by(constraint.spec.label_selector.as_ref());
     for info in nodes {
         let Some(node) = info.node() else { continue };
-        let value = node.metadata.labels.get(key);
         let has_all = other_keys.iter().all(|key| node.metadata.labels.contains_key(*key));
-        let Some(value) = value.filter(|_| has_all && constraint.includes_node(pod, &required, node)) else {
-            n_left_out += 1;
-            continue;
+        let value = match node.metadata.labels.get(key) {
+            Some(value) if has_all && constraint.includes_node(pod, &required, node) => value,
+            _ => {
+                n_left_out += 1;
+                continue;
+            }
         };
+
         let is_counted = |other: &Pod| {
             other.metadata.namespace == pod.metadata.namespace
                 && !other.is_terminating()
@@ -199,10 +202,12 @@ fn spread(
         *n_nodes += 1;
         *pods += i64::try_from(n_pods).unwrap_or(i64::MAX);
     }
+
     let min_domains = constraint.spec.min_domains.unwrap_or(1);
     let is_too_few = domains.len() < usize::try_from(min_domains).unwrap_or_default();
     let fewest = domains.values().map(|(_, pods)| *pods).min().unwrap_or_default();
     let minimum = if is_too_few { 0 } else { fewest };
+
     let counts_itself = constraint.matches(&pod.metadata.labels);
     let max_skew = constraint.spec.max_skew;
     let domains = domains
@@ -213,12 +218,14 @@ fn spread(
             DomainRow { name: name.clone(), n_nodes, n_pods, skew, is_allowed }
         })
         .collect();
+
     let shared_labels = constraint.shared_labels.iter().map(|(key, value)| format!("{key}={value}"));
     let selector: Vec<String> = [constraint.selector.to_string()]
         .into_iter()
         .filter(|text| !text.is_empty())
         .chain(shared_labels)
         .collect();
+
     SpreadView {
         key: key.into(),
         max_skew,
@@ -242,6 +249,7 @@ pub fn affinities(nodes: &[Arc<NodeInfo>], pod: &PodInfo) -> Vec<AffinityView> {
             views.push(evaluate_term(nodes, kind, term, &parsed));
         }
     };
+
     if let Some(affinity) = spec.and_then(|affinity| affinity.pod_affinity.as_ref()) {
         affinity.required.iter().for_each(|term| add(AffinityKind::Required, term));
         affinity.preferred.iter().for_each(|term| add(AffinityKind::Preferred, &term.pod_affinity_term));
@@ -264,10 +272,12 @@ fn evaluate_term(
     let mut examples = Vec::new();
     let mut domains: BTreeMap<Str, usize> = BTreeMap::new();
     let needed = LabelBits::needed_by(term.label_selector.as_ref());
+
     for info in nodes {
         let Some(value) = info.node().and_then(|node| node.metadata.labels.get(parsed.topology_key())) else {
             continue;
         };
+
         let matches = |other: &&Arc<PodInfo>| {
             let metadata = &other.pod.metadata;
             parsed.matches(&metadata.namespace, &metadata.labels, &namespace_labels)
@@ -277,6 +287,7 @@ fn evaluate_term(
             *domains.entry(value.clone()).or_default() += n;
         }
     }
+
     let pods = Selector::from_label_selector(term.label_selector.as_ref())
         .map(|selector| selector.to_string())
         .unwrap_or_default();
@@ -295,6 +306,7 @@ fn existing_anti_affinities(nodes: &[Arc<NodeInfo>], pod: &Pod) -> Vec<AffinityV
     let namespace_labels = Labels::new();
     let metadata = &pod.metadata;
     let mut by_key: BTreeMap<Str, (BTreeMap<Str, usize>, BTreeSet<String>)> = BTreeMap::new();
+
     for info in nodes.iter().filter(|info| info.has_pods_with_affinity()) {
         let Some(node) = info.node() else { continue };
         for other in info.pods().iter().filter(|other| other.affinity.is_some() && other.uid() != pod.uid()) {
@@ -309,6 +321,7 @@ fn existing_anti_affinities(nodes: &[Arc<NodeInfo>], pod: &Pod) -> Vec<AffinityV
             }
         }
     }
+
     by_key
         .into_iter()
         .map(|(key, (domains, owners))| AffinityView {

@@ -62,6 +62,7 @@ impl ComponentState {
         let after =
             instances.iter().filter(|(node, is_ready)| *changes.get(*node).unwrap_or(is_ready)).count();
         let needed = if component.info().needs_majority { instances.len() / 2 + 1 } else { 1 };
+
         let expiry = lease_expiry(component, objects, inventory);
         // That the input could be read shows that the API server and etcd worked, whatever their pods report.
         let is_known_to_work = !component.info().has_lease || inventory.lease_of(component).is_some();
@@ -119,6 +120,7 @@ fn instances(component: Component, objects: &ObjectStore) -> BTreeMap<Str, bool>
             }
         }
     }
+
     if instances.is_empty() {
         let labels = component.info().node_labels;
         let has_role =

@@ -67,6 +67,7 @@ pub enum Finding {
 fn setting_of(pod: &Pod, cause: &Cause) -> Option<Setting> {
     let container =
         |name: &Str| pod.spec.containers.iter().chain(&pod.spec.init_containers).find(|it| it.name == *name);
+
     let (name, value) = match cause {
         Cause::TooLarge(Oversize { resource, requester, .. })
         | Cause::Full(Shortage { resource, requester, .. })
@@ -100,10 +101,11 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
     let mut found = Vec::from_iter(outdated_pod(cluster, pod, diagnosis.cause()));
     found.extend(room_taken(cluster, pod, diagnosis));
 
-    let innermost = diagnosis.cause().map(|root| root.blocker().unwrap_or(root));
-    let Some(cause) = innermost.filter(|_| cluster.inventory.is_snapshot) else {
+    if !cluster.inventory.is_snapshot {
         return found;
-    };
+    }
+    let Some(root) = diagnosis.cause() else { return found };
+    let cause = root.blocker().unwrap_or(root);
 
     let chain = Chain::follow(cluster, cluster.workload_of(pod), Some(pod), cause, &diagnosis.nodes);
     let has_fault = chain.cycle.is_some()
@@ -189,10 +191,11 @@ fn difference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Fin
 
 fn runs_elsewhere(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
     use OutsideCause::{Image, PodSandbox, VolumeMount};
-    let owner = pod
-        .metadata
-        .controller()
-        .filter(|_| matches!(cause, Cause::Outside(Image { .. } | PodSandbox { .. } | VolumeMount { .. })))?;
+    if !matches!(cause, Cause::Outside(Image { .. } | PodSandbox { .. } | VolumeMount { .. })) {
+        return None;
+    }
+    let owner = pod.metadata.controller()?;
+
     let twin = cluster.objects().pods_in(&pod.metadata.namespace).find(|other| {
         other.metadata.controller() == Some(owner)
             && other.metadata.labels == pod.metadata.labels
@@ -232,7 +235,9 @@ fn generator(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Find
             by,
         ));
     }
-    let (object, top) = (cluster.replica_owner(pod), cluster.workload_of(pod));
+
+    let object = cluster.replica_owner(pod);
+    let top = cluster.workload_of(pod);
     (object != top && cause.may_be_in_template()).then_some(Finding::Generated(object, top))
 }
 

@@ -370,6 +370,7 @@ impl<'a> Search<'a> {
             Coverage::Present => objects.pods_in(&"kube-system".into()).next().is_some(),
             coverage => *coverage == Coverage::Listed,
         };
+
         let kinds = if self.need.is_per_node() {
             &[WorkloadKind::DaemonSet][..]
         } else {
@@ -378,18 +379,23 @@ impl<'a> Search<'a> {
         let named = workloads(self.cluster).filter(|WorkloadRef { workload, .. }| {
             kinds.contains(&workload.kind()) && self.need.is_met_by_workload(workload)
         });
+
         // A variant for another platform has a longer name, such as `calico-node-windows`.
         if let Some(WorkloadRef { workload, origin, .. }) =
             named.min_by_key(|it| it.workload.metadata.name.len())
         {
-            let node = self.nodes.first().filter(|_| origin != WorkloadOrigin::Inferred);
-            let exclusion = node.and_then(|node| exclusion(workload, node));
+            let exclusion = match self.nodes.first() {
+                Some(node) if origin != WorkloadOrigin::Inferred => exclusion(workload, node),
+                _ => None,
+            };
+
             let name = WorkloadName { kind: workload.kind_name().into(), key: workload.key() };
             if let Some(failure) = rejection_of(self.cluster, workload) {
                 return Some(Provider::NotCreated(name, failure));
             }
             return (has_all_pods || exclusion.is_some()).then_some(Provider::WithoutPod(name, exclusion));
         }
+
         let may_be_unseen = match self.need {
             Need::Network => objects.nodes.values().any(|it| unready_condition(objects, it.name()).is_none()),
             // The controller of a CSI driver may be part of a managed control plane, and CSINodes show the rest.

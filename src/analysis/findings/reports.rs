@@ -81,7 +81,8 @@ pub(crate) fn pod_reports(
     }
 
     let inventory = cluster.inventory;
-    let (objects, metadata) = (cluster.objects(), &pod.metadata);
+    let objects = cluster.objects();
+    let metadata = &pod.metadata;
     let namespace = &*metadata.namespace;
     let since = inventory.pending_pod(pod).and_then(|it| it.created).max(last_progress(pod));
     let mut walk = Walk::new(&inventory.reported);
@@ -224,16 +225,20 @@ impl<'a> Walk<'a> {
         if found.is_empty() {
             return Vec::new();
         }
+
         // A routine Event, such as `Pulling`, shows where a pod stands if nothing else does.
         let is_routine = |it: &Finding<'_>| it.observation.channel == Channel::Routine;
         if !found.iter().all(is_routine) {
             found.retain(|it| !is_routine(it));
         }
+
         let stated = cause.to_string();
         let is_not_created = matches!(cause, Cause::Outside(OutsideCause::NotCreated(_)));
         let has_image_error = matches!(cause, Cause::Outside(OutsideCause::Image { container, .. }) if container.error.is_some());
         found.sort_by_key(|it| (it.relation, it.observation.channel, Reverse(it.observation.at)));
-        let (mut seen, mut counts) = (BTreeSet::new(), BTreeMap::<Relation, usize>::new());
+
+        let mut seen = BTreeSet::new();
+        let mut counts = BTreeMap::<Relation, usize>::new();
         let mut turns = Vec::new();
         for finding in found {
             let Observation { reason, message, .. } = finding.observation;
@@ -248,14 +253,17 @@ impl<'a> Walk<'a> {
             if is_stated || is_quoted || !seen.insert(text) {
                 continue;
             }
+
             // The relations take turns, so that linked objects cannot displace what `kubectl describe` shows.
             let count = counts.entry(finding.relation).or_default();
             turns.push((*count + usize::from(finding.relation == Relation::Context), finding));
             *count += 1;
         }
+
         turns.sort_by_key(|(turn, _)| *turn);
         turns.truncate(MAX_REPORTS);
         turns.sort_by_key(|(_, finding)| finding.relation);
+
         // The state of a container has the same error as its Events.
         let is_classified =
             matches!(cause, Cause::Outside(OutsideCause::InitContainer(_) | OutsideCause::NotReady { .. }))

@@ -46,6 +46,7 @@ fn object_patch(old: &Value, new: &Value) -> Result<Map<String, Value>, Ambiguou
         };
         patch.insert(name.clone(), change);
     }
+
     for (name, value) in old.as_object().into_iter().flatten().filter(|(name, _)| new.get(*name).is_none()) {
         // A template that is only inferred may have more entries in its selector.
         let removal =
@@ -65,6 +66,7 @@ fn list_patch(list: &str, key: &str, old: &[Value], new: &[Value]) -> Result<Vec
         }
         return Ok(new.iter().cloned().chain([json!({"$patch": "replace"})]).collect());
     }
+
     let mut patch = Vec::new();
     for item in changed() {
         let before = old.iter().find(|other| other[key] == item[key]).unwrap_or(&Value::Null);
@@ -72,6 +74,7 @@ fn list_patch(list: &str, key: &str, old: &[Value], new: &[Value]) -> Result<Vec
         change.extend(object_patch(before, item)?);
         patch.push(Value::Object(change));
     }
+
     let deleted = removed().filter(|item| count(new, item) == 0);
     patch.extend(deleted.map(|item| json!({key: item[key], "$patch": "delete"})));
     Ok(patch)

@@ -45,6 +45,7 @@ impl<'a> Ownership<'a> {
             kind: kind.into(),
             key: NamespacedName::new(pod.metadata.namespace.clone(), name),
         };
+
         let owners = sandbox.workloads().owners(pod);
         let known = owners.iter().filter_map(|owner| match owner {
             Owner::Workload(it) if it.workload.kind() != WorkloadKind::CronJob => Some(*it),
@@ -52,6 +53,7 @@ impl<'a> Ownership<'a> {
         });
         let workload = known.rev().find(|it| has_known_schema(it.workload));
         let is_job = workload.is_some_and(|it| it.workload.kind() == WorkloadKind::Job);
+
         let (top, access) = match owners.last() {
             None => (name("Pod", &pod.metadata.name), Access::Pod),
             Some(Owner::Unknown(it)) if is_job && is_cron_job(it) => {
@@ -69,6 +71,7 @@ impl<'a> Ownership<'a> {
                 }
             }
         };
+
         if is_hypothetical {
             return Self { pod, top, workload: None, access: Access::Manifest };
         }
@@ -141,8 +144,10 @@ fn is_cron_job(owner: &OwnerReference) -> bool {
 
 /// Returns the name of the Argo Rollout that created a ReplicaSet, whose owner reference the input lacks.
 fn argo_rollout_of<'a>(set: &'a Workload, pod: &Pod) -> Option<&'a str> {
-    let hash =
-        pod.metadata.labels.get(ARGO_ROLLOUT_HASH).filter(|_| set.kind() == WorkloadKind::ReplicaSet)?;
+    if set.kind() != WorkloadKind::ReplicaSet {
+        return None;
+    }
+    let hash = pod.metadata.labels.get(ARGO_ROLLOUT_HASH)?;
     set.metadata.name.strip_suffix(&**hash)?.strip_suffix('-')
 }
 
@@ -150,6 +155,7 @@ fn manager_of(metadata: &ObjectMeta) -> Option<Manager> {
     let get = |key: &str| metadata.labels.get(key).or_else(|| metadata.annotations.get(key));
     let has = |keys: &[&str]| keys.iter().any(|key| get(key).is_some());
     let managed_by: Option<&Str> = get("app.kubernetes.io/managed-by");
+
     // Argo CD and Flux also render Helm charts, so they come first.
     if has(&["argocd.argoproj.io/instance", "argocd.argoproj.io/tracking-id"]) {
         Some(Manager::ArgoCd)

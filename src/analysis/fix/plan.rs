@@ -45,12 +45,14 @@ pub(super) fn plan(
     owner: &Ownership<'_>,
     changes: &[Change],
 ) -> Result<Plan, Objection> {
-    if let Some(key) = changes.iter().find_map(|change| match change {
-        Change::Evict(key) if !is_as_loaded(loaded, cluster, key) => Some(key),
-        _ => None,
-    }) {
-        return Err(Objection::Unsupported(named("Pod", key)));
+    for change in changes {
+        if let Change::Evict(key) = change
+            && !is_as_loaded(loaded, cluster, key)
+        {
+            return Err(Objection::Unsupported(named("Pod", key)));
+        }
     }
+
     let mut pending = owner.pending_pods(cluster);
     pending.retain(|pod| is_as_loaded(loaded, cluster, &pod.key()));
     let edits =
@@ -66,14 +68,18 @@ pub(super) fn plan(
             .find_map(|it| if let Change::Strategy(it) = it { Some(*it) } else { None }),
         plan: Plan::default(),
     };
+
     // The cluster is prepared first, so that the new pods find their nodes and their PriorityClass.
     for change in changes {
         planner.change_cluster(change)?;
     }
+
     if !planner.edits.is_empty() || planner.strategy.is_some() {
         planner.change_owner()?;
         planner.plan.consequences.extend(owner.manager().map(Consequence::Managed));
-    } else if let Some(it) = owner.workload.filter(|_| changes.contains(&Change::ReplacePendingPods)) {
+    } else if let Some(it) = owner.workload
+        && changes.contains(&Change::ReplacePendingPods)
+    {
         planner.replace_pending_pods(it.workload);
     }
     Ok(planner.plan)
@@ -136,24 +142,27 @@ impl Planner<'_> {
             Change::Evict(key) => {
                 let is_url_safe =
                     |text: &str| text.bytes().all(|c| c.is_ascii_alphanumeric() || b"-.".contains(&c));
-                let pod =
-                    objects.pods.get(key).filter(|_| is_url_safe(&key.namespace) && is_url_safe(&key.name));
-                let pod = pod.ok_or_else(|| Objection::Unsupported(named("Pod", key)))?;
+                let pod = match objects.pods.get(key) {
+                    Some(pod) if is_url_safe(&key.namespace) && is_url_safe(&key.name) => pod,
+                    _ => return Err(Objection::Unsupported(named("Pod", key))),
+                };
                 if eviction_outcome(pod) != EvictionOutcome::Recreated {
                     return Err(Objection::NotReplaced(key.clone()));
                 }
                 FixStep::Evict(key.clone())
             }
         };
+
         self.plan.steps.push(step);
         Ok(())
     }
 
     fn roll_back(&mut self, revision: i64, replica_set: &Str) -> Result<(), Objection> {
         // An operator would revert the rollback.
-        let Some(it) = self.owner.workload.filter(|_| matches!(self.owner.access, Access::Workload)) else {
+        if !matches!(self.owner.access, Access::Workload) {
             return Err(self.unsupported());
-        };
+        }
+        let it = self.owner.workload.ok_or_else(|| self.unsupported())?;
 
         // kubectl refuses to roll back a paused Deployment.
         self.replace_pending_pods(it.workload);
@@ -172,6 +181,7 @@ impl Planner<'_> {
         let is_job = self.owner.workload.is_some_and(|it| it.workload.kind() == WorkloadKind::Job);
         let only_removes_gates = self.strategy.is_none()
             && self.edits.iter().all(|edit| matches!(edit, TemplateEdit::RemoveGate(_)));
+
         match (self.owner.access, self.owner.workload) {
             (Access::Manifest, _) => self.change_unknown_owner(),
             // A gate is meant to be removed from the pods, which needs no new Job.
@@ -207,6 +217,7 @@ impl Planner<'_> {
         if !self.edits.is_empty() {
             spec["template"] = json!({"spec": self.spec_patch(&declared_spec(it))?});
         }
+
         let no_surge = |n: usize| json!({"rollingUpdate": {"maxSurge": 0, "maxUnavailable": n}});
         match (self.strategy, it.workload.kind()) {
             (None, _) => {}
@@ -229,6 +240,7 @@ impl Planner<'_> {
         let document = self.workload_patch(it)?;
         self.add_snippet(self.owner.top.clone(), document.clone());
         self.note_inference(it);
+
         let patch = patch_of(workload, document, PatchMode::Update);
         let is_custom_resource = workload.custom.as_ref().is_some_and(|custom| custom.api_version != "v1");
         if !is_custom_resource {
@@ -240,6 +252,7 @@ impl Planner<'_> {
             let simulated = step(workload.kind_name(), patch).edits();
             self.plan.steps.push(FixStep::EditManually { object: self.owner.top.clone(), simulated });
         }
+
         self.replace_pending_pods(workload);
         Ok(())
     }
@@ -271,6 +284,7 @@ impl Planner<'_> {
             WorkloadSpec::ReplicaSet(_) => WorkloadKind::ReplicaSet,
             _ => return,
         };
+
         self.plan.steps.extend(self.pending.iter().map(|pod| FixStep::DeletePod(pod.key(), kind)));
     }
 
@@ -295,6 +309,7 @@ impl Planner<'_> {
                 });
             }
         }
+
         let workloads = self.cluster.workloads();
         let is_stuck_sibling = |other: &&Workload| {
             other.metadata.namespace == top.key.namespace
@@ -309,6 +324,7 @@ impl Planner<'_> {
         if !stuck.is_empty() {
             self.plan.consequences.push(Consequence::SkipsRuns(stuck.len()));
         }
+
         // If the server refuses the new Job, the others stay.
         self.recreate_job(job)?;
         self.plan.steps.extend(stuck);
@@ -343,17 +359,20 @@ impl Planner<'_> {
         if self.strategy.is_some() {
             return Err(self.unsupported());
         }
+
         let is_mutable = |edit: &&TemplateEdit| {
             matches!(edit, TemplateEdit::AddToleration(_) | TemplateEdit::RemoveGate(_))
         };
         let mode = if self.edits.iter().all(is_mutable) { PatchMode::Update } else { PatchMode::Recreate };
+
         let patch = |pod: &Arc<Pod>| {
             let mut spec = self.edited(&pod.spec)?;
             if mode == PatchMode::Recreate {
                 // Admission rejects a pod that has what it added earlier.
                 unmerge_label_keys(&mut spec);
                 if spec.priority_class_name != pod.spec.priority_class_name {
-                    (spec.priority, spec.preemption_policy) = (None, None.into());
+                    spec.priority = None;
+                    spec.preemption_policy = None.into();
                 }
             }
             Ok(strategic(PatchTarget::Pod, pod.key(), json!({"spec": between(&pod.spec, &spec)?}), mode))
@@ -390,10 +409,13 @@ impl Planner<'_> {
                 declared_spec(it)
             }
             None => {
-                self.pod_patches()?.into_iter().for_each(|patch| self.add_patch("Pod", patch));
+                for patch in self.pod_patches()? {
+                    self.add_patch("Pod", patch);
+                }
                 self.owner.pod.spec.clone()
             }
         };
+
         // An operator updates its StatefulSet, but need not delete the Pending pod.
         let is_printed = |step: &FixStep| matches!(step, FixStep::DeletePod(_, WorkloadKind::StatefulSet));
         let (printed, assumed): (Vec<FixStep>, Vec<FixStep>) =
@@ -401,6 +423,7 @@ impl Planner<'_> {
         let simulated = assumed.iter().flat_map(FixStep::edits).collect();
         self.plan.steps.push(FixStep::EditManually { object: object.clone(), simulated });
         self.plan.steps.extend(printed);
+
         if !self.edits.is_empty() {
             let fields = self.spec_patch(&spec)?;
             self.plan.snippets.push(Snippet {
@@ -431,11 +454,13 @@ impl Planner<'_> {
                 json!({"spec": {"storageClassName": &**class}}),
             );
         }
+
         let claims = &self.cluster.api().objects().persistent_volume_claims;
         let unbound =
             |key: &NamespacedName| claims.get(key).filter(|claim| claim.spec.volume_name.is_empty());
         // Recreating a bound claim would lose its data.
         unbound(key).ok_or_else(|| Objection::Unsupported(named("PersistentVolumeClaim", key)))?;
+
         let mut stale_pods = Vec::new();
         for patch in keys.iter().filter_map(unbound).map(|claim| class_patch(claim, class)) {
             if patch.mode == PatchMode::Recreate {
@@ -453,6 +478,7 @@ impl Planner<'_> {
                 _ => self.add_patch("PersistentVolumeClaim", patch),
             }
         }
+
         // The controller does not watch claims. It creates them with the pod.
         self.plan
             .steps
@@ -464,8 +490,11 @@ impl Planner<'_> {
         let name = named("PersistentVolumeClaim", key);
         let claim = self.cluster.api().objects().persistent_volume_claims.get(key);
         let pod = self.pending.iter().find(|pod| pod.claim_names().any(|it| *it == *key.name));
-        let (Some(claim), Some(pod)) = (claim, pod) else { return Err(Objection::Unsupported(name)) };
-        let (volume, pod) = (claim.spec.volume_name.clone(), pod.key());
+        let Some(claim) = claim else { return Err(Objection::Unsupported(name)) };
+        let Some(pod) = pod else { return Err(Objection::Unsupported(name)) };
+
+        let volume = claim.spec.volume_name.clone();
+        let pod = pod.key();
         if volume.is_empty() {
             self.plan.consequences.push(Consequence::Recreates(name));
             self.plan.steps.push(FixStep::DeleteClaim(key.clone()));
@@ -473,6 +502,7 @@ impl Planner<'_> {
             self.plan.consequences.push(Consequence::AbandonsVolume(volume.clone()));
             self.plan.steps.push(FixStep::ReleaseClaim { claim: key.clone(), volume, pod: pod.clone() });
         }
+
         // The pod is deleted once, after all of its claims.
         let deletion = FixStep::DeletePod(pod, WorkloadKind::StatefulSet);
         self.plan.steps.retain(|step| *step != deletion);
@@ -501,6 +531,7 @@ impl Planner<'_> {
             {"op": "add", "path": format!("{path}/spec/storageClassName"), "value": class},
         ]);
         let patch = Patch { kind: PatchKind::Json, ..patch_of(set, document, PatchMode::RecreateOrphaning) };
+
         let object = self.owner.top.clone();
         if matches!(self.owner.access, Access::Workload) {
             self.add_snippet(object.clone(), json!({"spec": {"volumeClaimTemplates": [template]}}));

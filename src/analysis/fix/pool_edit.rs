@@ -49,6 +49,7 @@ impl PoolEdit {
         let Some(group) = Arc::make_mut(&mut inventory.autoscaling).groups.get_mut(&self.pool) else {
             return;
         };
+
         match &self.setting {
             PoolSetting::Limits(limits, max) => {
                 group.spec.rules.limits.extend(limits.clone());
@@ -86,6 +87,7 @@ impl PoolEdit {
                 ("json", json!([test, {"op": "add", "path": format!("{path}/values/-"), "value": value}]))
             }
         };
+
         let command = ShellCommand::kubectl("patch").arg(NODE_POOLS).name(&self.pool.name);
         Some(command.flag("--type", type_).flag("-p", &patch.to_string()))
     }

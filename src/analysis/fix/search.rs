@@ -39,12 +39,14 @@ impl Analysis for FixQuery {
             pod.ok_or_else(|| AnalysisError::PodNotFound(self.pod.clone()))
         };
         let loaded = find(base)?;
+
         // The other Pending pods are scheduled first, so that a fix does not count on capacity that they take.
         let mut cluster = working_copy(base);
         roll_out(base, &mut cluster, job)?;
         if let Some(stuck) = Stuck::find(base, &loaded).filter(|it| !it.is_reproduced_in(&cluster)) {
             return Ok(advice_only(base, stuck));
         }
+
         let siblings = Ownership::of(base, &loaded, self.is_hypothetical).pending_pods(&cluster);
         let pod = match (find(&cluster), siblings.first()) {
             (Ok(pod), _) if !pod.is_assigned() || loaded.is_assigned() => pod,
@@ -56,6 +58,7 @@ impl Analysis for FixQuery {
                 return Ok(advice_only(base, Stuck { pod: loaded, diagnosis }));
             }
         };
+
         let owner = Ownership::of(&cluster, &pod, self.is_hypothetical);
         let mut diagnosis = diagnose(ClusterState::of(&cluster), &pod);
         // The pods that exist may all run while the API server rejects the others.
@@ -68,12 +71,14 @@ impl Analysis for FixQuery {
                 diagnosis.outcome = causes::DiagnosisOutcome::Blocked(cause);
             }
         }
+
         if diagnosis.pools.first().is_some_and(PoolAnswer::is_promising)
             && let Some(answer) = shortage(ClusterState::of(&cluster), &siblings, job)?
         {
             diagnosis.pools.retain(|it| it.pool != answer.pool);
             diagnosis.pools.insert(0, answer);
         }
+
         let mut search = Search {
             loaded: base,
             baseline: Baseline { cluster: &cluster, owner: &owner, pools: &diagnosis.pools },
@@ -84,6 +89,7 @@ impl Analysis for FixQuery {
             fixes: Vec::new(),
             rejected: Vec::new(),
         };
+
         let remedies = search.start(&diagnosis, siblings.len());
         let stopped_early = match search.run(job) {
             Err(AnalysisError::Canceled(_)) => Some(StopReason::Canceled),
@@ -97,6 +103,7 @@ impl Analysis for FixQuery {
         let next_steps = remedies.steps_to_report(!fixes.is_empty());
         let mut advice = remedies.advice;
         advice.extend(rejected.iter().find_map(harmful_preemption));
+
         let mut warnings = if diagnosis.cause().is_none() || loaded.is_assigned() {
             let outcome =
                 if loaded.is_assigned() { StatedOutcome::Unchanged } else { StatedOutcome::Scheduled };
@@ -122,10 +129,12 @@ impl Analysis for FixQuery {
             let binding = (!fixes.is_empty()).then_some(Action::Binds(&pod));
             Answer::for_feasibility(&cluster, subject, outcome).warnings_after(binding.as_slice())
         };
+
         let fixes: Vec<Fix> = fixes.into_iter().map(|(_, fix)| fix).collect();
         if let Some(best) = fixes.first().filter(|it| it.warnings.is_inconclusive()) {
             warnings.merge(best.warnings.clone());
         }
+
         Ok(FixReport {
             queried: self.pod.clone(),
             pod: pod.key(),
@@ -241,8 +250,9 @@ impl Search<'_> {
     ) -> Remedies {
         // After a patch, the template is that of the changed cluster.
         let is_known = self.baseline.owner.template().is_some();
-        let template = Ownership::of(cluster, pod, false).template().filter(|_| is_known);
-        let template = template.as_ref().or(Some(&pod.spec).filter(|_| is_known));
+        let template = Ownership::of(cluster, pod, false).template();
+        let template = is_known.then(|| template.as_ref().unwrap_or(&pod.spec));
+
         remedies::propose(&Situation {
             cluster: ClusterState::of(cluster),
             pod,
@@ -293,23 +303,29 @@ impl Search<'_> {
     fn combine(&self, changes: &mut Vec<Change>, new: Change) {
         use TemplateEdit::SetRequest;
         let is_added_node = |node| self.baseline.cluster.api().objects().node(node).is_none();
+
         for old in changes.iter_mut().rev() {
             match (old, &new) {
                 (
                     Change::AddNodes { like, count, labels },
                     Change::AddNodes { like: other, count: more, labels: others },
                 ) if (like == other && labels == others) || (is_added_node(other) && others.is_empty()) => {
-                    return *count += more;
+                    *count += more;
+                    return;
                 }
                 (
                     Change::Template(SetRequest { container, resource, to, .. }),
                     Change::Template(SetRequest { container: name, resource: other, to: lower, .. }),
-                ) if container == name && resource == other => return *to = *lower,
+                ) if container == name && resource == other => {
+                    *to = *lower;
+                    return;
+                }
                 (
                     Change::ScaleDown { workload, replicas },
                     Change::ScaleDown { workload: other, replicas: fewer },
                 ) if workload == other => {
-                    return *replicas = *fewer;
+                    *replicas = *fewer;
+                    return;
                 }
                 (old, new) if *old == *new => return,
                 _ => {}
@@ -323,6 +339,7 @@ impl Search<'_> {
         if self.queue.is_empty() || self.baseline.runs_unchanged(job)? {
             return Ok(None);
         }
+
         let mut n_trials = 0;
         while let Some(candidate) = self.queue.pop() {
             let better = || self.fixes.iter().filter(|(rank, _)| *rank < candidate.rank);
@@ -332,9 +349,11 @@ impl Search<'_> {
             if better().any(|(_, fix)| is_variant(&candidate.changes, &fix.changes)) {
                 continue;
             }
+
             if n_trials >= MAX_TRIALS && candidate.problem.is_some() {
                 return Ok(Some(StopReason::SimulationLimit));
             }
+
             job.report(n_trials, n_trials + 1 + self.queue.len())?;
             n_trials += 1;
             self.verify(candidate, job)?;
@@ -363,34 +382,40 @@ impl Search<'_> {
     /// Adds a candidate that holds, and queues it without each of its parts. One of those that holds replaces it.
     fn add_fix(&mut self, candidate: Candidate, plan: Plan, success: Success) {
         let Candidate { rank, changes, parts, .. } = candidate;
+
+        // The fix may also work without one of its parts, so each smaller combination is tried too.
         for omitted in 0..parts.len() {
             self.enqueue([&parts[..omitted], &parts[omitted + 1..]].concat(), None);
         }
-        let (result, warnings) = (self.baseline.result(&success), self.baseline.warnings(&success));
+
+        let result = self.baseline.result(&success);
+        let warnings = self.baseline.warnings(&success);
         let is_inconclusive = warnings.has_contrary_evidence();
-        let doubt = warnings.headline().filter(|_| is_inconclusive).map(Consequence::Inconclusive);
+        let doubt = if is_inconclusive { warnings.headline().map(Consequence::Inconclusive) } else { None };
+
         let mut consequences =
             distinct(success.consequences.into_iter().chain(plan.consequences).chain(doubt));
         consequences.sort_by_key(|consequence| Reverse(consequence.risk()));
         let risk = consequences.iter().map(Consequence::risk).fold(rank.risk, Risk::max);
+
         let own = ClusterState::of(self.baseline.cluster).replica_owner(self.baseline.owner.pod);
         let stops_other_workload = consequences
             .iter()
             .any(|it| matches!(it, Consequence::Downtime { workload, .. } if *workload != own));
 
         let notes = distinct(parts.into_iter().flat_map(|(_, part)| part.notes));
-        let (steps, snippets) = (plan.steps, plan.snippets);
         let fix = Fix {
             changes,
             risk,
             result,
             consequences,
             notes,
-            steps,
-            snippets,
+            steps: plan.steps,
+            snippets: plan.snippets,
             warnings,
             new_nodes: success.new_nodes,
         };
+
         let is_workaround = rank.is_workaround || self.is_rollout_blocked && risk == Risk::High;
         self.accept(Rank { is_inconclusive, is_workaround, stops_other_workload, risk, ..rank }, fix);
     }

@@ -94,6 +94,7 @@ impl FixStep {
         let is_pending = |kind: &str, key: &NamespacedName| {
             on("wait", kind, key).flag("--for", "jsonpath={.status.phase}=Pending").flag("--timeout", "0")
         };
+
         Some(match self {
             Self::Patch { kind, patch, .. } => {
                 let command = on("patch", kind, &patch.key);
@@ -103,6 +104,7 @@ impl FixStep {
                     PatchKind::Strategic => command,
                 };
                 let command = command.flag("-p", &patch.document.to_string());
+
                 let dependents = match patch.mode {
                     PatchMode::Update => return Some(command),
                     PatchMode::Recreate => Dependents::Deleted,

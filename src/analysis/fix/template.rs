@@ -17,6 +17,7 @@ const SCHEDULE_ANYWAY: &str = "ScheduleAnyway";
 /// spec does not have what the edit refers to, or already has the result.
 pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &str) -> bool {
     let before = spec.clone();
+
     match edit {
         TemplateEdit::AddToleration(toleration) => add(&mut spec.tolerations, toleration.clone()),
         TemplateEdit::CorrectNodeSelector { from, to } => {
@@ -30,7 +31,9 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
             let required = spec.affinity.iter_mut().flat_map(|it| &mut it.node_affinity);
             let terms = required.flat_map(|it| &mut it.required).flat_map(|it| &mut it.node_selector_terms);
             let expressions = terms.flat_map(|term| &mut term.match_expressions);
-            expressions.filter(|it| **it == *from).for_each(|it| it.clone_from(to));
+            for expression in expressions.filter(|it| **it == *from) {
+                expression.clone_from(to);
+            }
         }
         TemplateEdit::PreferNodeAffinity(expression) => prefer_nodes(spec, expression),
         TemplateEdit::RestrictNodes(expression) => {
@@ -39,7 +42,9 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
             if terms.is_empty() {
                 terms.push(NodeSelectorTerm::default());
             }
-            terms.iter_mut().for_each(|term| add(&mut term.match_expressions, expression.clone()));
+            for term in terms {
+                add(&mut term.match_expressions, expression.clone());
+            }
         }
         TemplateEdit::SetRequest { container, resource, to, .. } => {
             let mut containers = spec.containers.iter_mut().chain(&mut spec.init_containers);
@@ -69,10 +74,14 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
         }
         TemplateEdit::SetPriorityClass(name) => spec.priority_class_name = name.to_string(),
         TemplateEdit::PreferAntiAffinity(key) => {
-            spec.affinity.iter_mut().flat_map(|it| &mut it.pod_anti_affinity).for_each(|it| prefer(it, key));
+            for rules in spec.affinity.iter_mut().flat_map(|it| &mut it.pod_anti_affinity) {
+                prefer(rules, key);
+            }
         }
         TemplateEdit::PreferAffinity(key) => {
-            spec.affinity.iter_mut().flat_map(|it| &mut it.pod_affinity).for_each(|it| prefer(it, key));
+            for rules in spec.affinity.iter_mut().flat_map(|it| &mut it.pod_affinity) {
+                prefer(rules, key);
+            }
         }
         TemplateEdit::JoinPod { labels, .. } => {
             let term = PodAffinityTerm {
@@ -97,11 +106,14 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
         TemplateEdit::CorrectClaimName { from, to } => {
             let claims = spec.volumes.iter_mut().filter_map(|volume| volume.get_mut("persistentVolumeClaim"));
             let names = claims.filter_map(|claim| claim.get_mut("claimName"));
-            names.filter(|name| name.as_str() == Some(&**from)).for_each(|name| *name = (&**to).into());
+            for name in names.filter(|name| name.as_str() == Some(&**from)) {
+                *name = (&**to).into();
+            }
         }
         TemplateEdit::SetSchedulerName(name) => spec.scheduler_name = name.clone(),
         TemplateEdit::RemoveGate(name) => spec.scheduling_gates.retain(|gate| *gate.name != **name),
     }
+
     *spec != before
 }
 
@@ -128,6 +140,7 @@ fn prefer_nodes(spec: &mut PodSpec, expression: &NodeSelectorRequirement) {
     if !terms.iter().any(|term| term.match_expressions.contains(expression)) {
         return;
     }
+
     // An empty term matches no node, whereas a term without its last expression must match all of them.
     let is_only = |term: &NodeSelectorTerm| {
         term.match_fields.is_empty() && term.match_expressions == std::slice::from_ref(expression)
@@ -135,8 +148,11 @@ fn prefer_nodes(spec: &mut PodSpec, expression: &NodeSelectorRequirement) {
     if terms.iter().any(is_only) {
         affinity.required = None;
     } else {
-        terms.iter_mut().for_each(|term| term.match_expressions.retain(|it| it != expression));
+        for term in terms {
+            term.match_expressions.retain(|it| it != expression);
+        }
     }
+
     let preference =
         NodeSelectorTerm { match_expressions: vec![expression.clone()], match_fields: Vec::new() };
     affinity.preferred.push(PreferredSchedulingTerm { weight: FULL_WEIGHT, preference });
@@ -174,6 +190,7 @@ fn edit_spread(spec: &mut PodSpec, key: &str, edit: SpreadEdit, revision_label: 
         // The API allows one constraint for each key and action.
         return constraints.retain(|it| it.topology_key != key || it.when_unsatisfiable == SCHEDULE_ANYWAY);
     }
+
     let mut hard = constraints.iter_mut().filter(|it| it.when_unsatisfiable != SCHEDULE_ANYWAY);
     let Some(constraint) = hard.find(|it| it.topology_key == key) else { return };
     match edit {

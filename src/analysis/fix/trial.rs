@@ -76,9 +76,11 @@ impl Baseline<'_> {
         let progress = job.done();
         let first = self.sample(Variation::default(), changes, steps, job)?;
         let Verdict::Holds(mut success) = first else { return Ok(first) };
+
         let consequences = &mut success.consequences;
         let n_cycles = u64::try_from(job.done().saturating_sub(progress)).unwrap_or(u64::MAX);
-        let (mut n_working, mut total) = (1, 1);
+        let mut n_working = 1;
+        let mut total = 1;
         for variation in Variation::repeats(n_cycles) {
             total += 1;
             match self.sample(variation, changes, &mut steps.clone(), job)? {
@@ -92,7 +94,10 @@ impl Baseline<'_> {
                 Verdict::Fails(_) | Verdict::Incomplete(_) => {}
             }
         }
-        consequences.extend((n_working < total).then_some(Consequence::DependsOnChance { n_working, total }));
+
+        if n_working < total {
+            consequences.push(Consequence::DependsOnChance { n_working, total });
+        }
         Ok(Verdict::Holds(success))
     }
 
@@ -123,6 +128,7 @@ impl Baseline<'_> {
         if let Some(it) = self.owner.workload {
             run.change(|copy| copy.start_controller_of(it.workload));
         }
+
         for step in std::mem::take(steps) {
             if matches!(&step, FixStep::DeletePod(pod, _) if !run.sandbox.api().objects().pods.contains_key(pod))
             {
@@ -139,8 +145,10 @@ impl Baseline<'_> {
             }
             steps.push(step);
         }
+
         run.settle(Duration::ZERO, job)?;
         let nodes = if changes.is_empty() { Vec::new() } else { self.grow_pools(&mut run, job)? };
+
         // The strategy of an inferred Deployment is a guess, so it must not be what schedules the Pending pods.
         if let Some(it) = self.owner.workload
             && self.owner.pending_pods(&run.sandbox).is_empty()
@@ -151,6 +159,7 @@ impl Baseline<'_> {
             run.change(|copy| copy.continue_rollout_of(it.workload));
             run.settle(Duration::ZERO, job)?;
         }
+
         if let Some((pod, diagnosis)) = self.blocked_pod(&run.sandbox) {
             let n_pending = self.owner.pending_pods(&run.sandbox).len();
             return Ok(Verdict::Incomplete(Box::new(Blocked {
@@ -160,6 +169,7 @@ impl Baseline<'_> {
                 n_pending,
             })));
         }
+
         let report = effects_since(self.cluster, &run, steps.iter().flat_map(FixStep::edits).collect());
         Ok(match self.consequences(changes, &report, &run.sandbox) {
             Ok(mut consequences) => {
@@ -181,6 +191,7 @@ impl Baseline<'_> {
         if self.pools.is_empty() {
             return Ok(Vec::new());
         }
+
         let estimator = Estimator::new(ClusterState::of(self.cluster));
         let before: Vec<PoolAnswer> =
             estimator.pools().iter().map(|pool| estimator.offer(pool, self.owner.pod).0).collect();
@@ -193,6 +204,7 @@ impl Baseline<'_> {
             let grows = has_improved && matches!(answer.reason, PoolReason::Fits | PoolReason::NoExample);
             PoolAnswer { arrival: if grows { Arrival::CanCome } else { Arrival::Unknown }, ..answer }
         };
+
         let owners = run.sandbox.clone();
         let is_served = |pod: &Pod| ClusterState::of(&owners).workload_of(pod) == self.owner.top;
         let scope = GrowthScope { is_served: &is_served, review: &review, failed_zones: &BTreeSet::new() };
@@ -204,16 +216,19 @@ impl Baseline<'_> {
         let diagnosed = |pod: &Arc<Pod>| (Arc::clone(pod), diagnose(ClusterState::of(copy), pod));
         // The clock does not advance in a trial, so the timestamps do not identify the pods that it created.
         let is_new = |pod: &Pod| !self.cluster.api().objects().pods.contains_key(&pod.key());
+
         let pods = self.owner.pods(copy);
         let waiting = pods.iter().filter(|pod| !pod.is_assigned() || waits_for_volume(pod));
         if let Some(newest) = waiting.max_by_key(|pod| (is_new(pod), pod.metadata.creation_timestamp)) {
             return Some(diagnosed(newest));
         }
-        let subject =
-            copy.api().objects().pods.get(&self.owner.pod.key()).filter(|_| self.owner.pod.is_assigned());
-        subject
-            .map(diagnosed)
-            .filter(|(_, it)| it.cause().is_some_and(|cause| !self.is_volume_released(cause)))
+
+        if !self.owner.pod.is_assigned() {
+            return None;
+        }
+        let (subject, diagnosis) = diagnosed(copy.api().objects().pods.get(&self.owner.pod.key())?);
+        let is_blocked = diagnosis.cause().is_some_and(|cause| !self.is_volume_released(cause));
+        is_blocked.then_some((subject, diagnosis))
     }
 
     /// Returns whether the bound pod waited for another pod's volume, and `remaining` only reflects that wait.
@@ -249,13 +264,12 @@ impl Baseline<'_> {
             (Access::Unknown, Some(_)) => ClusterState::of(self.cluster).replica_owner(self.owner.pod),
             _ => self.owner.top.clone(),
         };
-        FixResult {
-            workload,
-            n_pods: pods.len(),
-            placement: subject
-                .filter(|_| success.new_nodes.is_empty())
-                .map(|pod| (pod.key(), pod.spec.node_name.clone())),
-        }
+
+        let placement = match subject {
+            Some(pod) if success.new_nodes.is_empty() => Some((pod.key(), pod.spec.node_name.clone())),
+            _ => None,
+        };
+        FixResult { workload, n_pods: pods.len(), placement }
     }
 
     fn consequences(
@@ -283,9 +297,11 @@ impl Baseline<'_> {
                 }
             }
         }
+
         let mut turnover = turnover(self.cluster, report);
         let interrupted = || report.workloads.iter().filter(|it| it.ready.drops_to_zero() && it.required > 0);
         consequences.extend(interrupted().filter_map(|it| Some(downtime(it, turnover.get(&it.workload)?))));
+
         let own_name = ClusterState::of(self.cluster).replica_owner(self.owner.pod);
         let mut own = turnover.remove(&own_name).unwrap_or_default();
         // The pod to fix may have a node, but does not run. If it stays, it starts in place of a stopped pod.
@@ -299,7 +315,9 @@ impl Baseline<'_> {
         if own.stopped.len() > n_restarted {
             consequences.push(Consequence::Stops(own.stopped.len() - n_restarted));
         }
+
         consequences.extend(changes.iter().filter_map(|change| self.weakened_guarantee(change, copy)));
+
         let disrupted: Vec<&Arc<Pod>> = turnover.values().flat_map(|it| &it.stopped).collect();
         for budget in self.cluster.api().objects().pod_disruption_budgets.values() {
             let is_covered = covers(budget);
@@ -308,6 +326,7 @@ impl Baseline<'_> {
                 return Err(Objection::Budget(budget.metadata.key()));
             }
         }
+
         // A DaemonSet pod has only one node, so its priority class preempts by design.
         let may_preempt = self.owner.workload.is_some_and(|it| it.workload.kind() == WorkloadKind::DaemonSet)
             && changes.iter().any(|it| matches!(it, Change::Template(TemplateEdit::SetPriorityClass(_))));
@@ -327,9 +346,11 @@ impl Baseline<'_> {
                 _ => return Err(Objection::Degrades(workload.clone())),
             }
         }
+
         if !displaced.is_empty() {
             consequences.push(Consequence::Displaces(displaced));
         }
+
         let has_data = |pod: &&&Arc<Pod>| pod.spec.volumes.iter().any(|it| it.contains_key("emptyDir"));
         let with_data: Vec<_> = disrupted.iter().filter(has_data).map(|pod| pod.key()).collect();
         if !with_data.is_empty() {
@@ -384,7 +405,7 @@ fn downtime(availability: &Availability, turnover: &Turnover) -> Consequence {
     Consequence::Downtime {
         workload: workload.clone(),
         n_pods: ready.before,
-        length: ready.time_at_lowest().filter(|_| availability.impact() == Impact::Downtime),
+        length: if availability.impact() == Impact::Downtime { ready.time_at_lowest() } else { None },
         is_critical: turnover.stopped.iter().any(|pod| pod.priority() >= SYSTEM_PRIORITY),
     }
 }
@@ -400,8 +421,12 @@ fn turnover(start: &Sandbox, report: &WhatIfReport) -> BTreeMap<WorkloadName, Tu
     let mut all: BTreeMap<WorkloadName, Turnover> = BTreeMap::new();
     for effect in &report.pods {
         let turnover = all.entry(effect.workload.clone()).or_default();
-        let old = start.api().objects().pods.get(&effect.pod);
-        turnover.stopped.extend(old.filter(|_| effect.from.is_some()).cloned());
+        if effect.from.is_some()
+            && let Some(old) = start.api().objects().pods.get(&effect.pod)
+        {
+            turnover.stopped.push(Arc::clone(old));
+        }
+
         // A pod that crashed before is no worse off.
         let starts = effect.to.is_some() && matches!(effect.setback, None | Some(Setback::Crashes));
         turnover.n_started += usize::from(starts);

@@ -28,10 +28,12 @@ impl Identities {
             pod.metadata.labels.contains_key(key) || pod.metadata.annotations.contains_key(key)
         };
         ignored_keys.retain(|key| objects.pods.unassigned().values().any(|pod| has_key(pod, key)));
+
         for pod in objects.pods.values() {
             if ignored_keys.is_empty() {
                 break;
             }
+
             let affinity =
                 pod.spec.affinity.iter().flat_map(|it| it.pod_affinity.iter().chain(&it.pod_anti_affinity));
             let terms =
@@ -49,6 +51,7 @@ impl Identities {
                 });
             }
         }
+
         Self { ignored_keys, numbers: BTreeMap::new() }
     }
 
@@ -59,7 +62,9 @@ impl Identities {
             .spec
             .volumes
             .retain(|volume| !IGNORED_VOLUMES.iter().any(|source| volume.contains_key(source)));
-        let (from, to) = (&pod.metadata, &mut essence.metadata);
+
+        let from = &pod.metadata;
+        let to = &mut essence.metadata;
         to.namespace = from.namespace.clone();
         to.owner_references.clone_from(&from.owner_references);
         to.labels.clone_from(&from.labels);
@@ -68,6 +73,7 @@ impl Identities {
             to.labels.remove(*key);
             to.annotations.remove(*key);
         }
+
         // Generated claims and a nomination belong to one pod.
         let is_unique = pod.spec.volumes.iter().any(|volume| volume.contains_key("ephemeral"))
             || pod.spec.resource_claims.iter().any(|claim| claim.resource_claim_name.is_none())
@@ -75,6 +81,7 @@ impl Identities {
         if is_unique {
             to.name = from.name.clone();
         }
+
         let is_attempted = pod.condition("PodScheduled").is_some();
         let next = self.numbers.len();
         *self.numbers.entry(format!("{is_attempted} {essence:?}")).or_insert(next)

@@ -106,6 +106,7 @@ impl PendingQuery {
     ) -> Result<Vec<DiagnosedPod<'a>>, Canceled> {
         let last_attempts = outside::last_attempts(base.scheduler().objects(), base.inventory());
         let cluster = ClusterState { last_attempts: Some(&last_attempts), ..ClusterState::of(base) };
+
         let is_selected = |pod: &&Arc<Pod>| {
             let is_pending = (!pod.is_assigned() || pod.status.phase == "Pending") && !pod.is_terminating();
             is_included(pod)
@@ -113,10 +114,12 @@ impl PendingQuery {
         };
         let mut pods: Vec<&Arc<Pod>> = base.scheduler().objects().pods.values().filter(is_selected).collect();
         pods.sort_by_cached_key(|pod| Reverse(age(base, pod, self.now)));
+
         let max_evaluations = (MAX_PAIRS_PER_WORKLOAD / cluster.objects().nodes.len().max(1)).max(1);
         let pods: Vec<(&Arc<Pod>, Option<usize>)> =
             pods.into_iter().map(|pod| (pod, (!pod.is_assigned()).then(|| identities.of(pod)))).collect();
         let mut known = find_fitting(base, cluster, &pods, job)?;
+
         let mut n_evaluations: BTreeMap<WorkloadName, usize> = BTreeMap::new();
         let mut entries = Vec::new();
         for (index, &(pod, identity)) in pods.iter().enumerate() {
@@ -136,6 +139,7 @@ impl PendingQuery {
                     reason.map(|reason| Arc::clone(known.entry(identity).or_insert(Arc::new(reason))))
                 }
             };
+
             entries.extend(reason.map(|reason| DiagnosedPod { pod, workload, identity, reason }));
         }
         Ok(entries)
@@ -163,16 +167,22 @@ impl PendingQuery {
                 | PendingReason::Assumed(_)
                 | PendingReason::Preempts(_) => warnings::StatedOutcome::Scheduled,
             };
+
             // Reviewing a pod may evaluate it again, so one stands for all that are identical.
             if seen.insert((*identity, reason.code())) {
                 pods.push((Arc::clone(pod), outcome));
             }
         }
+
         let has_all = |namespace: &Str| base.api().objects().pods_in(namespace).next().is_some();
         let is_about_all = !self.namespace.as_ref().is_some_and(has_all);
         let mut aspects = vec![Aspect::Feasibility, Aspect::Workloads];
-        aspects.extend(is_about_all.then_some(Aspect::AllPods));
-        aspects.extend(is_certain.then_some(Aspect::Certain));
+        if is_about_all {
+            aspects.push(Aspect::AllPods);
+        }
+        if is_certain {
+            aspects.push(Aspect::Certain);
+        }
         Answer { sandbox: base, pods, aspects }.warnings()
     }
 }
@@ -216,6 +226,7 @@ fn reason_for(base: &Sandbox, cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Opti
     if let Some(cause) = outside::find(cluster, pod) {
         return Some(PendingReason::Blocked(Cause::Outside(cause)));
     }
+
     let verdict = RecordedVerdict::of(pod, base.inventory());
     Some(match diagnose_causes(cluster, pod).outcome {
         DiagnosisOutcome::Blocked(Cause::NodesUnknown { .. }) => {
@@ -328,6 +339,27 @@ pub fn age_in_snapshot(inventory: &Inventory, pod: &Pod) -> Option<Duration> {
     Some(inventory.captured_at?.saturating_since(created))
 }
 
+/// What the pods of a [`PendingGroup`] have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct GroupKey {
+    workload: WorkloadName,
+    code: &'static str,
+    rank: u8,
+    /// Separates the displaced and the assumed pods from others whose reason has the same code.
+    has_shared_code: bool,
+}
+
+impl GroupKey {
+    fn new(workload: &WorkloadName, reason: &PendingReason) -> Self {
+        Self {
+            workload: workload.clone(),
+            code: reason.code(),
+            rank: reason.rank(),
+            has_shared_code: matches!(reason, PendingReason::Displaced(_) | PendingReason::Assumed(_)),
+        }
+    }
+}
+
 /// Groups pods, which are sorted by age, and sorts the groups.
 fn group(
     base: &Sandbox,
@@ -335,11 +367,12 @@ fn group(
     missing: Vec<MissingPods>,
     now: Option<Time>,
 ) -> Vec<PendingGroup> {
-    let mut groups: BTreeMap<(WorkloadName, &str, u8, bool), PendingGroup> = BTreeMap::new();
+    let mut groups: BTreeMap<GroupKey, PendingGroup> = BTreeMap::new();
     for DiagnosedPod { pod, workload, reason, .. } in entries {
-        let (age, node) = (age(base, pod, now), pod.is_assigned().then(|| pod.spec.node_name.clone()));
-        let has_shared_code = matches!(*reason, PendingReason::Displaced(_) | PendingReason::Assumed(_));
-        let key = (workload.clone(), reason.code(), reason.rank(), has_shared_code);
+        let age = age(base, pod, now);
+        let node = pod.is_assigned().then(|| pod.spec.node_name.clone());
+        let key = GroupKey::new(&workload, &reason);
+
         let new = || PendingGroup {
             workload,
             reason: Arc::clone(&reason),
@@ -353,6 +386,7 @@ fn group(
         group.pods.push(PendingPod { key: pod.key(), node, age, reason });
         group.count += 1;
     }
+
     let mut groups: Vec<PendingGroup> = groups.into_values().collect();
     let mut totals: BTreeMap<WorkloadName, usize> =
         groups.iter().map(|it| (it.workload.clone(), 0)).collect();
@@ -370,10 +404,12 @@ fn group(
             pools: Vec::new(),
         });
     }
+
     add_pods(base, &mut totals);
     for group in &mut groups {
         group.total = totals.get(&group.workload).copied().unwrap_or_default().max(group.count);
     }
+
     let symptoms = symptoms(ClusterState::of(base), &groups);
     groups.sort_by_cached_key(|it| {
         let share = it.count.saturating_mul(1_000_000) / it.total.max(1);
@@ -447,6 +483,7 @@ fn add_pods(base: &Sandbox, totals: &mut BTreeMap<WorkloadName, usize>) {
                 by_controller.entry((owner.kind.as_str(), owner.name.as_str())).or_insert((pod, 0)).1 += 1;
             }
         }
+
         for (pod, count) in by_controller.into_values() {
             if let Some(total) = totals.get_mut(&cluster.workload_of(pod)) {
                 *total += count;

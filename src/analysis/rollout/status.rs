@@ -122,10 +122,12 @@ impl Rollout {
             updated_available: count(|it| it.is_updated && it.is_ready),
             old: count(|it| !it.is_updated),
         };
+
         let state = state(sandbox, &progress, replicas);
         let mut waiting = progress.pods.iter().filter(|it| waits_for_volume(&it.pod));
         let waiting_for_volumes = waiting.clone().map(|it| it.pod.key()).collect();
         let lost_volume_node = waiting.find_map(|it| lost_node_with_volume(sandbox.api().objects(), &it.pod));
+
         Some(Self {
             workload: WorkloadName { kind: workload.kind_name().into(), key: workload.key() },
             replicas,
@@ -138,7 +140,7 @@ impl Rollout {
                 diagnose_pending(sandbox, &progress.pods)
             },
             rejection: progress.rejection,
-            exceeded_deadline: progress.exceeded_deadline.filter(|_| state != RolloutState::Unknown),
+            exceeded_deadline: if state == RolloutState::Unknown { None } else { progress.exceeded_deadline },
             state,
         })
     }
@@ -172,6 +174,7 @@ fn state(sandbox: &Sandbox, progress: &RolloutProgress, replicas: Replicas) -> R
     if replicas.old == 0 && replicas.updated_available >= replicas.desired && hold != Some(Hold::Suspended) {
         return RolloutState::Finished;
     }
+
     let (evaluated, foreign): (Vec<&RolloutPod>, Vec<&RolloutPod>) = (progress.pods.iter())
         .filter(|it| !it.pod.is_assigned())
         .partition(|it| sandbox.scheduler().has_profile(&it.pod.spec.scheduler_name));
@@ -182,6 +185,7 @@ fn state(sandbox: &Sandbox, progress: &RolloutProgress, replicas: Replicas) -> R
     let not_ready = progress.pods.iter().filter(|it| !it.is_ready).min_by_key(|it| !it.is_updated);
     let is_updating = progress.pods.iter().any(|it| !it.is_updated && !it.is_below_partition);
     let is_missing_pods = progress.pods.len() < replicas.desired;
+
     RolloutState::Stalled(match (evaluated.first(), hold, not_ready) {
         _ if sandbox.halted().controllers => Stall::ControlPlane,
         (Some(_), ..) if sandbox.halted().scheduling => Stall::ControlPlane,
@@ -232,11 +236,13 @@ fn diagnose_pending(sandbox: &Sandbox, pods: &[RolloutPod]) -> Vec<PendingPods> 
         let message = sandbox.scheduler().last_message(it.pod.uid()).map(ToString::to_string);
         groups.entry((!it.is_updated, message)).or_default().push(&it.pod);
     }
+
     let mut pending: Vec<PendingPods> = Vec::new();
     for ((is_old, _), pods) in groups {
         let Some(first) = pods.first() else { continue };
         let diagnosis = diagnose_causes(ClusterState::of(sandbox), first);
         let pods = pods.iter().map(|pod| pod.key());
+
         // The last attempts of equal pods may have been made at different times.
         match pending
             .iter_mut()

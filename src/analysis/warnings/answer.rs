@@ -283,6 +283,7 @@ impl<'a> Review<'a> {
         {
             return;
         }
+
         let loaded = self.loaded;
         let inventory = answer.sandbox.inventory();
         let rejected = loaded
@@ -290,6 +291,7 @@ impl<'a> Review<'a> {
             .unassigned()
             .values()
             .filter_map(|pod| Some((pod, RecordedVerdict::of(pod, inventory)?)));
+
         let mut seen = BTreeSet::new();
         for (pod, verdict) in
             rejected.filter(|(_, verdict)| seen.insert(verdict.message.clone())).take(MAX_SAMPLES)
@@ -356,6 +358,7 @@ impl<'a> Review<'a> {
     /// Adds the findings for a pod. Returns whether it is unschedulable whatever the input lacks.
     fn check_pod(&mut self, pod: &'a Arc<Pod>, outcome: StatedOutcome) -> bool {
         let sandbox = self.answer.sandbox;
+
         let scheduler_name = &pod.spec.scheduler_name;
         let gaps = self.gaps_of(pod);
         let is_confirmed = outcome != StatedOutcome::Unchanged && self.check_verdict(pod, outcome, &gaps);
@@ -366,15 +369,22 @@ impl<'a> Review<'a> {
             }
             return false;
         }
-        let feature = Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory())
-            .filter(|_| outcome != StatedOutcome::Unchanged && !is_confirmed);
+
+        let is_open = outcome != StatedOutcome::Unchanged && !is_confirmed;
+        let feature = if is_open {
+            Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory())
+        } else {
+            None
+        };
         if let Some(feature) = feature {
             let subject = WarningSubject::UnsimulatedFeature(feature);
             self.findings.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
         }
+
         if let Some(how) = sandbox.inventory().approximations.get(scheduler_name) {
             self.findings.add_approximation(scheduler_name, how, Some(pod.key()));
         }
+
         for gap in &gaps {
             if let Need::Object(key) = &gap.dependency.need
                 && !(is_confirmed && self.recorded(pod).is_some_and(|(_, verdict)| verdict.names(&key.name)))
@@ -382,6 +392,7 @@ impl<'a> Review<'a> {
                 self.add(pod, gap, Severity::Warning, GapEffect::MayDiffer);
             }
         }
+
         match outcome {
             StatedOutcome::Unchanged => {}
             StatedOutcome::Unschedulable => {
@@ -446,6 +457,7 @@ impl<'a> Review<'a> {
             }
             None => owner_key(pod).is_some_and(|owner| self.owners.contains(&owner)),
         };
+
         match (is_admitted, self.answer.has(Aspect::Replicas)) {
             (false, _) => Admission::New,
             (true, true) => Admission::Replica,
@@ -465,14 +477,17 @@ impl<'a> Review<'a> {
             }
             _ => !gap.dependency.lifts.is_empty(),
         };
+
         let candidates: Vec<&Gap> = gaps.iter().filter(may_help).collect();
         if candidates.is_empty() {
             return false;
         }
+
         let Some(evaluation) = self.evaluate(pod) else { return false };
         for gap in helpful_gaps(pod, &evaluation, &candidates) {
             self.add(pod, gap, Severity::Note, GapEffect::MayFit);
         }
+
         let decisive: Vec<&Gap> = candidates.into_iter().filter(|gap| gap.is_decisive()).collect();
         let helpful = helpful_gaps(pod, &evaluation, &decisive);
         for gap in &helpful {
@@ -514,6 +529,7 @@ impl<'a> Review<'a> {
     fn check_verdict(&mut self, pod: &Pod, outcome: StatedOutcome, gaps: &[Gap]) -> bool {
         let Some((pod, recorded)) = self.recorded(pod) else { return false };
         let mut comparison = self.compare(pod, &recorded);
+
         // A member of a group may fit alone although its group does not.
         if pod.pod_group_name().is_some()
             && outcome == StatedOutcome::Unschedulable
@@ -521,6 +537,7 @@ impl<'a> Review<'a> {
         {
             comparison.agreement = VerdictAgreement::NotCompared;
         }
+
         if let VerdictAgreement::Disagrees(difference) = comparison.agreement {
             let is_contradicted = matches!(difference, VerdictDifference::Fits | VerdictDifference::Preempts)
                 || !comparison.unmatched.is_empty();
@@ -535,6 +552,7 @@ impl<'a> Review<'a> {
                 Some(pod.key()),
             );
         }
+
         if self.answer.has(Aspect::RecordedVerdicts) || comparison.agreement != VerdictAgreement::Agrees {
             self.findings.verdicts.push(ComparedVerdict {
                 pod: pod.key(),
@@ -551,6 +569,7 @@ impl<'a> Review<'a> {
         if let Some(comparison) = key.as_ref().and_then(|key| self.comparisons.get(key)) {
             return comparison.clone();
         }
+
         let is_nominated = !pod.status.nominated_node_name.is_empty();
         let evaluation = self.scheduler.and_then(|scheduler| {
             if verdict.denies_preemption() && !is_nominated {
@@ -559,25 +578,31 @@ impl<'a> Review<'a> {
                 scheduler.evaluate_fully(pod, None)
             }
         });
+
         let not_compared = VerdictComparison {
             agreement: VerdictAgreement::NotCompared,
             is_confirmed: false,
             unmatched: Vec::new(),
         };
         let Some(mut evaluation) = evaluation else { return not_compared };
+
         // A pod is not attempted again for a new node that rejects it too.
         if evaluation.n_feasible == 0 {
             let joined = self.nodes_joined_after(verdict);
             evaluation.nodes.retain(|node| !joined.contains(&node.node));
         }
         let comparison = verdict.compare(&evaluation);
+
         // The message of a nominated pod predates its preemption, and an evaluation calls no extenders.
         let is_from_extender = self.scheduler.is_some_and(Scheduler::has_extenders)
             && comparison.unmatched.iter().any(|reason| !is_known_reason(reason));
         if comparison.agreement != VerdictAgreement::Agrees && is_nominated || is_from_extender {
             return not_compared;
         }
-        self.comparisons.extend(key.map(|key| (key, comparison.clone())));
+
+        if let Some(key) = key {
+            self.comparisons.insert(key, comparison.clone());
+        }
         comparison
     }
 
@@ -607,10 +632,12 @@ impl<'a> Review<'a> {
         if comparison.agreement == VerdictAgreement::Disagrees(VerdictDifference::NodeCount) {
             return reasons;
         }
+
         reasons.extend(self.newer_node(verdict));
         let unmatched = |phrases: &[&str]| {
             comparison.unmatched.iter().any(|reason| phrases.iter().any(|phrase| reason.contains(phrase)))
         };
+
         for gap in gaps {
             let kind = gap.dependency.kind;
             let is_likely = match (&gap.dependency.need, kind) {
@@ -632,6 +659,7 @@ impl<'a> Review<'a> {
                 reasons.push(reason);
             }
         }
+
         let unknown = comparison.unmatched.iter().find(|reason| !is_known_reason(reason));
         reasons.extend(unknown.cloned().map(LikelyReason::UnknownReason));
         if reasons.is_empty() {
@@ -660,10 +688,14 @@ impl<'a> Review<'a> {
     fn check_owners(&mut self) {
         let sandbox = self.answer.sandbox;
         let inventory = sandbox.inventory();
+        if !inventory.is_snapshot {
+            return;
+        }
+
         let mut kinds = BTreeSet::new();
         let mut pods = BTreeSet::new();
         let placed = self.answer.pods.iter().filter(|(_, outcome)| *outcome == StatedOutcome::Scheduled);
-        for (pod, _) in placed.filter(|_| inventory.is_snapshot) {
+        for (pod, _) in placed {
             let missing = sandbox.workloads().owners(pod).into_iter().filter_map(|owner| match owner {
                 Owner::Workload(owner) => {
                     (owner.origin == WorkloadOrigin::Inferred).then(|| owner.workload.kind_name().to_owned())
@@ -680,6 +712,7 @@ impl<'a> Review<'a> {
                 pods.insert(pod.key());
             }
         }
+
         let subject = WarningSubject::InferredOwners(kinds.into_iter().collect());
         for pod in pods {
             self.findings.add(Severity::Detail, subject.clone(), GapEffect::MayDiffer, Some(pod));
@@ -689,13 +722,16 @@ impl<'a> Review<'a> {
     /// Adds the gaps that affect the answer as a whole.
     fn check_aspects(&mut self) {
         for (aspect, kind) in [(Aspect::AllPods, Kind::Pod), (Aspect::Evictions, Kind::PodDisruptionBudget)] {
-            let Some(evidence) = self.gaps.of_kind(kind, None).filter(|_| self.answer.has(aspect)) else {
+            if !self.answer.has(aspect) {
                 continue;
-            };
+            }
+            let Some(evidence) = self.gaps.of_kind(kind, None) else { continue };
+
             // The verdict of a drain already states that the input has no budgets.
             if aspect == Aspect::Evictions && *evidence == GapEvidence::Absent {
                 continue;
             }
+
             // An answer about all pods of a snapshot without any is no answer.
             let is_vacuous = kind == Kind::Pod && self.loaded.pods.is_empty() && self.answer.pods.is_empty();
             let severity =
@@ -761,6 +797,7 @@ fn helpful_gaps<'g>(pod: &Pod, evaluation: &PodEvaluation, gaps: &[&'g Gap]) -> 
         }
         Some(found)
     };
+
     let mut helpful = BTreeSet::new();
     let may_preempt = pod.spec.preemption_policy.as_deref() != Some("Never");
     // If no filter holds the pod back, it waits for its group or for a claim.
@@ -772,6 +809,7 @@ fn helpful_gaps<'g>(pod: &Pod, evaluation: &PodEvaluation, gaps: &[&'g Gap]) -> 
         }
     };
     let awaited: BTreeSet<usize> = (0..gaps.len()).filter(|i| is_awaited(gaps[*i])).collect();
+
     for node in &evaluation.nodes {
         let mut needed = awaited.clone();
         let mut needs_victims = false;
@@ -786,6 +824,7 @@ fn helpful_gaps<'g>(pod: &Pod, evaluation: &PodEvaluation, gaps: &[&'g Gap]) -> 
                     may_preempt && rejection.status.code() == Code::Unschedulable
                 }
             });
+
         let has_victims = || {
             let mut pods = evaluation.trace.snapshot.get(&node.node).into_iter().flat_map(|info| info.pods());
             pods.any(|other| other.pod.priority() < pod.priority())
@@ -794,6 +833,7 @@ fn helpful_gaps<'g>(pod: &Pod, evaluation: &PodEvaluation, gaps: &[&'g Gap]) -> 
             helpful.extend(needed);
         }
     }
+
     let is_known = |name: &str| evaluation.trace.snapshot.get(name).is_some();
     let may_fit_elsewhere = evaluation.nodes.is_empty()
         || evaluation.pre_filter.iter().all(|verdict| {

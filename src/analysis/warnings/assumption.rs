@@ -135,7 +135,10 @@ impl PodSource {
     }
 
     fn deployment(&self) -> Option<(&str, &str)> {
-        let (name, _hash) = self.key.name.rsplit_once('-').filter(|_| &*self.kind == "ReplicaSet")?;
+        if &*self.kind != "ReplicaSet" {
+            return None;
+        }
+        let (name, _hash) = self.key.name.rsplit_once('-')?;
         Some((&*self.key.namespace, name))
     }
 }

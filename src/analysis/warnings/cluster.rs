@@ -24,6 +24,7 @@ pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warning
         };
         findings.add_general(severity, WarningSubject::Missing(kind, evidence.clone()));
     }
+
     findings.add_omissions(inventory);
     for (scheduler, approximation) in &inventory.approximations {
         findings.add_approximation(scheduler, approximation, None);
@@ -35,5 +36,6 @@ pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warning
             WarningSubject::NotSimulated(inventory.not_simulated.keys().cloned().collect()),
         );
     }
+
     findings.finish(true)
 }

@@ -91,8 +91,9 @@ impl<'a> Dependencies<'a> {
                 let required = rules.required.iter().map(|term| (term, need.clone()));
                 let preferred = rules.preferred.iter().map(|it| (&it.pod_affinity_term, Need::Minor));
                 for (term, need) in required.chain(preferred).filter(|(term, _)| selects_namespaces(term)) {
-                    let selector = Selector::from_label_selector(term.label_selector.as_ref());
-                    terms.extend(selector.ok().map(|selector| (selector, need)));
+                    if let Ok(selector) = Selector::from_label_selector(term.label_selector.as_ref()) {
+                        terms.push((selector, need));
+                    }
                 }
             }
         }
@@ -166,6 +167,7 @@ impl List<'_> {
                 Lift::Plugin(names::GANG_SCHEDULING),
             ],
         );
+
         let constraints = &pod.spec.topology_spread_constraints;
         let rules = pod.spec.affinity.as_ref().and_then(|affinity| affinity.pod_anti_affinity.as_ref());
         let need = if self.objects.nodes.is_empty() { Need::Required } else { Need::Optional };
@@ -173,6 +175,7 @@ impl List<'_> {
         // of removing a rejection, so `lifts` is empty.
         self.add(Kind::Node, need, &[]).may_reject = rules.is_some_and(|rules| !rules.required.is_empty())
             || constraints.iter().any(|constraint| constraint.when_unsatisfiable == "DoNotSchedule");
+
         if pod.is_assigned() {
             self.refer(Kind::Node, NamespacedName::cluster(pod.spec.node_name.clone()), &[]);
         }
@@ -205,16 +208,19 @@ impl List<'_> {
     fn add_volumes(&mut self, pod: &Pod) {
         let objects = self.objects;
         let mut is_limited = has_inline_disk(pod);
+
         for key in claim_keys(pod) {
             let Some(claim) = objects.persistent_volume_claims.get(&key) else {
                 self.add(Kind::PersistentVolumeClaim, Need::Object(key), VOLUME_PLUGINS);
                 continue;
             };
+
             if claim.spec.volume_name.is_empty() {
                 is_limited = true;
                 self.add_unbound_claim(claim);
                 continue;
             }
+
             let key = NamespacedName::cluster(claim.spec.volume_name.clone());
             match objects.persistent_volumes.get(&key) {
                 Some(volume) => {
@@ -224,9 +230,11 @@ impl List<'_> {
                 None => _ = self.add(Kind::PersistentVolume, Need::Object(key), VOLUME_PLUGINS),
             }
         }
+
         if !is_limited {
             return;
         }
+
         self.add(
             Kind::CSINode,
             Need::Minor,
@@ -236,6 +244,7 @@ impl List<'_> {
             self.add(Kind::CSINode, Need::Required, &[Lift::Reason(ReasonCode::VolumeLimitsOther)])
                 .may_reject = false;
         }
+
         if !objects.csi_nodes.is_empty() {
             // A claim without its volume is counted by its class, possibly for another driver.
             self.add(Kind::PersistentVolume, Need::Optional, &[Lift::Reason(ReasonCode::TooManyVolumes)])
@@ -258,6 +267,7 @@ impl List<'_> {
         self.add(Kind::PersistentVolume, Need::Optional, &[Lift::Plugin(names::VOLUME_BINDING)]).may_reject =
             false;
         self.add(Kind::PersistentVolume, Need::Minor, &[]);
+
         if claim.class().is_empty() {
             // A claim without a class receives the default class.
             if claim.spec.storage_class_name.is_none() {
@@ -265,11 +275,13 @@ impl List<'_> {
             }
             return;
         }
+
         let key = NamespacedName::cluster(claim.class());
         let Some(class) = objects.storage_classes.get(&key) else {
             self.add(Kind::StorageClass, Need::Object(key), VOLUME_PLUGINS);
             return;
         };
+
         match objects.csi_drivers.get(&NamespacedName::cluster(class.provisioner.clone())) {
             Some(driver) if driver.spec.storage_capacity == Some(true) => {
                 self.add(
@@ -295,9 +307,10 @@ impl List<'_> {
                 None => _ = self.add(Kind::ResourceClaim, Need::Object(key), DEVICE_PLUGINS),
             }
         }
+
         for claim in &pod.spec.resource_claims {
             let is_generated = pod.status.resource_claim_statuses.iter().any(|it| it.name == claim.name);
-            if let Some(template) = claim.resource_claim_template_name.as_deref().filter(|_| !is_generated) {
+            if !is_generated && let Some(template) = claim.resource_claim_template_name.as_deref() {
                 let key = NamespacedName::new(pod.metadata.namespace.clone(), template);
                 match objects.resource_claim_templates.get(&key) {
                     Some(template) => self.add_device_requests(&template.spec.spec),
@@ -305,6 +318,7 @@ impl List<'_> {
                 }
             }
         }
+
         let containers = pod.spec.containers.iter().chain(&pod.spec.init_containers);
         for resource in
             containers.flat_map(|it| it.resources.requests.keys()).filter(|name| name.contains('/'))
@@ -345,6 +359,7 @@ impl List<'_> {
         if admission != Admission::New {
             return;
         }
+
         self.add(Kind::LimitRange, Need::Optional, &[]).is_local = true;
         if let Some(class) = pod.spec.runtime_class_name.as_ref().filter(|class| !class.is_empty()) {
             self.refer(
@@ -353,6 +368,7 @@ impl List<'_> {
                 &[Lift::Plugin(names::TAINT_TOLERATION)],
             );
         }
+
         let class = pod.spec.priority_class_name.as_str();
         if !class.is_empty() && !class.starts_with("system-") {
             self.add(Kind::PriorityClass, Need::Minor, &[Lift::Plugin(names::NODE_RESOURCES_FIT)]);

@@ -78,6 +78,7 @@ pub(super) fn doubts(
         inventory: &loaded.inventory,
         ..ClusterState::of(sandbox)
     };
+
     let mut found: BTreeMap<Observation, &Assumption> = BTreeMap::new();
     let last_created = LazyCell::new(|| last_created(loaded.scheduler.objects()));
     for assumption in assumptions {
@@ -85,6 +86,7 @@ pub(super) fn doubts(
             found.entry(evidence).or_insert(assumption);
         }
     }
+
     found
         .into_iter()
         .map(|(evidence, assumption)| Doubt { assumption: assumption.clone(), evidence })
@@ -98,6 +100,7 @@ fn evidence_against(
 ) -> Option<Observation> {
     let objects = cluster.objects();
     let inventory = cluster.inventory;
+
     match assumption {
         Assumption::SchedulerRuns(name) => {
             let unattempted = unattempted_pod(cluster, name).map(Observation::Unattempted);

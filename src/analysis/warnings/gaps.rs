@@ -98,14 +98,18 @@ impl<'a> Gaps<'a> {
         dangling: &OnceLock<Vec<Reference>>,
     ) -> Self {
         let mut gaps = Self { objects, inventory, evidence: BTreeMap::new(), dangling: BTreeSet::new() };
+
         // The first evidence for a kind is kept, so the most specific comes first.
         gaps.add_coverage(asked);
         gaps.add_skipped();
         if let Some(workload) = &inventory.workload_without_pods {
             gaps.strengthen(Kind::Pod, GapEvidence::Replicas(workload.clone()));
         }
+
         if inventory.is_snapshot {
-            dangling.get_or_init(|| dangling_references(objects)).iter().for_each(|it| gaps.add_dangling(it));
+            for reference in dangling.get_or_init(|| dangling_references(objects)) {
+                gaps.add_dangling(reference);
+            }
             gaps.add_uncounted_nodes();
             gaps.add_missing_pods();
             gaps.add_volumes_without_pods();
@@ -230,7 +234,9 @@ impl<'a> Gaps<'a> {
                     GapEvidence::Skipped { count: 1 + skipped.count(), file: first.file.clone() },
                 );
             }
-            if let Some(file) = inventory.truncated_kinds.get(kind.as_str()).filter(|_| !self.is_listed(kind))
+
+            if let Some(file) = inventory.truncated_kinds.get(kind.as_str())
+                && !self.is_listed(kind)
             {
                 self.strengthen(kind, GapEvidence::Truncated(file.clone()));
             }
@@ -264,7 +270,8 @@ impl<'a> Gaps<'a> {
         if self.is_listed(Kind::Pod) {
             return;
         }
-        let (objects, inventory) = (self.objects, self.inventory);
+        let objects = self.objects;
+        let inventory = self.inventory;
         let has_volume = |pod: &Pod| claim_keys(pod).next().is_some() || has_inline_disk(pod);
         for (node, count) in &inventory.volumes_in_use {
             if !objects.pods.on_node(node).into_iter().any(|pod| has_volume(pod)) {
@@ -279,9 +286,11 @@ impl<'a> Gaps<'a> {
         if !matches!(self.inventory.coverage("Pod"), Coverage::Absent | Coverage::Present) {
             return;
         }
+
         if objects.pods.unassigned().len() == objects.pods.len() {
             return self.add(Kind::Pod, || GapEvidence::NoRunningPods);
         }
+
         let with_pods: BTreeSet<&Str> = objects.pods.namespaces().collect();
         let has_system_pods =
             with_pods.iter().any(|name| &***name == "kube-system" || name.starts_with("openshift-"));
@@ -289,6 +298,7 @@ impl<'a> Gaps<'a> {
         let mut budgets = objects.pod_disruption_budgets.iter();
         let has_budget_without_pods = budgets
             .any(|(key, budget)| budget.status.current_healthy > 0 && !with_pods.contains(&key.namespace));
+
         let others =
             objects.services.keys().chain(objects.replica_sets.keys()).chain(objects.stateful_sets.keys());
         let known = others.map(|key| &key.namespace).chain(objects.namespaces.keys().map(|key| &key.name));
@@ -309,10 +319,12 @@ fn dangling_references(objects: &ObjectStore) -> Vec<Reference> {
             found.push(Reference { from: (from.0, from.1.clone()), to: (kind, key) });
         }
     };
+
     for pod in objects.pods_on_missing_nodes().into_iter().filter(|pod| is_running(pod)) {
         let node = NamespacedName::cluster(pod.spec.node_name.clone());
         require((Kind::Pod, &pod.key()), Kind::Node, node);
     }
+
     for (key, pod) in objects.pods.assigned_with_references().iter().filter(|(_, pod)| is_running(pod)) {
         let from = (Kind::Pod, key);
         for claim in claim_keys(pod) {
@@ -321,6 +333,7 @@ fn dangling_references(objects: &ObjectStore) -> Vec<Reference> {
         for claim in resource_claim_keys(pod) {
             require(from, Kind::ResourceClaim, claim);
         }
+
         // A class can be deleted while its pods run, so only the absence of all classes is evidence.
         let class = pod.spec.priority_class_name.as_str();
         if objects.priority_classes.is_empty() && !class.is_empty() && !class.starts_with("system-") {
@@ -332,6 +345,7 @@ fn dangling_references(objects: &ObjectStore) -> Vec<Reference> {
             require(from, Kind::RuntimeClass, NamespacedName::cluster(class.clone()));
         }
     }
+
     for (key, claim) in &objects.persistent_volume_claims {
         if claim.status.phase == "Bound" && !claim.spec.volume_name.is_empty() {
             let from = (Kind::PersistentVolumeClaim, key);
@@ -341,6 +355,7 @@ fn dangling_references(objects: &ObjectStore) -> Vec<Reference> {
             }
         }
     }
+
     for (key, claim) in &objects.resource_claims {
         if claim.status.allocation.is_some() && objects.device_classes.is_empty() {
             for request in claim.spec.devices.requests.iter().filter_map(|it| it.exactly.as_ref()) {

@@ -140,10 +140,19 @@ fn sort(warnings: &mut [Warning]) {
     warnings.sort_by_key(|warning| !matches!(warning.subject, WarningSubject::Disagreement(..)));
 }
 
+/// One occurrence of a [`WarningSubject`].
+#[derive(Debug)]
+struct Occurrence {
+    severity: Severity,
+    effect: GapEffect,
+    /// The affected pod, or `None` for the answer as a whole.
+    pod: Option<NamespacedName>,
+}
+
 /// Collects findings and merges those with the same subject.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
-    found: BTreeMap<WarningSubject, Vec<(Severity, GapEffect, Option<NamespacedName>)>>,
+    found: BTreeMap<WarningSubject, Vec<Occurrence>>,
     pub verdicts: Vec<ComparedVerdict>,
     pub assumptions: BTreeSet<Assumption>,
 }
@@ -157,7 +166,7 @@ impl Findings {
         effect: GapEffect,
         pod: Option<NamespacedName>,
     ) {
-        self.found.entry(subject).or_default().push((severity, effect, pod));
+        self.found.entry(subject).or_default().push(Occurrence { severity, effect, pod });
     }
 
     /// Adds a finding about the answer as a whole.
@@ -171,15 +180,18 @@ impl Findings {
         for setting in &inventory.unused_settings {
             self.add_general(Severity::Warning, WarningSubject::UnusedSetting(setting.clone()));
         }
+
         if !inventory.untrusted_schedulers.is_empty() {
             let objects = inventory.untrusted_schedulers.iter().cloned().collect();
             self.add_general(Severity::Note, WarningSubject::UntrustedSchedulers(objects));
         }
+
         let unreadable = inventory.skipped_objects.iter().filter(|object| object.kind.is_empty());
         let files: BTreeSet<String> = unreadable.map(|object| object.file.clone()).collect();
         if !files.is_empty() {
             self.add_general(Severity::Warning, WarningSubject::UnreadableFiles(files.into_iter().collect()));
         }
+
         self.add_unapplied(Severity::Warning, inventory);
         if !inventory.omitted_plugins.is_empty() {
             self.add_general(
@@ -201,7 +213,7 @@ impl Findings {
         for (reason, unread) in needed.iter().flat_map(|group| group.unread_in(inventory)) {
             let is_same = |subject: &WarningSubject| matches!(subject, WarningSubject::Missing(kind, _) if kind.as_str() == unread.kind);
             self.found.retain(|subject, findings| {
-                !is_same(subject) || findings.iter().any(|(severity, ..)| *severity == Severity::Inconclusive)
+                !is_same(subject) || findings.iter().any(|finding| finding.severity == Severity::Inconclusive)
             });
             if !self.found.keys().any(is_same) {
                 by_reason.entry(reason).or_default().push(unread);
@@ -253,7 +265,7 @@ impl Findings {
     pub(crate) fn remove_suspicions(&mut self) {
         self.found.retain(|subject, findings| {
             !matches!(subject, WarningSubject::Missing(..) | WarningSubject::InferredOwners(_))
-                || findings.iter().any(|finding| finding.0 < Severity::Note)
+                || findings.iter().any(|finding| finding.severity < Severity::Note)
         });
     }
 
@@ -262,18 +274,21 @@ impl Findings {
         let mut warnings = Vec::new();
         let mut absent: BTreeMap<Severity, (Vec<Kind>, BTreeSet<NamespacedName>)> = BTreeMap::new();
         for (subject, mut findings) in self.found {
-            let Some(severity) = findings.iter().map(|finding| finding.0).min() else { continue };
-            findings.retain(|finding| finding.0 == severity);
-            let pods: BTreeSet<NamespacedName> = findings.iter().filter_map(|it| it.2.clone()).collect();
-            if let (Severity::Note | Severity::Detail, WarningSubject::Missing(kind, GapEvidence::Absent)) =
-                (severity, &subject)
+            let Some(severity) = findings.iter().map(|finding| finding.severity).min() else { continue };
+            findings.retain(|finding| finding.severity == severity);
+            let pods: BTreeSet<NamespacedName> = findings.iter().filter_map(|it| it.pod.clone()).collect();
+
+            if let Severity::Note | Severity::Detail = severity
+                && let WarningSubject::Missing(kind, GapEvidence::Absent) = &subject
             {
                 let (kinds, all_pods) = absent.entry(severity).or_default();
                 kinds.push(*kind);
                 all_pods.extend(pods);
                 continue;
             }
-            let effects = findings.iter().filter(|finding| finding.2.is_some()).map(|finding| finding.1);
+
+            let effects =
+                findings.iter().filter(|finding| finding.pod.is_some()).map(|finding| finding.effect);
             let effect = effects.reduce(|a, b| if a == b { a } else { GapEffect::MayDiffer });
             let effect = effect.unwrap_or(GapEffect::MayDiffer);
             let severity = if is_certain { severity.max(Severity::Warning) } else { severity };
@@ -285,8 +300,10 @@ impl Findings {
                 is_observed: false,
             });
         }
+
         for (severity, (kinds, pods)) in absent {
-            let (subject, pods) = (WarningSubject::Absent(kinds), pods.into_iter().collect());
+            let subject = WarningSubject::Absent(kinds);
+            let pods = pods.into_iter().collect();
             warnings.push(Warning {
                 severity,
                 subject,
@@ -295,6 +312,7 @@ impl Findings {
                 is_observed: false,
             });
         }
+
         // A note repeats a disagreement or a doubt that has its kind as the reason.
         let others = warnings
             .iter()
@@ -303,6 +321,7 @@ impl Findings {
         warnings.retain(|it| {
             !matches!((it.severity, &it.subject), (Severity::Note, WarningSubject::Missing(kind, _)) if named.contains(kind.as_str()))
         });
+
         sort(&mut warnings);
         Warnings { warnings, verdicts: self.verdicts, assumptions: self.assumptions }
     }

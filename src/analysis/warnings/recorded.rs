@@ -179,21 +179,26 @@ impl RecordedVerdict {
     pub fn compare(&self, evaluation: &PodEvaluation) -> VerdictComparison {
         let reasons = self.reasons();
         let theirs: BTreeSet<&str> = reasons.iter().map(|reason| meaning(reason)).collect();
+
         let mut ours: BTreeSet<&str> = BTreeSet::from([EXCLUDED]);
         let mut is_confirmed = !evaluation.nodes.is_empty();
         for node in &evaluation.nodes {
             let mut found: Vec<&str> = node.rejections.iter().flat_map(meanings).collect();
             let mut restrictions = evaluation.pre_filter.iter().filter_map(|it| it.node_names.as_ref());
-            found.extend(restrictions.any(|names| !names.contains(&node.node)).then_some(EXCLUDED));
+            if restrictions.any(|names| !names.contains(&node.node)) {
+                found.push(EXCLUDED);
+            }
             is_confirmed &=
                 found.iter().any(|it| *it == EXCLUDED || theirs.is_empty() || theirs.contains(it));
             ours.extend(found);
         }
+
         let unmatched: Vec<String> = reasons
             .iter()
             .filter(|reason| !ours.contains(meaning(reason)))
             .map(|it| (*it).to_owned())
             .collect();
+
         let agreement = match &evaluation.trace.outcome {
             _ if evaluation.nodes.is_empty() => VerdictAgreement::NotCompared,
             CycleOutcome::Tried { .. } if self.is_binding_failure() => VerdictAgreement::NotCompared,
@@ -285,7 +290,10 @@ fn filter_result(message: &str) -> &str {
 /// Returns the text after a leading count, such as `2 `.
 fn without_count(text: &str) -> Option<&str> {
     let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());
-    rest.strip_prefix(' ').filter(|_| rest.len() < text.len())
+    if rest.len() == text.len() {
+        return None;
+    }
+    rest.strip_prefix(' ')
 }
 
 fn known_meaning(reason: &str) -> Option<&str> {

@@ -179,6 +179,7 @@ pub fn json(warnings: &Warnings) -> WarningsDocument<'_> {
         time: verdict.recorded.at.map(Time::to_rfc3339),
         age_seconds: verdict.recorded.age.map(|age| age.as_secs()),
     });
+
     let documents = warnings.iter().map(|warning| WarningDocument {
         code: warning.code(),
         severity: match warning.severity {
@@ -191,6 +192,7 @@ pub fn json(warnings: &Warnings) -> WarningsDocument<'_> {
         message: warning.message(),
         remedy: warning.remedy(),
     });
+
     WarningsDocument {
         inconclusive: warnings.is_inconclusive(),
         warnings: documents.collect(),

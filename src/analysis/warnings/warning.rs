@@ -248,6 +248,7 @@ impl Warning {
     /// Returns what is wrong and what that changes, in full sentences.
     pub fn message(&self) -> String {
         let pods = listed(&self.pods.iter().map(ToString::to_string).collect::<Vec<_>>(), N_NAMES);
+
         match &self.subject {
             WarningSubject::Disagreement(difference, reasons) => {
                 let ours = match difference {
@@ -324,7 +325,8 @@ impl Warning {
                         purposes.push(purpose);
                     }
                 }
-                let (names, purposes) = (listed(&names, usize::MAX), listed(&purposes, usize::MAX));
+                let names = listed(&names, usize::MAX);
+                let purposes = listed(&purposes, usize::MAX);
                 format!("{names} are not in the input. If the cluster has any, they affect {purposes}.")
             }
             WarningSubject::UnsupportedVersion(SelectedVersion { cluster, release }) => {
@@ -373,6 +375,7 @@ impl Warning {
             }
             names.join(",")
         };
+
         Some(match &self.subject {
             WarningSubject::Disagreement(..) if self.is_observed => {
                 "The cluster's message may be older than this state. The explain command reports the rejection on \
@@ -448,6 +451,7 @@ fn evidence_clause(kind: Kind, evidence: &GapEvidence) -> String {
     let namespaces = |names: &[Str]| {
         format!("{} {}", if names.len() == 1 { "namespace" } else { "namespaces" }, listed(names, N_NAMES))
     };
+
     match evidence {
         GapEvidence::Absent => format!("it has no {kinds}"),
         GapEvidence::NoRunningPods => "it has no running Pods".to_owned(),

@@ -39,13 +39,14 @@ pub(super) fn successes<'a>(report: &'a WhatIfReport, start: &Sandbox, end: &'a 
     let drained = report.drain.iter().flat_map(|drain| &drain.nodes);
     let mut actions: Vec<Action<'a>> =
         drained.filter(|node| drain_needs_kubelet(node, start, end)).map(Action::UsesKubelet).collect();
+
     for effect in &report.pods {
         if effect.is_in_rollout {
             actions.extend(effect.from.as_ref().map(Action::UsesKubelet));
         }
-        let (Some(node), Some(pod)) = (&effect.to, end.api().objects().pods.get(effect.current())) else {
-            continue;
-        };
+
+        let Some(node) = &effect.to else { continue };
+        let Some(pod) = end.api().objects().pods.get(effect.current()) else { continue };
         actions.push(Action::Binds(pod));
         if !report.edits.iter().any(|edit| matches!(edit, Edit::NodeUp(restored) if restored == node)) {
             actions.push(Action::UsesKubelet(node));
@@ -53,6 +54,7 @@ pub(super) fn successes<'a>(report: &'a WhatIfReport, start: &Sandbox, end: &'a 
         if start.api().objects().pods.get(effect.current()).is_none_or(|old| old.uid() != pod.uid()) {
             actions.push(Action::Creates(pod));
         }
+
         let refills_budget =
             budgets_of(end.api(), pod).iter().any(|it| consumed.contains(&it.metadata.key()));
         if (effect.is_in_rollout || refills_budget) && effect.setback.is_none() {
@@ -87,6 +89,7 @@ fn failures<'a>(report: &'a WhatIfReport, end: &'a Sandbox) -> Vec<Action<'a>> {
         .map(|it| Action::StopsAt(&it.budget, it.operator.as_ref()))
         .collect();
     actions.extend(report.unavailable_webhooks().into_iter().map(Action::FailsToCall));
+
     let pending = || report.pods.iter().filter(|effect| effect.outcome == PodOutcome::Pending);
     let answer = |effect: &PodEffect| report.growth.refused.get(&effect.workload);
     let gets_no_node = |effect: &PodEffect| {
@@ -95,6 +98,7 @@ fn failures<'a>(report: &'a WhatIfReport, end: &'a Sandbox) -> Vec<Action<'a>> {
             || pod.is_some_and(|pod| is_controlled_by(pod, "DaemonSet"))
             || answer(effect).is_some_and(|it| it.arrival == Arrival::CannotCome)
     };
+
     if pending().next().is_some() && !pending().any(gets_no_node) {
         actions.push(Action::LeavesPending(pending().find_map(answer).map(|it| &it.pool)));
     }

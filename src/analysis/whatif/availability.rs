@@ -103,7 +103,9 @@ pub struct Availability {
 impl Availability {
     /// Classifies the ready pods over time.
     pub fn impact(&self) -> Impact {
-        let (ready, after) = (&self.ready, self.ready.after());
+        let ready = &self.ready;
+        let after = ready.after();
+
         if self.has_unknown_recovery {
             Impact::Unknown
         } else if after == 0 {

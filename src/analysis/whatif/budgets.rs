@@ -129,7 +129,9 @@ pub(super) fn refusal(sandbox: &Sandbox, pod: &Pod, unavailable: &[&Arc<Pod>]) -
     let &[budget] = budgets.as_slice() else {
         return Some(Blocker::MultipleBudgets(budgets.iter().map(|it| it.metadata.key()).collect()));
     };
-    let (status, is_covered) = (&budget.status, covers(budget));
+
+    let status = &budget.status;
+    let is_covered = covers(budget);
     let expected = if status.expected_pods > 0 { status.expected_pods } else { status.current_healthy };
     let shortage = if status.current_healthy > status.desired_healthy
         || status.expected_pods == 0 && status.desired_healthy == 0
@@ -144,6 +146,7 @@ pub(super) fn refusal(sandbox: &Sandbox, pod: &Pod, unavailable: &[&Arc<Pod>]) -
     } else {
         BudgetShortage::OtherPodsUnhealthy
     };
+
     Some(Blocker::Budget(BudgetRefusal {
         budget: Arc::clone(budget),
         shortage,

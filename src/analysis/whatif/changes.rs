@@ -30,10 +30,13 @@ pub(super) struct Changes {
 impl Changes {
     /// Resolves the edits, and checks that they can be combined.
     pub fn new(start: &Sandbox, mut edits: Vec<Edit>) -> Result<Self, AnalysisError> {
-        let (mut trial, mut changes) = (start.clone(), Self::default());
-        let (n_edits, mut interrupted) = (edits.len(), Vec::new());
+        let mut trial = start.clone();
+        let mut changes = Self::default();
+        let n_edits = edits.len();
+        let mut interrupted = Vec::new();
         let may_add_nodes =
             edits.iter().any(|edit| matches!(edit, Edit::AddNodes { .. } | Edit::Apply { .. }));
+
         for (at, edit) in edits.iter_mut().enumerate() {
             if let Edit::DeleteNode(node) = edit {
                 *edit = Edit::RemoveNode((**node).into());
@@ -44,6 +47,7 @@ impl Changes {
             {
                 changes.failed_zones.extend(zones.iter().cloned());
             }
+
             if may_add_nodes {
                 name_selected_nodes(edit, start, &trial)?;
             }
@@ -52,6 +56,7 @@ impl Changes {
                 apply_edit(&mut trial, edit)?;
             }
         }
+
         match interrupted
             .into_iter()
             .find(|(_, node)| changes.drain.nodes.contains(node) || changes.upgraded.contains(node))

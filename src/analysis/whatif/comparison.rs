@@ -44,6 +44,7 @@ impl Comparison<'_> {
         let victims: BTreeSet<&Uid> = self.changed.observed.victims.iter().map(|pod| pod.uid()).collect();
         let preemptors: BTreeSet<&NamespacedName> =
             self.unchanged.observed.nominations.values().flatten().collect();
+
         let mut effects = Vec::new();
         for (uid, departure) in &lineage.departures {
             let is_victim = victims.contains(uid);
@@ -56,10 +57,12 @@ impl Comparison<'_> {
                 effects.push(self.departure(departure, is_victim));
             }
         }
+
         for (workload, pods) in &lineage.arrivals {
             let others = baseline.arrivals.get(workload).map(Vec::as_slice).unwrap_or_default();
             effects.extend(self.arrivals(workload, pods, others));
         }
+
         effects.extend(self.changed.observed.victims.iter().filter_map(|pod| self.interim_victim(pod)));
         let anyway: BTreeSet<_> = self.new_victims(self.unchanged).map(|effect| effect.workload).collect();
         effects.extend(self.new_victims(self.changed).filter(|effect| !anyway.contains(&effect.workload)));
@@ -84,14 +87,11 @@ impl Comparison<'_> {
     fn interim_victim(&self, pod: &Pod) -> Option<PodEffect> {
         let key = pod.key();
         self.start.api().objects().pods.unassigned().get(&key)?;
-        self.unchanged
-            .sandbox
-            .api()
-            .objects()
-            .pods
-            .unassigned()
-            .get(&key)
-            .filter(|it| it.uid() == pod.uid())?;
+        let baseline = self.unchanged.sandbox.api().objects().pods.unassigned().get(&key)?;
+        if baseline.uid() != pod.uid() {
+            return None;
+        }
+
         let end = &self.changed.sandbox;
         let copy = end.replacements().iter().find(|(_, old)| **old == key).map(|(new, _)| new);
         let replacement = end.api().objects().pods.get(copy.unwrap_or(&key));
@@ -111,6 +111,7 @@ impl Comparison<'_> {
                 losses.entry(&effect.workload).or_default().push((effect, pod));
             }
         }
+
         // A DaemonSet has as many pods as the cluster has nodes, so it is not counted without need.
         losses.retain(|workload, losses| {
             self.has_rollout(workload)
@@ -118,6 +119,7 @@ impl Comparison<'_> {
                     effect.outcome != PodOutcome::Removed || self.serves_other_nodes(pod, workload)
                 })
         });
+
         losses
             .iter()
             .filter_map(|(workload, losses)| {
@@ -135,6 +137,7 @@ impl Comparison<'_> {
     ) -> Option<Availability> {
         let [unchanged, ready] = [self.unchanged, self.changed]
             .map(|run| run.observed.readiness.count(workload, serving, self.start.now()));
+
         let removed =
             || losses.iter().filter(|(effect, _)| effect.outcome == PodOutcome::Removed).map(|(_, pod)| pod);
         let intended = match self.rollouts.iter().find(|rollout| rollout.workload == *workload) {
@@ -143,6 +146,7 @@ impl Comparison<'_> {
             None => ready.before - removed().filter(|pod| serving.contains(pod.uid())).count(),
         };
         let required = intended.min(ready.before).min(unchanged.after());
+
         let has_unknown_recovery = losses.iter().any(|(effect, _)| match effect.outcome {
             PodOutcome::ReplacementUnknown => ready.after() >= required,
             outcome => outcome == PodOutcome::NotEvaluated,
@@ -169,21 +173,30 @@ impl Comparison<'_> {
     fn departure(&self, departure: &Departure, is_victim: bool) -> PodEffect {
         let Departure { pod, workload, replacement } = departure;
         let is_evicted = self.evicts_from(&pod.spec.node_name);
-        let pinned = self.pinned_node(pod).filter(|_| is_evicted && replacement.is_some());
+        let pinned = if is_evicted && replacement.is_some() { self.pinned_node(pod) } else { None };
         let to = pinned.or_else(|| node_of(replacement.as_ref()?));
+
         let outcome = match replacement {
             _ if is_victim => PodOutcome::Preempted,
             Some(new) => self.outcome_of_replaced(departure, new, to.as_ref()),
             None => self.outcome_of_unreplaced(departure),
         };
+
+        let message = match replacement {
+            Some(new) if to.is_none() => self.message(new),
+            _ => None,
+        };
+        let setback = match replacement {
+            Some(new) => failure_to_start(new),
+            None if outcome == PodOutcome::Lost => self.failure_to_replace(pod),
+            None => None,
+        };
+
         PodEffect {
             replacement: replacement.as_ref().map(|new| new.key()),
             from: node_of(pod),
-            message: replacement.as_ref().filter(|_| to.is_none()).and_then(|new| self.message(new)),
-            setback: match replacement {
-                Some(new) => failure_to_start(new),
-                None => self.failure_to_replace(pod).filter(|_| outcome == PodOutcome::Lost),
-            },
+            message,
+            setback,
             to,
             is_in_rollout: !is_victim && !is_evicted && self.has_rollout(workload),
             ..PodEffect::new(pod.key(), workload.clone(), outcome)
@@ -244,14 +257,17 @@ impl Comparison<'_> {
         let n_bound = |pods: &[Arc<Pod>]| pods.iter().filter(|pod| pod.is_assigned()).count();
         let mut more_bound = n_bound(pods).saturating_sub(n_bound(others));
         let mut more_pending = (pods.len() - n_bound(pods)).saturating_sub(others.len() - n_bound(others));
+
         let baseline: BTreeMap<NamespacedName, Option<Str>> =
             others.iter().map(|pod| (pod.key(), node_of(pod))).collect();
         let is_restricted =
             self.changes.edits.iter().all(|edit| matches!(edit, Edit::Drain { .. } | Edit::Cordon(_)));
         let offers_nodes = self.offers_nodes();
+
         let mut effects = Vec::new();
         for pod in pods {
-            let (from, to) = (baseline.get(&pod.key()), node_of(pod));
+            let from = baseline.get(&pod.key());
+            let to = node_of(pod);
             let outcome = match (from, &to) {
                 (Some(None), Some(_)) if !is_restricted && take_one(&mut more_bound) => PodOutcome::Scheduled,
                 (None, Some(_)) if !is_restricted && take_one(&mut more_bound) => PodOutcome::Added,
@@ -263,6 +279,7 @@ impl Comparison<'_> {
                 (_, None) if offers_nodes && !self.is_foreign(pod) => PodOutcome::StillPending,
                 _ => continue,
             };
+
             effects.push(PodEffect {
                 from: from.cloned().flatten(),
                 to,

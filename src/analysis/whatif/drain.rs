@@ -192,7 +192,9 @@ pub(super) fn upgrade_report(
     end: &Sandbox,
     effects: &mut Vec<PodEffect>,
 ) -> Option<DrainReport> {
-    let (before, after) = (start.api().objects(), end.api().objects());
+    let before = start.api().objects();
+    let after = end.api().objects();
+
     // The simulation does not wait for finalizers.
     let is_stuck = |pod: &&Arc<Pod>| {
         eviction_outcome(pod) != EvictionOutcome::NodeBound && stuck_terminating(start, end, pod).is_some()
@@ -201,16 +203,19 @@ pub(super) fn upgrade_report(
         |node: &&Str| after.node(node).is_none() && !before.pods.on_node(node).iter().any(is_stuck);
     let progress =
         UpgradeProgress { nodes: nodes.to_vec(), n_replaced: nodes.iter().take_while(is_replaced).count() };
+
     let mut plan = DrainPlan::default();
     plan.add(start, None, nodes.iter().take(progress.n_replaced + 1).cloned().collect());
     // The pod that blocks may have come from an earlier node.
     let remaining = progress.stops_at().into_iter().flat_map(|node| after.pods.on_node(node));
     plan.pods.extend(remaining.filter(|pod| !pod.is_terminating()).map(|pod| (pod.key(), Arc::clone(pod))));
+
     // Each new node has the DaemonSet pods and the static pods of the old one.
     effects.retain(|effect| {
         let pod = before.pods.get(&effect.pod).or_else(|| after.pods.get(&effect.pod));
         effect.is_harmful() || pod.is_none_or(|pod| eviction_outcome(pod) != EvictionOutcome::NodeBound)
     });
+
     let mut report = plan.report(start, end, effects)?;
     report.notes.retain(|note, _| !matches!(note, DrainNote::DaemonSet | DrainNote::Mirror));
     Some(DrainReport { upgrade: Some(progress), ..report })
@@ -267,6 +272,7 @@ impl DrainPlan {
         if self.nodes.is_empty() {
             return None;
         }
+
         let blocked = self.blocked(start, end, effects);
         let keys: BTreeSet<&NamespacedName> = blocked.iter().flat_map(|group| &group.pods).collect();
         effects.retain(|effect| !keys.contains(&effect.pod));
@@ -277,6 +283,7 @@ impl DrainPlan {
         }));
         let n_evictions =
             self.to_remove().filter(|pod| !pod.is_terminating() || keys.contains(&pod.key())).count();
+
         let mut notes = self.notes(start);
         let moved = effects.iter().filter(|effect| effect.outcome == PodOutcome::Moved);
         let moved = moved.filter_map(|effect| self.pods.get(&effect.pod));
@@ -285,6 +292,7 @@ impl DrainPlan {
         let not_ready = moved
             .filter(|pod| !counts_as_ready(start.api(), pod))
             .map(|pod| (DrainNote::NotReady, pod.key()));
+
         let remains = |pod: &&Arc<Pod>| {
             end.api()
                 .objects()
@@ -297,6 +305,7 @@ impl DrainPlan {
         for (note, pod) in not_reached.chain(host_paths).chain(not_ready) {
             notes.entry(note).or_default().push(pod);
         }
+
         let bare: Vec<&Arc<Pod>> =
             self.to_remove().filter(|pod| pod.metadata.controller().is_none()).collect();
         let needs_force = !bare.is_empty();
@@ -306,6 +315,7 @@ impl DrainPlan {
             notes.contains_key(&DrainNote::EmptyDir).then_some(DrainFlag::DeleteEmptyDirData),
             needs_force.then_some(DrainFlag::Force),
         ];
+
         let has_budgets = [start, end].iter().any(|it| !it.api().objects().pod_disruption_budgets.is_empty());
         let coverage = start.inventory().coverage(Kind::PodDisruptionBudget.as_str());
         Some(DrainReport {
@@ -351,12 +361,14 @@ impl DrainPlan {
             .filter(|effect| effect.to.is_none() || effect.setback == Some(Setback::VolumeAttached));
         let unavailable: Vec<&Arc<Pod>> =
             unavailable.filter_map(|effect| start.api().objects().pods.get(&effect.pod)).collect();
+
         let mut groups: Vec<BlockedPods> = Vec::new();
         for pod in self.to_remove() {
             let key = pod.key();
             let remaining = end.api().objects().pods.get(&key).filter(|it| it.uid() == pod.uid());
             let refused = remaining.and_then(|pod| refusal(end, pod, &unavailable));
             let Some(blocker) = refused.or_else(|| stuck_terminating(start, end, pod)) else { continue };
+
             match groups.iter_mut().find(|group| group.blocker == blocker) {
                 Some(group) => group.pods.push(key),
                 None => groups.push(BlockedPods { blocker, pods: vec![key] }),
@@ -417,15 +429,24 @@ fn pod_notes(start: &Sandbox, pod: &Pod) -> Vec<DrainNote> {
         notes.push(if is_controlled_by(pod, "DaemonSet") { DrainNote::DaemonSet } else { DrainNote::Mirror });
         return notes;
     }
+
     let has_empty_dir =
         pod.spec.volumes.iter().filter_map(|volume| volume.get("emptyDir")).any(|it| !it.is_null());
-    notes.extend(has_empty_dir.then_some(DrainNote::EmptyDir));
+    if has_empty_dir {
+        notes.push(DrainNote::EmptyDir);
+    }
     if pod.is_terminating() {
         notes.push(DrainNote::Terminating);
         return notes;
     }
-    notes.extend(is_controlled_by(pod, "Job").then_some(DrainNote::JobInterrupted));
-    notes.extend((!finalizers(pod).is_empty()).then_some(DrainNote::Finalizers));
+
+    if is_controlled_by(pod, "Job") {
+        notes.push(DrainNote::JobInterrupted);
+    }
+    if !finalizers(pod).is_empty() {
+        notes.push(DrainNote::Finalizers);
+    }
+
     let budgets = budgets_of(start.api(), pod).into_iter();
     let without_status = budgets.filter(|budget| budget.status == PodDisruptionBudgetStatus::default());
     notes.extend(without_status.map(|budget| DrainNote::BudgetWithoutStatus(budget.metadata.key())));

@@ -49,18 +49,21 @@ impl Growth {
         scope: &GrowthScope<'_>,
         job: &JobHandle,
     ) -> Result<Self, AnalysisError> {
-        let (mut growth, mut n_left) = (Self::default(), MAX_PODS);
+        let mut growth = Self::default();
+        let mut n_left = MAX_PODS;
         loop {
             let mut pods = unschedulable_pods(run.sandbox.scheduler());
             pods.retain(|pod| (scope.is_served)(pod));
             if pods.is_empty() || run.sandbox.halted() != Halted::default() {
                 return Ok(growth);
             }
+
             let cluster = ClusterState::of(&run.sandbox);
             let mut estimator = Estimator::new(cluster).without_zones(scope.failed_zones);
             let Some(any_pool) = estimator.pools().first().map(|pool| pool.group.id()) else {
                 return Ok(growth);
             };
+
             let skipped = pods.split_off(n_left.min(pods.len()));
             let ScaleUp { nodes, served, refused } = ScaleUp::plan(&mut estimator, &pods, scope.review, job)?;
             if nodes.is_empty() {
@@ -71,12 +74,14 @@ impl Growth {
                 growth.refused = all.map(|(pod, answer)| (cluster.replica_owner(&pod), answer)).collect();
                 return Ok(growth);
             }
+
             n_left -= served.len();
             for (pod, pool) in served {
                 let workload = cluster.replica_owner(&pod);
                 run.observed.readiness.observe_wait(&workload);
                 growth.waiting.entry(workload).or_insert(pool);
             }
+
             let n_bound = run.sandbox.scheduler().counts().bound;
             for node in &nodes {
                 run.change(|sandbox| apply_edit(sandbox, &node.edit()))?;
@@ -84,6 +89,7 @@ impl Growth {
             growth.nodes.extend(nodes);
             run.change(activate_all)?;
             run.settle(Duration::ZERO, job)?;
+
             // Something other than a filter holds the pods, such as a gang or an extender.
             if run.sandbox.scheduler().counts().bound == n_bound {
                 n_left = 0;

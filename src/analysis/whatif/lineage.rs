@@ -30,16 +30,19 @@ pub(super) struct Lineage {
 
 impl Lineage {
     pub fn new(start: &Sandbox, end: &Sandbox) -> Self {
-        let (old_pods, new_pods) = (&start.api().objects().pods, &end.api().objects().pods);
+        let old_pods = &start.api().objects().pods;
+        let new_pods = &end.api().objects().pods;
         let mut arrivals: BTreeMap<WorkloadName, Vec<Arc<Pod>>> = BTreeMap::new();
         let mut by_origin: BTreeMap<&NamespacedName, &Arc<Pod>> = BTreeMap::new();
         let mut created: BTreeMap<WorkloadName, BTreeMap<NamespacedName, &Arc<Pod>>> = BTreeMap::new();
+
         for (key, old) in old_pods.unassigned() {
             if let Some(pod) = new_pods.get(key).filter(|pod| pod.uid() == old.uid() && !pod.is_terminating())
             {
                 arrivals.entry(ClusterState::of(end).replica_owner(pod)).or_default().push(Arc::clone(pod));
             }
         }
+
         let changes: Vec<PodChange<'_>> = new_pods.changes_since(old_pods).collect();
         for &PodChange { key, old, new } in &changes {
             let Some(pod) = new.filter(|pod| !pod.is_terminating()) else { continue };
@@ -48,6 +51,7 @@ impl Lineage {
                 created.entry(ClusterState::of(end).replica_owner(pod)).or_default().insert(key.clone(), pod);
             }
         }
+
         let mut departures = Vec::new();
         for &PodChange { key, old, new } in &changes {
             let Some(pod) = old.filter(|pod| pod.is_assigned() && !pod.is_terminating()) else { continue };
@@ -63,6 +67,7 @@ impl Lineage {
                 });
             }
         }
+
         // A simulated controller does not record which pod it replaces. Pair pods on the same node first.
         for is_same_node_required in [true, false] {
             for departure in departures.iter_mut().filter(|it| it.replacement.is_none()) {
@@ -76,6 +81,7 @@ impl Lineage {
                 departure.replacement = key.and_then(|key| candidates.remove(&key)).cloned();
             }
         }
+
         for (workload, pods) in created {
             arrivals.entry(workload).or_default().extend(pods.into_values().cloned());
         }

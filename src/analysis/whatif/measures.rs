@@ -139,6 +139,7 @@ fn measure_resource(resource: Str, uses: &[ResourceUse]) -> ResourceMeasure {
     let share = |used: &ResourceUse| {
         non_negative(used.requested).saturating_mul(1_000) / non_negative(used.allocatable).max(1)
     };
+
     let n = uses.len().max(1) as u64;
     let mean = uses.iter().map(share).sum::<u64>() / n;
     let squares: u64 = uses.iter().map(|used| share(used).abs_diff(mean).pow(2)).sum();
@@ -161,6 +162,7 @@ fn is_empty(node: &NodeInfo) -> bool {
 pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
     let mut measures = Measures { nodes: nodes.len(), ..Measures::default() };
     let mut by_resource: BTreeMap<Cow<'static, str>, Vec<ResourceUse>> = BTreeMap::new();
+
     for node in nodes {
         measures.empty_nodes += usize::from(is_empty(node));
         let [cpu, memory, pod_slots] = main_uses(node).map(|used| non_negative(used.free()));
@@ -172,12 +174,14 @@ pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
         let (cpu, memory) = stranded(node);
         measures.stranded.0 += non_negative(cpu);
         measures.stranded.1 += non_negative(memory);
+
         for used in resource_uses(node) {
             if used.allocatable > 0 && !matches!(&*used.resource, names::PODS | names::EPHEMERAL_STORAGE) {
                 by_resource.entry(used.resource.clone()).or_default().push(used);
             }
         }
     }
+
     measures.resources =
         by_resource.into_iter().map(|(name, uses)| measure_resource(name.into(), &uses)).collect();
     measures.resources.sort_by_key(|it| (&*it.resource != names::CPU, &*it.resource != names::MEMORY));

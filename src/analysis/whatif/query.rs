@@ -85,11 +85,13 @@ pub(crate) fn simulate(
     let changes = &Changes::new(&start, edits)?;
     let components = &[&BTreeMap::new(), &changes.node_states]
         .map(|states| ComponentState::affected(base.api().objects(), base.inventory(), states));
+
     let is_scheduling = components.iter().all(|it| !ComponentState::halted(it).scheduling);
-    let ahead = match changes.closed_nodes().filter(|_| is_scheduling) {
-        Some(closed) => without_backlog(&start, &closed, job)?,
-        None => None,
+    let ahead = match changes.closed_nodes() {
+        Some(closed) if is_scheduling => without_backlog(&start, &closed, job)?,
+        _ => None,
     };
+
     let sample = |start: &Sandbox| {
         Experiment { base, components, start, serving: &ServingPods::default(), changes, job }
             .worst_sample(sampling)
@@ -99,6 +101,7 @@ pub(crate) fn simulate(
     if ahead.is_some() && report.totals[1].preempted > 0 {
         (report, end) = sample(&start)?;
     }
+
     add_causes(&start, &end, &mut report.pods, job)?;
     report.warnings = warnings(&report, &answer(&report, &end), &actions(&report, &start, &end));
     if sampling == Sampling::Screening
@@ -128,17 +131,22 @@ impl Experiment<'_> {
         // In the first run, pods use their whole grace periods.
         let max_duration = self.changes.drain.max_duration(self.start.now(), &end.observed.terminations);
         let n_cycles: u64 = worst.totals.iter().map(|totals| totals.attempts.0).sum();
+
         let mut verdicts = vec![(Variation::default(), worst.simulated_verdict())];
         let mut workloads = vec![worst.workloads.clone()];
         let is_screened = sampling == Sampling::Screening && worst.simulated_verdict().is_positive();
-        for variation in Variation::repeats(n_cycles).filter(|_| !is_screened) {
-            let (report, run) = self.sample(variation)?;
-            verdicts.push((variation, report.simulated_verdict()));
-            workloads.push(report.workloads.clone());
-            if report.simulated_verdict() < worst.simulated_verdict() {
-                (worst, end) = (report, run);
+        if !is_screened {
+            for variation in Variation::repeats(n_cycles) {
+                let (report, run) = self.sample(variation)?;
+                verdicts.push((variation, report.simulated_verdict()));
+                workloads.push(report.workloads.clone());
+                if report.simulated_verdict() < worst.simulated_verdict() {
+                    worst = report;
+                    end = run;
+                }
             }
         }
+
         compare_runs(&mut worst.workloads, &workloads);
         worst.runs = Runs::new(&verdicts);
         worst.missed_requeue = end.missed_requeue();
@@ -160,9 +168,11 @@ impl Experiment<'_> {
             run.settle(Duration::ZERO, job)?;
             Ok(run)
         };
+
         let mut baseline =
             start.clone().with_prediction(variation).with_halted(ComponentState::halted(before));
         let mut changed = run(baseline.clone().with_halted(ComponentState::halted(after)), edits)?;
+
         // A node for a pod that is Pending anyway is not an effect of the changes, unless they edit a pool.
         let [old_pools, new_pools] = [base, &changed.sandbox]
             .map(|it| it.inventory().autoscaling.groups.values().map(|group| &group.spec));
@@ -178,15 +188,18 @@ impl Experiment<'_> {
             failed_zones: &changes.failed_zones,
         };
         let growth = Growth::simulate(&mut changed, &scope, job)?;
+
         let end = &changed.sandbox;
         // What a controller would also do without the changes is not their effect.
         baseline.resume_controllers_of(end);
         let unchanged = run(baseline, &[])?;
+
         let rollouts = rollouts(base, end);
         let comparison =
             Comparison { start, unchanged: &unchanged, changed: &changed, changes, rollouts: &rollouts };
         let mut pods = comparison.effects();
         let workloads = comparison.availability(&pods, serving);
+
         // The DaemonSet and static pods of a failed node stop serving, but stay.
         let stays = |pod: &NamespacedName| {
             end.api().objects().pods.get(pod).is_some_and(|it| has_lost_node(it) && !it.is_terminating())
@@ -204,6 +217,7 @@ impl Experiment<'_> {
         let is_worse = |new: &&CreateRejection| {
             unchanged.sandbox.api().rejections().get(&new.object).is_none_or(|old| old.count < new.count)
         };
+
         let messages = edits.iter().zip(&changed.observed.messages);
         let messages = messages.filter(|(edit, _)| !matches!(edit, Edit::Drain { .. }));
         let report = WhatIfReport {
@@ -226,7 +240,8 @@ impl Experiment<'_> {
 
 /// Returns the affected pods and workloads of a run that began in `start`, which was idle, and vacated no node.
 pub(crate) fn effects_since(start: &Sandbox, changed: &Run, edits: Arc<[Edit]>) -> WhatIfReport {
-    let (unchanged, rollouts) = (&Run::new(start.clone()), rollouts(start, &changed.sandbox));
+    let unchanged = &Run::new(start.clone());
+    let rollouts = rollouts(start, &changed.sandbox);
     let changes = &Changes { edits: Arc::clone(&edits), ..Changes::default() };
     let comparison = Comparison { start, unchanged, changed, changes, rollouts: &rollouts };
     let pods = comparison.effects();
@@ -261,10 +276,12 @@ fn without_backlog(
     closed: &BTreeSet<Str>,
     job: &JobHandle,
 ) -> Result<Option<Sandbox>, Canceled> {
-    let (pods, cluster) = (&start.api().objects().pods, ClusterState::of(start));
+    let pods = &start.api().objects().pods;
+    let cluster = ClusterState::of(start);
     if pods.unassigned().len() <= MAX_BACKLOG {
         return Ok(None);
     }
+
     let leaving = || closed.iter().flat_map(|node| pods.on_node(node));
     let workloads: BTreeSet<_> = leaving().map(|pod| cluster.replica_owner(pod)).collect();
     let budgets = leaving().flat_map(|pod| budgets_of(start.api(), pod));
@@ -287,9 +304,11 @@ fn add_causes(
         let pod = end.api().objects().pods.get(effect.current());
         let Some(pod) = pod.filter(|pod| !pod.is_assigned()) else { continue };
         if end.halted().scheduling {
-            (effect.setback, effect.message) = (Some(Setback::NoScheduler), None);
+            effect.setback = Some(Setback::NoScheduler);
+            effect.message = None;
             continue;
         }
+
         let is_replica =
             ["ReplicaSet", "ReplicationController", "Job"].iter().any(|it| is_controlled_by(pod, it));
         let key = if is_replica { controller_reference(pod) } else { ObjectRef::new("Pod", pod.key()) };
@@ -298,9 +317,13 @@ fn add_causes(
             let diagnosis = diagnose_causes(ClusterState::of(end), pod);
             known.insert(key.clone(), (relevant_cause(start, end, pod, &diagnosis)?, diagnosis.message));
         }
+
         if let Some(((cause, setback), message)) = known.get(&key) {
-            (effect.cause, effect.setback) = (cause.clone(), *setback);
-            effect.message.take_if(|_| cause.as_ref().is_some_and(Cause::is_unknown));
+            effect.cause.clone_from(cause);
+            effect.setback = *setback;
+            if cause.as_ref().is_some_and(Cause::is_unknown) {
+                effect.message = None;
+            }
             effect.message = message.clone().or_else(|| effect.message.take());
         }
     }
@@ -315,7 +338,9 @@ fn relevant_cause(
     diagnosis: &Diagnosis,
 ) -> Result<(Option<Cause>, Option<Setback>), AnalysisError> {
     let root = diagnosis.cause().cloned();
-    let (before, after) = (start.api().objects(), end.api().objects());
+    let before = start.api().objects();
+    let after = end.api().objects();
+
     let is_changed =
         |name: &Str| before.node(name).zip(after.node(name)).is_some_and(|(old, new)| old.spec != new.spec);
     let was_selected = || {
@@ -334,10 +359,12 @@ fn relevant_cause(
     if !is_the_change {
         return Ok((root, None));
     }
+
     let is_of_node = |cause: &&Cause| matches!(cause, Cause::Cordoned { .. } | Cause::NodeCondition { .. });
     if let Some(cause) = diagnosis.elsewhere.iter().find(|cause| !is_of_node(cause)) {
         return Ok((Some(cause.clone()), None));
     }
+
     // Nodes that are too small or dedicated to other pods count only if there is no better one.
     let mut rest = end.clone();
     for node in diagnosis.intended_nodes.iter().filter(|node| is_changed(node)) {
@@ -353,7 +380,8 @@ fn relevant_cause(
 
 /// Describes a report for its warnings. `end` is the sandbox after the run with the changes.
 fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
-    let (has_no_effect, displaces_pods) = (report.verdict() == Verdict::NoEffect, report.displaces_pods());
+    let has_no_effect = report.verdict() == Verdict::NoEffect;
+    let displaces_pods = report.displaces_pods();
     let outcome = |effect: &PodEffect| match effect.outcome {
         PodOutcome::Blocked | PodOutcome::Rejected | PodOutcome::Lost | PodOutcome::Removed => None,
         PodOutcome::StillPending if !has_no_effect => None,
@@ -361,14 +389,18 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
         _ if effect.to.is_some() => Some(StatedOutcome::Scheduled),
         _ => Some(StatedOutcome::Unschedulable),
     };
+
     let all = &end.api().objects().pods;
     let pending = all.unassigned().iter().filter(|(_, pod)| !pod.is_terminal());
     let mut outcomes: BTreeMap<&NamespacedName, StatedOutcome> =
         pending.map(|(key, _)| (key, StatedOutcome::Unchanged)).collect();
     outcomes.extend(report.pods.iter().filter_map(|effect| Some((effect.current(), outcome(effect)?))));
     let pods = outcomes.into_iter().filter_map(|(key, outcome)| Some((Arc::clone(all.get(key)?), outcome)));
+
     let mut aspects = vec![Aspect::AllPods, Aspect::ControlPlane];
-    aspects.extend((!report.rollouts.is_empty()).then_some(Aspect::Workloads));
+    if !report.rollouts.is_empty() {
+        aspects.push(Aspect::Workloads);
+    }
     aspects.extend(report.edits.iter().filter_map(|edit| match edit {
         Edit::Drain { .. } | Edit::Upgrade { .. } | Edit::Evict(_) => Some(Aspect::Evictions),
         Edit::Apply { .. }
@@ -378,11 +410,14 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
         | Edit::Patch(_) => Some(Aspect::Replicas),
         _ => None,
     }));
+
     let mut blockers = report.drain.iter().flat_map(|drain| &drain.blocked).map(|group| &group.blocker);
     let is_certain = blockers.any(|it| it.is_independent_of_scheduling() && !it.may_yield_to_cordon())
         || !report.rejected.is_empty() && report.unavailable_webhooks().is_empty()
         || report.components.iter().any(|state| state.outage.is_some()) && report.cannot_recover()
         || report.count(PodOutcome::Lost) + report.count(PodOutcome::Preempted) > 0;
-    aspects.extend(is_certain.then_some(Aspect::Certain));
+    if is_certain {
+        aspects.push(Aspect::Certain);
+    }
     Answer { sandbox: end, pods: pods.collect(), aspects }
 }

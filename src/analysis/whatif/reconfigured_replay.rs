@@ -93,13 +93,16 @@ pub fn replay_with_config<R: BufRead>(
     let options = rerun_options(header, config)?;
     let source = format!("what if: {}", header.source);
     let new_header = Header::new(config, &options, header.start, &source)?.with_version(version);
+
     let buffer = SharedBuffer::default();
     let recorder_options = RecorderOptions { compression, ..RecorderOptions::default() };
     let (recorder, input_log) = Recorder::start(Box::new(buffer.clone()), &new_header, recorder_options)?;
+
     let Lockstep { mut sandbox, omitted, .. } =
         Lockstep::play(branch, config, options, registry, Some(input_log))?;
     sandbox.finish_recording("the recorded session ended here");
     recorder.finish()?;
+
     let notes = omitted.into_iter().map(|(category, n)| format!("left out: {category} ({n})")).collect();
     Ok(ReconfiguredReplay { recording: buffer.take(), notes })
 }
@@ -193,17 +196,21 @@ impl Lockstep {
     ) -> Result<Self, ReconfigureError> {
         let header = branch.header();
         let recorded = Replayer::new(header, registry, false)?;
+
         let profiles = build_profiles(&config.profiles, registry, &config.gates);
         let profiles = profiles.map_err(ReconfigureError::Profiles)?.into_values().collect();
         let api = SandboxApi::default();
         let sandbox = Sandbox::recorded(profiles, options, api, header.start, input_log);
         let sandbox =
             sandbox.map_err(ReconfigureError::Scheduler)?.with_controllers(Controllers::new(header.seed));
-        let (writes, mut omitted) = (SchedulerWrites::default(), BTreeMap::new());
+
+        let writes = SchedulerWrites::default();
+        let mut omitted = BTreeMap::new();
         if !config.extenders.is_empty() {
             let n = config.extenders.len() as u64;
             omitted.insert("extenders of the other configuration, whose calls all fail", n);
         }
+
         let mut lockstep = Self { recorded, writes, sandbox, has_started: false, omitted };
         while let Some(record) = branch.next_record()? {
             match record {
@@ -220,6 +227,7 @@ impl Lockstep {
         if snapshot.gap.is_some() {
             self.record_omitted("gaps in the recording");
         }
+
         self.sandbox.advance_clock_to(snapshot.at);
         for change in changes {
             match change {
@@ -244,6 +252,7 @@ impl Lockstep {
                 _ => {}
             }
         }
+
         // These bindings were requested before the snapshot.
         self.writes.bound.extend(self.recorded.scheduler().assumed_pods().map(|pod| pod.uid().clone()));
         Ok(())
@@ -256,9 +265,11 @@ impl Lockstep {
         self.recorded.input(at, input.clone());
         let effects = self.recorded.effects();
         self.writes.record(effects);
+
         // A step advances the clock by one tick itself.
         let tick = if is_step { u64::try_from(TICK.as_nanos()).unwrap_or_default() } else { 0 };
         self.sandbox.advance_clock_to(Time::from_nanos(at.as_nanos().saturating_sub(tick)));
+
         let started_cycle = self.recorded.scheduler().counts().cycles > n_cycles;
         match input {
             Input::Added(object) => self.added(object),
@@ -287,6 +298,7 @@ impl Lockstep {
             Input::ExtenderResponded { .. } => self.record_omitted("extender responses"),
             Input::EffectDone { .. } | Input::Written { .. } => {}
         }
+
         let recorded = self.recorded.scheduler();
         // While effects are pending, their results may give the scheduler more pods to try.
         let is_busy = recorded.can_schedule()
@@ -355,7 +367,9 @@ impl Lockstep {
     }
 
     fn updated(&mut self, old: &Object, new: Object) {
-        if let (Object::Pod(old), Object::Pod(new)) = (old, &new) {
+        if let Object::Pod(old) = old
+            && let Object::Pod(new) = &new
+        {
             return self.pod_updated(old, new);
         }
         let is_storage =
@@ -369,10 +383,12 @@ impl Lockstep {
     }
 
     fn pod_updated(&mut self, old: &Pod, new: &Pod) {
-        let (key, uid) = (new.key(), &new.metadata.uid);
+        let key = new.key();
+        let uid = &new.metadata.uid;
         let Some(current) = self.sandbox.api().objects().pods.get(&key).cloned() else {
             return self.record_omitted("changes to pods that no longer exist in the simulation");
         };
+
         if new.is_terminating() && !old.is_terminating() {
             if !self.writes.evicted.contains(uid) {
                 // The pod's existence was checked above.
@@ -380,10 +396,13 @@ impl Lockstep {
             }
             return;
         }
-        let (before, mut pod) = (self.writes.strip(old), self.writes.strip(new));
+
+        let before = self.writes.strip(old);
+        let mut pod = self.writes.strip(new);
         if before == pod {
             return;
         }
+
         let scheduler_conditions =
             current.status.conditions.iter().filter(|condition| self.writes.owns_condition(uid, condition));
         pod.status.conditions.extend(scheduler_conditions.cloned());

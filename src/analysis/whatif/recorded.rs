@@ -23,10 +23,14 @@ pub fn recorded_summary<R: BufRead>(
 ) -> Result<SimulationSummary, ReplayError> {
     let mut branch = BranchReader::open(open)?;
     let mut replay = Replayer::new(branch.header(), registry, false)?;
+
     let start = branch.header().start;
     let mut last = start;
     let mut outcome = RunOutcome::default();
-    let (mut cycles, mut failed, mut preempted) = (0, 0, 0);
+    let mut cycles = 0;
+    let mut failed = 0;
+    let mut preempted = 0;
+
     while let Some(record) = branch.next_record()? {
         match record {
             Record::Input { at, input, .. } => {
@@ -47,6 +51,7 @@ pub fn recorded_summary<R: BufRead>(
         }
         last = last.max(replay.now());
     }
+
     let scheduler = replay.scheduler();
     let pods = scheduler.objects().pods.values().filter(|pod| !pod.is_terminal());
     let (placed, pending): (Vec<_>, Vec<_>) = pods.partition(|pod| pod.is_assigned());
@@ -72,9 +77,11 @@ pub fn recorded_summary<R: BufRead>(
 pub fn recorded_arrivals<R: BufRead>(open: Open<'_, R>) -> Result<Vec<(Duration, Object)>, ReadError> {
     let mut branch = BranchReader::open(open)?;
     let start = branch.header().start;
+
     let mut pods = Vec::new();
     let mut has_started = false;
     let budget = InputBudget::default();
+
     while let Some(record) = branch.next_record()? {
         budget.check(branch.bytes_read()).map_err(|error| ReadError::Io(error.into()))?;
         has_started |= matches!(record, Record::Snapshot(_));

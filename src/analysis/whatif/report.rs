@@ -204,6 +204,7 @@ impl WhatIfReport {
         let worst = self.workloads.iter().map(Availability::impact).min().unwrap_or(Impact::Serving);
         let is_unchanged =
             |effect: &PodEffect| matches!(effect.outcome, PodOutcome::StillPending | PodOutcome::Added);
+
         if self.is_certainly_blocked() || has(PodOutcome::Blocked) && !has(PodOutcome::NotEvaluated) {
             Verdict::Blocked
         } else if worst == Impact::Down || self.has_unmeasured_harm() || self.cannot_recover() {

@@ -48,6 +48,7 @@ impl Runs {
         let verdicts = || samples.iter().map(|(_, verdict)| *verdict);
         let worst = verdicts().min();
         let n_worst = verdicts().filter(|it| Some(*it) == worst).count();
+
         // A timing decides if the runs that share it also share their verdict.
         let decides = |timing: fn(&Variation) -> bool| {
             samples.iter().all(|a| samples.iter().all(|b| timing(&a.0) != timing(&b.0) || a.1 == b.1))
@@ -63,6 +64,7 @@ impl Runs {
         } else {
             Some(Chance::Order)
         };
+
         let n_negative = verdicts().filter(|it| !it.is_positive() && *it != Verdict::Unknown).count();
         Self { total: samples.len(), n_worst, n_negative, depends_on }
     }

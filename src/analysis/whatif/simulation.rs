@@ -57,6 +57,7 @@ impl Observations {
     fn observe(&mut self, sandbox: &Sandbox) {
         let now = sandbox.now();
         self.flushes.observe(sandbox.scheduler(), sandbox.last_events());
+
         for event in sandbox.last_events() {
             self.readiness.observe(sandbox, event);
             match event {
@@ -186,6 +187,7 @@ impl Run {
         let placed = pods.len() - pods.unassigned().len();
         let is_foreign = |pod: &&Arc<Pod>| !sandbox.scheduler().has_profile(&pod.spec.scheduler_name);
         let not_evaluated = pods.unassigned().values().filter(is_foreign).count();
+
         Totals {
             placed,
             pending: pods.len() - placed - not_evaluated,

@@ -37,6 +37,7 @@ fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
     if let Some(rollouts) = rollout_clause(&report.rollouts, verdict) {
         reasons.insert(if verdict == Verdict::Stalls { 0 } else { reasons.len() }, rollouts);
     }
+
     let mut sentences = match &report.drain {
         Some(drain) if verdict == Verdict::Blocked => {
             let mut sentences = blocked_sentences(report, drain);
@@ -45,6 +46,7 @@ fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
         }
         _ => vec![listed(&clauses(report), usize::MAX)],
     };
+
     if let Some(upgrade) = report.upgrade() {
         let share = format!("{} of {}", upgrade.n_replaced, counted(upgrade.nodes.len(), "node"));
         match upgrade.stops_at() {
@@ -52,6 +54,7 @@ fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
             None => reasons.push(format!("the upgrade replaces {share}")),
         }
     }
+
     sentences.insert(0, reasons.join(separator));
     sentences.retain(|sentence| !sentence.is_empty());
     if sentences.is_empty() {
@@ -59,30 +62,39 @@ fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
         sentences
             .push(if is_empty_drain { "no pod has to be evicted" } else { "no pod is affected" }.to_owned());
     }
+
     sentences.extend(waiting_sentence(&report.growth));
-    if let Some(reason) = report.warnings.headline().filter(|_| report.checked_verdict().is_none()) {
+    if report.checked_verdict().is_none()
+        && let Some(reason) = report.warnings.headline()
+    {
         sentences[0].insert_str(0, &format!("{reason}. In the simulation, "));
     }
-    if let Some(drain) = &report.drain {
+
+    if let Some(drain) = &report.drain
+        && report.verdict().is_positive()
+    {
         let side_effects = [
             (DrainNote::EmptyDir, "loses its emptyDir data", "lose their emptyDir data"),
             (DrainNote::HostPath, "leaves its hostPath data behind", "leave their hostPath data behind"),
         ];
         for (note, one, several) in side_effects {
-            let pods = drain.notes.get(&note).filter(|_| report.verdict().is_positive());
-            sentences.extend(pods.map(|pods| pods_that(pods.len(), one, several)));
+            if let Some(pods) = drain.notes.get(&note) {
+                sentences.push(pods_that(pods.len(), one, several));
+            }
         }
-        if drain.may_lack_budgets && drain.n_evictions > 0 && report.verdict().is_positive() {
+        if drain.may_lack_budgets && drain.n_evictions > 0 {
             sentences.push("The input has no PodDisruptionBudgets, so none was checked".to_owned());
         }
     }
+
     verdict_line(report, &sentences.join(". "))
 }
 
 fn waiting_sentence(Growth { waiting, .. }: &Growth) -> Option<String> {
     let workloads: Vec<String> = waiting.keys().map(|it| format!("{it} in {}", it.key.namespace)).collect();
     let pools: Vec<String> = BTreeSet::from_iter(waiting.values()).iter().map(ToString::to_string).collect();
-    let (workloads, pools) = (listed(&workloads, MAX_NAMES), listed(&pools, MAX_NAMES));
+    let workloads = listed(&workloads, MAX_NAMES);
+    let pools = listed(&pools, MAX_NAMES);
     (!waiting.is_empty()).then(|| {
         format!(
             "Pods of {workloads} wait for a new node from {pools}, which can come if the cloud has capacity"
@@ -98,12 +110,17 @@ fn verdict_line(report: &WhatIfReport, reason: &str) -> String {
         }
         verdict => verdict.label(),
     };
+
     let Runs { total, n_worst, depends_on, .. } = report.runs;
     if total == 1 {
         return format!("{word} in 1 run, which is too large to repeat: {reason}.");
     }
-    let depends_on = depends_on.filter(|_| report.verdict() == report.simulated_verdict());
-    let Some(chance) = depends_on else { return format!("{word}: {reason}.") };
+
+    let chance = match depends_on {
+        Some(chance) if report.verdict() == report.simulated_verdict() => chance,
+        _ => return format!("{word}: {reason}."),
+    };
+
     let factor = match chance {
         Chance::Order => "the order in which pods are evicted and scheduled, or on ties between nodes",
         Chance::StopTime => "how fast pods stop",
@@ -115,7 +132,8 @@ fn verdict_line(report: &WhatIfReport, reason: &str) -> String {
 
 /// Returns a clause for the components that the changes take down, and one for each that is down anyway.
 fn component_clauses(report: &WhatIfReport) -> Vec<String> {
-    let (mut lost, mut clauses) = (Vec::new(), Vec::new());
+    let mut lost = Vec::new();
+    let mut clauses = Vec::new();
     for state in &report.components {
         let name = state.component.info().name;
         match state.outage {
@@ -124,6 +142,7 @@ fn component_clauses(report: &WhatIfReport) -> Vec<String> {
             None => {}
         }
     }
+
     if !lost.is_empty() {
         clauses.push(format!("the control plane goes down ({}), so no pod is replaced", lost.join(", ")));
     }
@@ -134,7 +153,9 @@ fn component_clauses(report: &WhatIfReport) -> Vec<String> {
 
 /// Returns one clause for each way in which workloads do not simply keep serving, worst first.
 fn workload_clauses(workloads: &[Availability], max_names: usize) -> Vec<String> {
-    let (mut clauses, mut last_subject) = (Vec::<String>::new(), Vec::new());
+    let mut clauses = Vec::<String>::new();
+    let mut last_subject = Vec::new();
+
     let mut add = |matches: fn(&Availability) -> bool, predicate: fn(&[&Availability]) -> String| {
         let group: Vec<&Availability> = workloads.iter().filter(|it| matches(it)).collect();
         let name = |it: &&Availability| format!("{} in {}", it.workload, it.workload.key.namespace);
@@ -142,12 +163,13 @@ fn workload_clauses(workloads: &[Availability], max_names: usize) -> Vec<String>
             return;
         }
         let names: Vec<String> = group.iter().map(name).collect();
-        match clauses.last_mut().filter(|_| names == last_subject) {
-            Some(last) => last.push_str(&format!(", and {}", predicate(&group))),
-            None => clauses.push(format!("{} {}", listed(&names, max_names), predicate(&group))),
+        match clauses.last_mut() {
+            Some(last) if names == last_subject => last.push_str(&format!(", and {}", predicate(&group))),
+            _ => clauses.push(format!("{} {}", listed(&names, max_names), predicate(&group))),
         }
         last_subject = names;
     };
+
     add(
         |it| it.impact() == Impact::Down,
         |group| format!("{} down until someone acts", verb(group, "is", "are")),
@@ -211,6 +233,7 @@ fn rollout_clause(rollouts: &[Rollout], verdict: Verdict) -> Option<String> {
     let total = counted(rollouts.len(), "workload");
     let subject = if matches!(verdict, Verdict::Stalls | Verdict::RollsOut) { "" } else { "the rollout of " };
     let failing: Vec<&Rollout> = rollouts.iter().filter(|it| it.fails()).collect();
+
     if let [only] = failing.as_slice() {
         Some(format!("{subject}{} {}", only.workload, failure(only)))
     } else if let Some(names) = names(Rollout::fails) {
@@ -231,18 +254,20 @@ fn rollout_clause(rollouts: &[Rollout], verdict: Verdict) -> Option<String> {
 /// Describes where a rollout fails, as the predicate of a sentence.
 fn failure(rollout: &Rollout) -> String {
     let Replicas { desired, updated_available, .. } = rollout.replicas;
-    match rollout.exceeded_deadline.filter(|_| rollout.is_finished()) {
-        Some(deadline) => {
+    match rollout.exceeded_deadline {
+        Some(deadline) if rollout.is_finished() => {
             format!("exceeds its progress deadline of {}s before it finishes", deadline.as_secs())
         }
-        None => format!("stops at {updated_available} of {} updated and available", counted(desired, "pod")),
+        _ => format!("stops at {updated_available} of {} updated and available", counted(desired, "pod")),
     }
 }
 
 fn blocked_sentences(report: &WhatIfReport, drain: &DrainReport) -> Vec<String> {
-    let (n_blocked, total) = (report.count(PodOutcome::Blocked), drain.n_evictions);
+    let n_blocked = report.count(PodOutcome::Blocked);
+    let total = drain.n_evictions;
     let by_budgets = drain.blocked.iter().filter(|group| !group.blocker.budgets().is_empty());
     let n_refused: usize = by_budgets.map(|group| group.pods.len()).sum();
+
     let part = |n: usize, one: &str, several: &str| {
         (n > 0)
             .then(|| format!("{n} of {} {}", counted(total, "eviction"), if n == 1 { one } else { several }))
@@ -252,6 +277,7 @@ fn blocked_sentences(report: &WhatIfReport, drain: &DrainReport) -> Vec<String> 
         part(n_blocked.saturating_sub(n_refused), "never finishes", "never finish"),
     ];
     let mut sentences = vec![listed(&parts.into_iter().flatten().collect::<Vec<_>>(), MAX_NAMES)];
+
     let others = clauses(report);
     match report.count(PodOutcome::Moved) {
         1 if n_blocked + 1 == total && others.len() == 1 => {

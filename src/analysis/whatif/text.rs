@@ -26,7 +26,9 @@ pub const AVAILABILITY_COLUMNS: [&str; 5] = ["IMPACT", "READY", "LOWEST", "FOR",
 
 /// Returns a workload's impact, and its ready pods: before, at the lowest, for how long, and after.
 pub fn availability_cells(workload: &Availability) -> [String; 5] {
-    let (ready, impact) = (&workload.ready, workload.impact());
+    let ready = &workload.ready;
+    let impact = workload.impact();
+
     let word = |impact| match impact {
         Impact::BriefDowntime => "brief downtime",
         Impact::AlreadyDown => "already down",
@@ -37,6 +39,7 @@ pub fn availability_cells(workload: &Availability) -> [String; 5] {
         Some(other) => format!("{}, or {}", word(impact), word(other)),
         None => word(impact).to_owned(),
     };
+
     let time = match ready.time_at_lowest() {
         _ if ready.lowest() == ready.before => "-".to_owned(),
         _ if impact == Impact::Unknown => "?".to_owned(),
@@ -45,6 +48,7 @@ pub fn availability_cells(workload: &Availability) -> [String; 5] {
         Some(time) if time.is_zero() => "startup".to_owned(),
         Some(time) => format_age(time),
     };
+
     let after = if impact == Impact::Unknown { "?".to_owned() } else { ready.after().to_string() };
     [label, ready.before.to_string(), ready.lowest().to_string(), time, after]
 }
@@ -95,8 +99,10 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
         )),
         _ => None,
     };
+
     let setback = effect.setback.map(|setback| setback_message(setback).to_owned());
-    let cause = effect.cause.as_ref().filter(|_| setback.is_none()).map(|cause| format!("Cause: {cause}."));
+    let cause =
+        if setback.is_none() { effect.cause.as_ref().map(|cause| format!("Cause: {cause}.")) } else { None };
     [explanation, setback, cause, local_volume_advice(effect)].into_iter().flatten().collect()
 }
 
@@ -260,6 +266,7 @@ pub fn blocker_advice(blocker: &Blocker) -> String {
             "Check the controller that owns the finalizer. The drain continues once that has finished its cleanup."
         }
     };
+
     advice.to_owned()
 }
 

@@ -44,17 +44,21 @@ pub fn missing_pods(sandbox: &Sandbox, namespace: Option<&str>) -> Vec<MissingPo
     let workloads = sandbox.workloads().iter().filter(|it| is_selected(&it.workload.metadata.namespace));
     let by_name: BTreeMap<ObjectRef, _> =
         workloads.map(|it| (ObjectRef::new(it.workload.kind_name(), it.workload.key()), it)).collect();
+
     let mut found: BTreeMap<WorkloadName, MissingPods> = BTreeMap::new();
     let rejections = sandbox.api().rejections();
     for rejection in rejections.iter().filter(|it| it.missing_kind() == Kind::Pod) {
-        let (ObjectRef { kind, key }, count) = (rejection.workload.clone(), rejection.count);
+        let ObjectRef { kind, key } = rejection.workload.clone();
+        let count = rejection.count;
         if is_selected(&key.namespace) {
             let template = by_name.get(&rejection.object).map(|it| it.workload.template());
             let labels = template.map(|it| it.metadata.labels.clone()).unwrap_or_default();
-            let (workload, cause) = (WorkloadName { kind, key }, failure(&rejection.error.cause(), true));
+            let workload = WorkloadName { kind, key };
+            let cause = failure(&rejection.error.cause(), true);
             found.insert(workload.clone(), MissingPods { workload, labels, count, cause, since: None });
         }
     }
+
     let loaded = by_name.values().filter(|it| it.origin == WorkloadOrigin::Cluster && !it.is_simulated);
     let loaded: Vec<&Workload> = loaded.map(|it| it.workload).collect();
     // A Deployment creates no pods itself, but stands in for its ReplicaSets if the input lacks them.
@@ -63,6 +67,7 @@ pub fn missing_pods(sandbox: &Sandbox, namespace: Option<&str>) -> Vec<MissingPo
         .filter_map(|it| Some((&*it.metadata.namespace, it.metadata.controller()?)))
         .map(|(namespace, owner)| (namespace, owner.kind.as_str(), owner.name.as_str()))
         .collect();
+
     for workload in loaded {
         let ObjectMeta { namespace, name, .. } = &workload.metadata;
         let creates_pods = !owners.contains(&(&**namespace, workload.kind_name(), &**name));
@@ -86,11 +91,13 @@ pub fn unexplained_missing_pods(sandbox: &Sandbox, workload: &Workload) -> Optio
     if !has_replicas || !is_loaded || workload.metadata.deletion_timestamp.is_some() {
         return None;
     }
+
     let count = n_missing(sandbox, workload, &sandbox.workloads().pods(workload));
     let top = top_controller(sandbox, workload);
     if count == 0 || missing_pods(sandbox, Some(&*top.key.namespace)).iter().any(|it| it.workload == top) {
         return None;
     }
+
     let labels = workload.template().metadata.labels.clone();
     Some(MissingPods { workload: top, labels, count, cause: OutsideCause::ReplicasMissing, since: None })
 }
@@ -100,6 +107,7 @@ fn of_workload(sandbox: &Sandbox, workload: &Workload) -> Option<MissingPods> {
     let condition =
         workload.status.conditions.iter().find(|it| it.type_ == "ReplicaFailure" && it.status == "True");
     let event = inventory.failure_events_of(workload.kind_name(), &workload.metadata).next();
+
     let namespace = &workload.metadata.namespace;
     let objects = sandbox.api().objects();
     let has_policy = objects
@@ -112,6 +120,7 @@ fn of_workload(sandbox: &Sandbox, workload: &Workload) -> Option<MissingPods> {
     if !may_fail || workload.metadata.deletion_timestamp.is_some() {
         return None;
     }
+
     let mut pods = sandbox.workloads().pods(workload);
     pods.retain(|pod| !pod.is_terminating() || workload.kind() == WorkloadKind::StatefulSet);
     // A Deployment has all of its replicas while only the surge pod of a rollout is rejected.
@@ -120,6 +129,7 @@ fn of_workload(sandbox: &Sandbox, workload: &Workload) -> Option<MissingPods> {
     if count == 0 {
         return None;
     }
+
     let (cause, since) = match (condition, event.and_then(|event| reported_rejection(event, &pods))) {
         (Some(condition), _) => (failure(&condition.message, false), condition.last_transition_time),
         (None, Some(cause)) => (cause, None),
@@ -129,6 +139,7 @@ fn of_workload(sandbox: &Sandbox, workload: &Workload) -> Option<MissingPods> {
             _ => return None,
         },
     };
+
     let labels = workload.template().metadata.labels.clone();
     Some(MissingPods { workload: top_controller(sandbox, workload), labels, count, cause, since })
 }
@@ -206,6 +217,7 @@ fn n_missing(sandbox: &Sandbox, workload: &Workload, pods: &[Arc<Pod>]) -> usize
         }
         _ => workload.replicas().unwrap_or(0),
     };
+
     usize::try_from(desired).unwrap_or(0).saturating_sub(pods.len())
 }
 

@@ -131,25 +131,29 @@ fn without_profile(objects: &ObjectStore, inventory: &Inventory, pod: &Pod) -> O
     let has_worked = verdict.is_some()
         || pods_for(objects, &name)
             .any(|it| it.is_assigned() || RecordedVerdict::of(it, inventory).is_some());
+
     if !has_worked && *name != *DEFAULT_SCHEDULER {
         let bound = || objects.pods.values().filter(|it| it.is_assigned());
         let names: BTreeSet<&str> =
             bound().map(|it| &*it.spec.scheduler_name).chain([DEFAULT_SCHEDULER]).collect();
         let is_alias = matches!(&*name, "default" | KUBE_SCHEDULER);
         let nearest = if is_alias { Some(DEFAULT_SCHEDULER) } else { nearest(&name, names) };
+
         let has_pod = || bound().any(|it| it.status.phase == "Running" && may_be_scheduler(it, &name));
         // Handwritten manifests do not define which schedulers run.
         if is_alias || (nearest.is_some() || inventory.is_snapshot) && !has_pod() {
             return OutsideCause::SchedulerMissing { nearest: nearest.map(Str::from), name };
         }
     }
+
     let message = verdict.map(|it| it.message).filter(|it| !it.is_empty());
     OutsideCause::OtherScheduler { name, message }
 }
 
 /// Returns whether a pod is named after a scheduler, as `volcano-scheduler-0` is after `volcano`.
 fn may_be_scheduler(pod: &Pod, scheduler: &str) -> bool {
-    let (name, stem) = (&pod.metadata.name, scheduler.trim_end_matches("-scheduler"));
+    let name = &pod.metadata.name;
+    let stem = scheduler.trim_end_matches("-scheduler");
     name.contains("scheduler") && name.contains(stem)
 }
 
@@ -221,21 +225,24 @@ fn paused_leader(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
 }
 
 fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<OutsideCause> {
-    let (objects, inventory) = (cluster.objects(), cluster.inventory);
+    let objects = cluster.objects();
+    let inventory = cluster.inventory;
     let name = &pod.spec.scheduler_name;
     let waited = time_unattempted(inventory, pod).or_else(|| {
         let is_concerned = **name == *DEFAULT_SCHEDULER && awaits_first_attempt(inventory, pod);
         is_concerned.then(|| lease_expiry(Component::Scheduler, objects, inventory))?
     })?;
+
     if last_attempt(cluster, name) > Some(created) {
         return Some(OutsideCause::Unexplained { name: name.clone(), has_binding_failed: false });
     }
+
     let is_ready = |pod: &Pod| pod.readiness() == PodReadiness::Ready;
     let following = objects.pods.range(NamespacedName::new("kube-system", KUBE_SCHEDULER)..);
     let named = following
         .take_while(|(key, _)| &*key.namespace == "kube-system" && key.name.starts_with(KUBE_SCHEDULER));
     let instances: Vec<&Arc<Pod>> = named.map(|(_, pod)| pod).collect();
-    let unready = instances.first().filter(|_| !instances.iter().any(|it| is_ready(it)));
+    let unready = if instances.iter().any(|it| is_ready(it)) { None } else { instances.first() };
     Some(OutsideCause::SchedulerDown {
         name: name.clone(),
         waited,

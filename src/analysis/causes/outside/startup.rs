@@ -24,7 +24,8 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     if pod.status.phase != "Pending" {
         return None;
     }
-    let (objects, node) = (cluster.objects(), pod.spec.node_name.clone());
+    let objects = cluster.objects();
+    let node = pod.spec.node_name.clone();
     let in_use = || volumes::in_use(cluster, pod).map(OutsideCause::VolumeInUse);
     // Without a kubelet, a pod that the simulation binds stays Pending, so its phase is no evidence.
     let Some(loaded) = cluster.inventory.pending_pod(pod) else { return in_use() };
@@ -87,7 +88,8 @@ fn of_container(
 }
 
 fn of_event(pod: &Pod, event: &FailureEvent) -> OutsideCause {
-    let (node, error) = (pod.spec.node_name.clone(), event.error.clone());
+    let node = pod.spec.node_name.clone();
+    let error = event.error.clone();
     match (&*event.reason, &event.error) {
         ("FailedAttachVolume", _) => OutsideCause::VolumeAttach { node, error },
         ("FailedCreatePodSandBox" | "NetworkNotReady", _) => OutsideCause::PodSandbox { node, error },

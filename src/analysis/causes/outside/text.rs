@@ -164,11 +164,15 @@ impl Display for VolumeInUse {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Self { claim, own_node, node, is_node_lost, holder, holder_is } = self;
         write!(f, "Scheduled on {own_node}, but the ReadWriteOnce volume of claim {} ", claim.name)?;
-        let Some(holder) = holder.as_ref().map(|it| &it.name).filter(|_| !is_node_lost) else {
-            let state =
-                if *is_node_lost { "which is down and cannot release it" } else { "where no pod uses it" };
-            return write!(f, "is still attached to {node}, {state}");
+
+        let holder = match holder {
+            _ if *is_node_lost => {
+                return write!(f, "is still attached to {node}, which is down and cannot release it");
+            }
+            None => return write!(f, "is still attached to {node}, where no pod uses it"),
+            Some(holder) => &holder.name,
         };
+
         write!(f, "is in use on {node} by ")?;
         match holder_is {
             HolderRole::OldRevision => {

@@ -13,6 +13,7 @@ use crate::warnings::dependencies::claim_keys;
 pub(super) fn in_use(cluster: ClusterState<'_>, pod: &Pod) -> Option<VolumeInUse> {
     let objects = cluster.objects();
     let own_node = &pod.spec.node_name;
+
     claim_keys(pod).find_map(|key| {
         let claim = objects.persistent_volume_claims.get(&key).filter(|it| is_exclusive(objects, it))?;
         let attachments = objects.volume_attachments.values().filter(|it| {
@@ -23,6 +24,7 @@ pub(super) fn in_use(cluster: ClusterState<'_>, pod: &Pod) -> Option<VolumeInUse
         if attached_to.contains(&own_node) {
             return None;
         }
+
         let users = objects.pods_in(&key.namespace).filter(|other| {
             (other.status.phase == "Running" || attached_to.contains(&&other.spec.node_name))
                 && claim_keys(other).any(|it| it == key)
@@ -32,6 +34,7 @@ pub(super) fn in_use(cluster: ClusterState<'_>, pod: &Pod) -> Option<VolumeInUse
         if users.iter().any(|other| other.spec.node_name == *own_node) {
             return None;
         }
+
         let holder = users.into_iter().min_by_key(|other| other.is_terminating());
         let node = holder.map(|it| &it.spec.node_name).or(attached_to.first().copied())?;
         let is_gone = objects.node(node).is_none() && has_all_nodes(cluster);

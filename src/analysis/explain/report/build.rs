@@ -65,6 +65,7 @@ pub(super) fn explain_with_trace(
     if let Some(node) = node.filter(|node| !scheduler.is_node_cached(node)) {
         return Err(AnalysisError::NodeNotFound(node.clone()));
     }
+
     let view = scheduler.view();
     let evaluation = scheduler.evaluate_fully_with_post_filter(object);
     let mut diagnosis = diagnose_evaluated(cluster, object, evaluation.as_ref());
@@ -86,9 +87,11 @@ pub(super) fn explain_with_trace(
             ..empty_report(object)
         });
     };
+
     // The plugins would only report that what the input lacks does not exist.
     if is_unknown && recorded.is_none() && node.is_none() {
-        let (headline, requests) = (diagnosis.headline.clone(), requests(&evaluation.trace.pod_info));
+        let headline = diagnosis.headline.clone();
+        let requests = requests(&evaluation.trace.pod_info);
         return Ok(Explanation {
             status: PodStatus::Pending,
             headline,
@@ -97,16 +100,19 @@ pub(super) fn explain_with_trace(
             ..empty_report(object)
         });
     }
+
     if let Some(recorded) = recorded {
         // The full evaluation has the state of every plugin, including those that the cycle did not reach.
         let CycleTrace { filter_state, cycle_state, .. } = evaluation.trace;
         evaluation.trace = CycleTrace { filter_state, cycle_state, ..recorded.clone() };
     }
+
     let on_node = node.and_then(|node| scheduler.evaluate_fully(object, Some(node)));
     let location = locate_pod(&view, pod);
     let status = status(location.as_ref(), &evaluation);
     let description =
-        describe_pod(&view, pod, DecisionMode::Applied).filter(|_| evaluation.assigned_to.is_none());
+        if evaluation.assigned_to.is_none() { describe_pod(&view, pod, DecisionMode::Applied) } else { None };
+
     let mut notes = Vec::new();
     if let Some(on) = &evaluation.assigned_to {
         notes.push(format!(
@@ -114,7 +120,10 @@ pub(super) fn explain_with_trace(
              now; the original decision may have had different reasons."
         ));
     }
-    notes.extend((scheduler.has_extenders() && recorded.is_none()).then(|| EXTENDERS_NOTE.to_owned()));
+    if scheduler.has_extenders() && recorded.is_none() {
+        notes.push(EXTENDERS_NOTE.to_owned());
+    }
+
     Ok(Explanation {
         requests: requests(&evaluation.trace.pod_info),
         status,
@@ -149,7 +158,9 @@ pub(super) fn explain_with_trace(
 fn other_scheduler(pod: &Pod, scheduler: &Scheduler) -> String {
     let profiles: Vec<String> =
         scheduler.profiles().map(|profile| profile.profile_name.to_string()).collect();
-    let (key, reason, profiles) = (pod.key(), NotEvaluated(&pod.spec.scheduler_name), listed(&profiles, 6));
+    let key = pod.key();
+    let reason = NotEvaluated(&pod.spec.scheduler_name);
+    let profiles = listed(&profiles, 6);
     format!(
         "Pod {key} is for another scheduler and is not evaluated: {reason} (configured profiles: {profiles})."
     )
@@ -191,6 +202,7 @@ fn headline(pod: &Pod, status: PodStatus, evaluation: &PodEvaluation) -> String 
         CycleOutcome::Error { message } | CycleOutcome::Unschedulable { message, .. } => message.clone(),
         _ => cycle_status_line(&evaluation.trace, DecisionMode::Applied),
     };
+
     let outcome = format!("{outcome}{}", final_period(&outcome));
     match status {
         PodStatus::Placed => match evaluation.assigned_to.as_deref().unwrap_or_default() {
@@ -228,12 +240,14 @@ fn queue(view: &View, location: &PodLocation<'_>) -> Option<QueueReport> {
         PodLocation::Binding(_) => "binding",
         PodLocation::Assigned(..) => return None,
     };
+
     let seconds = |since| view.now.saturating_since(since).as_secs_f64();
     let empty = QueueReport { place: name, ..QueueReport::default() };
     let texts = |plugins: &[Str]| {
         let named = plugins.iter().filter(|plugin| !plugin.is_empty());
         named.map(ToString::to_string).collect()
     };
+
     Some(match (location.queue_row(), location) {
         (Some(row), _) => QueueReport {
             attempts: row.attempts,
@@ -305,6 +319,7 @@ fn changes(evaluation: &PodEvaluation) -> Vec<OneChangeReport> {
     let by_node: BTreeMap<&Str, &NodeEvaluation> =
         evaluation.nodes.iter().map(|node| (&node.node, node)).collect();
     let away = one_change_away(evaluation).into_iter().enumerate();
+
     away.map(|(i, change)| {
         let info = evaluation.trace.snapshot.get(&change.node);
         let only = by_node.get(&change.node).and_then(|node| node.rejections.first());
@@ -314,6 +329,7 @@ fn changes(evaluation: &PodEvaluation) -> Vec<OneChangeReport> {
             }
             _ => String::new(),
         };
+
         let status = only.map(|only| only.status.clone()).unwrap_or_default();
         OneChangeReport {
             node: change.node.to_string(),
@@ -346,9 +362,11 @@ fn nodes(evaluation: &PodEvaluation) -> Vec<NodeReport> {
         .iter()
         .flat_map(|score| score.nodes.iter().zip(score.scores.totals.iter().copied()))
         .collect();
+
     let by_pre_filter =
         pre_filter_rejection(trace).map(|(plugin, status)| RejectionReport::new(plugin, &status, false));
     let report = |by: &Rejection| RejectionReport::new(by.plugin, &by.status, by.is_for_nominated);
+
     let reports = evaluation.nodes.iter().enumerate().map(|(i, node)| {
         let verdict = trace.filter.as_ref().and_then(|filter| filter.verdicts.get(i));
         let (verdict, refused_by) = match verdict {
@@ -377,6 +395,7 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
     if !matches!(trace.outcome, CycleOutcome::Unschedulable { .. }) {
         return None;
     }
+
     let empty =
         |outcome, sentence, message| PreemptionReport { outcome, sentence, message, ..Default::default() };
     let is_in_profile = scheduler
@@ -390,6 +409,7 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
                 .to_owned();
         return Some(empty("not-in-profile", sentence, String::new()));
     }
+
     let post_filter = trace.post_filter.as_ref();
     let verdict = post_filter.and_then(|post_filter| {
         post_filter.verdicts.iter().find(|verdict| verdict.plugin == names::DEFAULT_PREEMPTION)
@@ -400,11 +420,13 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
             post_filter.iter().flat_map(|post_filter| &post_filter.verdicts).map(|v| v.status.message());
         return Some(empty("not-eligible", sentence, message.collect::<Vec<_>>().join(" ")));
     };
+
     let message = verdict.status.message();
     let Some(evidence) = post_filter.and_then(|post_filter| post_filter.evidence.as_ref()) else {
         let outcome = if verdict.status.is_error() { "failed" } else { "not-eligible" };
         return Some(empty(outcome, format!("Preemption does not help: {message}"), message));
     };
+
     let selected = evidence.selected_candidate();
     let mut no_help: Vec<PreemptionObstacle> = Vec::new();
     let mut count =
@@ -420,6 +442,7 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
         count("Preemption is not helpful for scheduling", trace.nodes().len() - n_tried);
     }
     no_help.sort_by(|a, b| b.nodes.cmp(&a.nodes).then_with(|| a.reason.cmp(&b.reason)));
+
     Some(PreemptionReport {
         outcome: if evidence.selected.is_some() { "would-preempt" } else { "no-candidates" },
         sentence: sentence_case(&preemption(evidence)),

@@ -15,10 +15,12 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
     let chosen = trace.selection.as_ref()?;
     let score = trace.score.as_ref();
     let runner_up = chosen.runner_up.as_ref().map(|(node, _)| node);
+
     // The runner-up has a lower total than the tied nodes. If there is none, compare with another tied node.
     let other = runner_up.or_else(|| chosen.ties.iter().find(|node| **node != chosen.host));
     let points = score.zip(other).map(|(score, other)| score_pairs_by_name(score, &chosen.host, other));
     let points = points.unwrap_or_default();
+
     let mut ranking: Vec<Ranked> = score
         .iter()
         .flat_map(|score| score.nodes.iter().zip(&score.scores.totals))
@@ -29,6 +31,7 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
         b.total.cmp(&a.total).then_with(|| is_chosen(b).cmp(&is_chosen(a))).then_with(|| a.node.cmp(&b.node))
     });
     ranking.truncate(N_RANKED);
+
     let is_tie = chosen.reason == SelectionReason::Tie;
     let sentence = selection(trace).unwrap_or_default();
     Some(ChoiceReport {
@@ -45,7 +48,7 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
         total: chosen.total,
         ties: if is_tie { chosen.ties.iter().map(ToString::to_string).collect() } else { Vec::new() },
         runner_up: runner_up.map(ToString::to_string),
-        decisive: decisive(score.map(|score| &score.scores), &points).filter(|_| !is_tie),
+        decisive: if is_tie { None } else { decisive(score.map(|score| &score.scores), &points) },
         points,
         ranking,
     })
@@ -58,7 +61,8 @@ fn decisive(scores: Option<&ScoreOutcome>, points: &[PluginScorePair]) -> Option
 }
 
 fn score_pairs_by_name(score: &ScoreTrace, first: &str, second: &str) -> Vec<PluginScorePair> {
-    let (Some(a), Some(b)) = (score.position(first), score.position(second)) else { return Vec::new() };
+    let Some(a) = score.position(first) else { return Vec::new() };
+    let Some(b) = score.position(second) else { return Vec::new() };
     score_pairs_by_index(&score.scores, a, b)
 }
 
@@ -78,6 +82,7 @@ fn score_pairs_by_index(scores: &ScoreOutcome, first: usize, second: usize) -> V
             score_pair(plugin.plugin.to_owned(), plugin.weight, plugin_score(first), plugin_score(second))
         })
         .collect();
+
     points.sort_by_key(|pair| std::cmp::Reverse(pair.difference.saturating_abs()));
     points
 }
@@ -94,11 +99,13 @@ pub(super) fn compare_with_node(
     let trace = &evaluation.trace;
     let node = on_node.nodes.first()?;
     let info = on_node.trace.snapshot.get(&node.node)?;
+
     let rejections = node.rejections.iter().map(|rejection| {
         let explanation = explain_evaluated(&on_node.trace, info, rejection);
         let report = RejectionReport::new(rejection.plugin, &rejection.status, rejection.is_for_nominated);
         RejectionReport { why: explanation.text(), arithmetic: explanation.arithmetic, ..report }
     });
+
     let outcome = node_outcome(trace, &node.node);
     let is_feasible = node.rejections.is_empty();
     let verdict = match &outcome {
@@ -109,8 +116,12 @@ pub(super) fn compare_with_node(
         Some(NodeOutcome::Rejected { .. }) => "refused",
         Some(NodeOutcome::NotConsidered(_)) | None => "not-scored",
     };
+
     // For an infeasible node, the rejections and their reasons are listed separately.
-    let mut lines = outcome.filter(|_| is_feasible).as_ref().map(NodeOutcome::lines).unwrap_or_default();
+    let mut lines = match &outcome {
+        Some(outcome) if is_feasible => outcome.lines(),
+        _ => Vec::new(),
+    };
     let headline = if lines.is_empty() { node_headline(on_node) } else { lines.remove(0) };
 
     let host = trace.selected_node().filter(|host| **host != node.node);
@@ -122,17 +133,20 @@ pub(super) fn compare_with_node(
         refusals: rejections.collect(),
         ..NodeComparisonReport::default()
     };
+
     if let Some(Ok(scores)) = &on_node.scores {
         if !is_feasible {
             report.lines.push(score_comparison(scores, false));
         }
+
         // Only the cycle has the scores of extenders, and only the evaluation has those of a rejected node.
         let in_cycle = trace.score.as_ref().filter(|score| score.position(&node.node).is_some());
         let (nodes, outcome) =
             in_cycle.map_or((&scores.nodes, &scores.outcome), |it| (&it.nodes, &it.scores));
         let position = |name: &str| nodes.iter().position(|other| **other == *name);
         if let Some(host) = host
-            && let (Some(other), Some(own)) = (position(host), position(&node.node))
+            && let Some(other) = position(host)
+            && let Some(own) = position(&node.node)
         {
             let total = |at: usize| outcome.totals.get(at).copied().unwrap_or_default();
             report.compared_with = Some(host.to_string());

@@ -35,10 +35,12 @@ pub(super) fn explain_decision(
     let before = ClusterState { scheduler, ..ClusterState::of(sandbox) };
     let key = trace.pod_key();
     let mut explanation = explain_with_trace(before, &key, node, Some(trace))?;
+
     let when = format!("in cycle {} at {}", trace.number, trace.started.to_rfc3339());
     let selected = trace.selected_node();
     // The trace of a binding cycle ends early if a snapshot or another binding follows it at once.
     let is_bound = selected.is_some() && selected == bound_to;
+
     let summary = &mut explanation.diagnosis;
     let (outcome, status, headline) = match (&trace.outcome, selected) {
         (CycleOutcome::Unschedulable { message, .. }, _) => {
@@ -66,12 +68,16 @@ pub(super) fn explain_decision(
         }
         (_, None) => ("unschedulable", PodStatus::Pending, format!("Pod {key} was not placed {when}")),
     };
+
     let has_selected = matches!(status, PodStatus::Placed | PodStatus::WaitingAtPermit);
     if has_selected {
-        let (feasible, funnel) = (summary.feasible, std::mem::take(&mut summary.funnel));
+        let feasible = summary.feasible;
+        let funnel = std::mem::take(&mut summary.funnel);
         *summary = Summary { feasible, funnel, ..Summary::default() };
     }
-    (summary.headline, summary.is_placed) = (sentence(headline), has_selected && bound_to.is_some());
+    summary.headline = sentence(headline);
+    summary.is_placed = has_selected && bound_to.is_some();
+
     let victims = |trace: &CycleTrace| {
         let evidence = trace.preemption()?;
         evidence.selected.is_some().then(|| cycle::preemption(evidence))
@@ -79,7 +85,8 @@ pub(super) fn explain_decision(
     if let Some(earlier) = preemption
         && let Some(victims) = victims(earlier)
     {
-        let (number, time) = (earlier.number, earlier.started.to_rfc3339());
+        let number = earlier.number;
+        let time = earlier.started.to_rfc3339();
         summary.remarks.push(format!("It was nominated in cycle {number} at {time}: {victims}."));
     }
     if has_selected && bound_to.is_none() {
@@ -89,6 +96,7 @@ pub(super) fn explain_decision(
         let victims = victims(trace).map(|victims| format!(": {victims}")).unwrap_or_default();
         summary.remarks.push(format!("It was nominated to {node}{victims}."));
     }
+
     let decision = DecisionReport {
         cycle: Some(trace.number),
         time: trace.started.to_rfc3339_nanos(),

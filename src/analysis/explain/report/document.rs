@@ -292,6 +292,7 @@ fn write_details(out: &mut Document, explanation: &Explanation) {
 
 fn queue_text(queue: &QueueReport) -> String {
     let mut text = format!("{}, {}", queue.place, counted(queue.attempts as usize, "attempt"));
+
     if let Some(gate) = &queue.gated_by {
         text.push_str(&format!(", gated by {gate}"));
     }
@@ -307,6 +308,7 @@ fn queue_text(queue: &QueueReport) -> String {
     if let Some(node) = &queue.nominated_node {
         text.push_str(&format!(", nominated to {node}"));
     }
+
     text.push('.');
     text
 }

@@ -273,6 +273,7 @@ impl Summary {
         if &*workload.kind == "Pod" || pending.is_empty() || pod.is_terminating() {
             return;
         }
+
         let others =
             pending.iter().filter(|other| other.uid() != pod.uid() && !has_same_constraints(other, pod));
         let mut has_other_cause = false;
@@ -285,9 +286,11 @@ impl Summary {
                     other.key(),
                     as_clause(&message)
                 )));
-                (has_other_cause, self.is_placed) = (true, false);
+                has_other_cause = true;
+                self.is_placed = false;
             }
         }
+
         let Some(clause) = self.reason() else { return };
         let verb = if pending.len() == 1 { "is" } else { "are" };
         let which = if has_other_cause { format!(". Pod {}", pod.metadata.name) } else { String::new() };

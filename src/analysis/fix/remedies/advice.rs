@@ -244,6 +244,7 @@ impl fmt::Display for Advice {
                 &format!("The workload loses what {name} provides, such as gang scheduling or queues.")
             }
         };
+
         f.write_str(text)
     }
 }

@@ -49,6 +49,7 @@ fn choose<'n>(cx: &Context<'_>, nodes: impl Iterator<Item = &'n NodeInfo>) -> Op
     });
     let mut ranked: Vec<_> = ranked.collect();
     ranked.sort_by_key(|&(rank, info)| (rank, info.name()));
+
     // Counting reads the pods of a node, so it stops at the first node that no other can beat.
     let fewest = if is_exclusive(cx) { cx.n_pending } else { 1 };
     ranked.chunk_by(|a, b| a.0 == b.0).find_map(|equals| {

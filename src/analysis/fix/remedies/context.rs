@@ -48,6 +48,7 @@ impl<'a> Context<'a> {
         let rejections = (evaluation.iter().flat_map(|evaluation| &evaluation.nodes))
             .map(|node| (node.node.clone(), node.rejections.clone()))
             .collect();
+
         Self {
             cluster,
             pod,

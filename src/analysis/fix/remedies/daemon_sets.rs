@@ -26,11 +26,15 @@ const MAX_PRIORITY: i32 = 1_000_000_000;
 
 /// Returns the node of a DaemonSet pod.
 fn own_node<'a>(cx: &Context<'a>) -> Option<&'a Node> {
+    if !cx.is_daemon() {
+        return None;
+    }
+
     let name = match cx.diagnosis.intended_nodes.as_slice() {
         [name] if !cx.pod.is_assigned() => name,
         _ => &cx.pod.spec.node_name,
     };
-    cx.node(name).filter(|_| cx.is_daemon())
+    cx.node(name)
 }
 
 fn avoid(key: &str, value: &str) -> TemplateEdit {
@@ -52,6 +56,7 @@ pub(super) fn avoid_unsuitable_node(cx: &Context<'_>, out: &mut Remedies) -> boo
         out.advise(Advice::VirtualNode(node.name().clone()));
         return true;
     }
+
     let is_windows = |node: &Node| node.label(labels::OS) == Some("windows");
     let selects_os = cx.selected_keys().any(|key| key.ends_with("/os"));
     if is_windows(node) && !selects_os && !cx.nodes().all(is_windows) {
@@ -93,6 +98,7 @@ fn priority_above(cx: &Context<'_>, priority: i32) -> Option<Proposal> {
             && class.value > priority
             && class.preemption_policy.as_deref() != Some("Never")
     });
+
     let (changes, value) = match suitable.min_by_key(|class| class.value) {
         Some(class) => (vec![set(&class.metadata.name)], class.value),
         None if &*cx.pod.metadata.namespace == "kube-system" => {

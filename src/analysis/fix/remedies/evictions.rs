@@ -43,6 +43,7 @@ fn victims(cx: &Context<'_>, node: &NodeInfo) -> Option<Vec<Arc<PodInfo>>> {
     let mut movable: Vec<&Arc<PodInfo>> = (node.pods().iter())
         .filter(|info| policy::is_movable(cx, &info.pod) && fits_elsewhere(cx, info, node))
         .collect();
+
     let mut remaining = node.clone();
     let mut victims = Vec::new();
     let first_shortage = |node: &NodeInfo| cx.evidence(NODE_RESOURCES_FIT, node).shortages.into_iter().next();
@@ -56,6 +57,7 @@ fn victims(cx: &Context<'_>, node: &NodeInfo) -> Option<Vec<Arc<PodInfo>>> {
                 let useful = frees(info).min(demand.shortfall());
                 (Reverse(useful), !info.claims.is_empty(), info.pod.priority(), frees(info), info.pod.key())
             })?;
+
         if victims.len() == MAX_EVICTIONS {
             return None;
         }

@@ -103,10 +103,13 @@ pub(super) fn is_same_fact(key: &str, from: &str, to: &str) -> bool {
     let normalized = |text: &str| -> String {
         text.chars().filter(char::is_ascii_alphanumeric).map(|it| it.to_ascii_lowercase()).collect()
     };
+
     if key == HOSTNAME && to.strip_prefix(from).is_some_and(|domain| domain.starts_with('.')) {
         return true;
     }
-    let (from, to) = (normalized(from), normalized(to));
+
+    let from = normalized(from);
+    let to = normalized(to);
     match (split(key).1, from.as_str()) {
         _ if from == to || has_swapped_letters(&from, &to) => true,
         ("arch", "x8664" | "x64") => to == "amd64",

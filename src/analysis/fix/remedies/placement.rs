@@ -52,7 +52,8 @@ pub(super) fn anti_affinity(cx: &Context<'_>, key: &Str, replicas: Option<usize>
 pub(super) fn affinity(key: &Str, targets: &AffinityTargets, out: &mut Remedies) {
     match targets {
         AffinityTargets::OtherNamespace(namespace) => {
-            let (topology_key, namespace) = (key.clone(), namespace.clone());
+            let topology_key = key.clone();
+            let namespace = namespace.clone();
             return out
                 .add(Proposal::edit(Risk::Low, TemplateEdit::AffinityNamespace { topology_key, namespace }));
         }

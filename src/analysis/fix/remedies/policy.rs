@@ -58,7 +58,8 @@ pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
 fn permits_edit(cx: &Context<'_>, edit: &TemplateEdit) -> bool {
     match edit {
         TemplateEdit::AddToleration(toleration) => {
-            let (key, value) = (toleration.key.clone(), toleration.value.clone());
+            let key = toleration.key.clone();
+            let value = toleration.value.clone();
             let taint = Taint { key, value, effect: TaintEffect::from(toleration.effect.clone()) };
             !taint.key.is_empty() && may_tolerate(cx, &taint)
         }

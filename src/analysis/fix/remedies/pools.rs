@@ -49,7 +49,9 @@ pub(super) fn propose(cx: &Context<'_>, out: &mut Remedies) {
             }
             _ => None,
         };
-        proposal.into_iter().for_each(|it| out.add(it));
+        if let Some(proposal) = proposal {
+            out.add(proposal);
+        }
     }
 }
 
@@ -65,12 +67,14 @@ fn raise_limits(cx: &Context<'_>, pool: &Pool) -> Option<Proposal> {
     pods.retain(|pod| pod.uid() != cx.pod.uid());
     pods.insert(0, Arc::clone(cx.pod));
     pods.truncate(MAX_PODS);
+
     let review = |_: &Pod, answer: PoolAnswer| {
         let is_used = answer.pool == id && matches!(answer.reason, PoolReason::Fits | PoolReason::NoExample);
         PoolAnswer { arrival: if is_used { Arrival::CanCome } else { Arrival::Unknown }, ..answer }
     };
     let plan = ScaleUp::plan(&mut estimator, &pods, &review, &JobHandle::default()).ok()?;
     let is_made_up = plan.nodes.first()?.answer.reason == PoolReason::NoExample;
+
     let grown = &estimator.pools().iter().find(|it| it.group.id() == id)?.group.status;
     let NodeGroup { spec, status, .. } = &pool.group;
     let mut limits = ResourceList::new();
@@ -81,9 +85,12 @@ fn raise_limits(cx: &Context<'_>, pool: &Pool) -> Option<Proposal> {
         if is_made_up {
             needed += needed - before;
         }
-        limits.extend((needed > *limit).then(|| (resource.clone(), rounded_up(needed))));
+        if needed > *limit {
+            limits.insert(resource.clone(), rounded_up(needed));
+        }
     }
     let max = Some(grown.target_size).filter(|size| *size > spec.max);
+
     // A limit of 0 turns a pool off on purpose, and no instance may be as large as a made-up node.
     let is_off = spec.max == 0 || spec.rules.limits.values().any(|it| it.is_zero());
     let risk = if is_off || is_made_up { Risk::Medium } else { Risk::Low };
@@ -100,7 +107,9 @@ fn rounded_up(amount: Quantity) -> Quantity {
 
 fn offer_label(cx: &Context<'_>, pool: &Pool, conflict: &LabelConflict) -> Option<Proposal> {
     let required = conflict.required.iter().find(|it| it.operator == "In")?;
-    let (key, value) = (&required.key, required.values.first()?);
+    let key = &required.key;
+    let value = required.values.first()?;
+
     let mismatch = match cx.diagnosis.cause() {
         Some(Cause::NodeSelector(it)) => Some(it),
         _ => None,
@@ -110,6 +119,7 @@ fn offer_label(cx: &Context<'_>, pool: &Pool, conflict: &LabelConflict) -> Optio
     if pool.group.autoscaler != Autoscaler::Karpenter || !is_meant {
         return None;
     }
+
     match conflict.offered.as_slice() {
         [] if labels::is_user_defined(key) => {
             let has_nodes = !pool.members.is_empty();

@@ -37,6 +37,7 @@ pub(super) fn lower(
     if requester.kind == RequesterKind::Overhead {
         return out.advise(Advice::Overhead(resource.clone()));
     }
+
     let is_container = requester.kind != RequesterKind::Pod;
     if requester.kind == RequesterKind::Injected || is_container && sidecars::is_injected(cx, &requester.name)
     {
@@ -46,15 +47,18 @@ pub(super) fn lower(
             annotation: sidecars::annotation(cx, &requester.name, resource),
         });
     }
+
     let rest = amount_of(&cx.pod_info.resources.requests, resource).saturating_sub(requester.amount).max(0);
     for total in fitting_totals(cx, resource, nodes) {
         let amount = round_down(resource, total.saturating_sub(rest));
         if amount <= 0 || amount >= requester.amount {
             continue;
         }
+
         let is_device = !matches!(&**resource, CPU | MEMORY | EPHEMERAL_STORAGE);
         let risk = if is_device || amount < requester.amount / 2 { Risk::High } else { Risk::Medium };
         let edit = set_request(cx, resource, requester, quantity(resource, amount));
+
         let from_limit = requester.is_from_limit.then(|| Advice::RequestFromLimit(resource.clone()));
         let memory_note = if limit_equals_request(cx, requester, resource) {
             Advice::LowerMemoryLimit
@@ -68,7 +72,9 @@ pub(super) fn lower(
 
 /// Returns pod requests to try, highest first. Which one works depends on the order in which pods are replaced.
 fn fitting_totals(cx: &Context<'_>, resource: &str, nodes: &[Str]) -> [i64; 3] {
-    let (mut free_now, mut free_after, mut n_running) = (Vec::new(), Vec::new(), 0);
+    let mut free_now = Vec::new();
+    let mut free_after = Vec::new();
+    let mut n_running = 0;
     for node in nodes.iter().filter_map(|name| cx.node_info(name)) {
         let free = capacity::free(node, resource);
         let mut released = 0_i64;
@@ -79,6 +85,7 @@ fn fitting_totals(cx: &Context<'_>, resource: &str, nodes: &[Str]) -> [i64; 3] {
         free_now.push(free);
         free_after.push(free.saturating_add(released));
     }
+
     // The other Pending pods of a DaemonSet are for other nodes.
     let n_pending = if cx.is_daemon() { 1 } else { cx.n_pending };
     let after_rollout = largest_share(&free_after, n_running + n_pending);
@@ -89,7 +96,8 @@ fn fitting_totals(cx: &Context<'_>, resource: &str, nodes: &[Str]) -> [i64; 3] {
 /// Returns the largest amount that fits `count` times into the free amounts of some nodes.
 fn largest_share(free: &[i64], count: usize) -> i64 {
     let count = i64::try_from(count).unwrap_or(i64::MAX);
-    let (mut low, mut high) = (0, free.iter().copied().max().unwrap_or(0));
+    let mut low = 0;
+    let mut high = free.iter().copied().max().unwrap_or(0);
     while low < high {
         let middle = high - (high - low) / 2;
         if free.iter().fold(0_i64, |n, free| n.saturating_add(free / middle)) >= count {

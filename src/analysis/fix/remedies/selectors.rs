@@ -19,12 +19,13 @@ pub(super) fn mismatch(cx: &Context<'_>, mismatch: &SelectorMismatch, out: &mut 
     if mismatch.source == SelectorSource::Field {
         return;
     }
+
     let is_editable = mismatch.author == SelectorAuthor::User;
-    let suggestion = mismatch.suggestion.as_ref().filter(|_| is_editable);
-    if let Some(edit) = suggestion.and_then(|it| correction(mismatch, it)) {
+    if is_editable && let Some(edit) = mismatch.suggestion.as_ref().and_then(|it| correction(mismatch, it)) {
         // Anything else would build on the mistake.
         return out.add(Proposal::edit(Risk::Low, edit));
     }
+
     let key = Str::from(requirement.key.as_str());
     let wanted = match (requirement.operator.as_str(), requirement.values.first()) {
         ("In", Some(value)) => Some(Str::from(value.as_str())),
@@ -33,7 +34,9 @@ pub(super) fn mismatch(cx: &Context<'_>, mismatch: &SelectorMismatch, out: &mut 
     };
     // Other values of the label mark the nodes of other tenants, environments or pools.
     let separates_nodes = requirement.operator == "In" && !mismatch.existing_values.is_empty();
-    if let Some(value) = wanted.filter(|_| *key != *HOSTNAME) {
+    if let Some(value) = wanted
+        && *key != *HOSTNAME
+    {
         if labels::is_zone(&key) && requirement.operator == "In" {
             capacity::add_nodes_with_label(cx, &key, &value, Risk::Low, out);
         } else {
@@ -44,6 +47,7 @@ pub(super) fn mismatch(cx: &Context<'_>, mismatch: &SelectorMismatch, out: &mut 
                 label_node(cx, mismatch, &key, &value, out);
             }
         }
+
         let label = if requirement.operator == "In" { format!("{key}={value}") } else { key.to_string() };
         let is_fact = labels::is_fact(&key);
         if cx.diagnosis.pools.is_empty() && !cx.is_daemon() && (is_fact || mismatch.together_with.is_empty())
@@ -78,6 +82,7 @@ fn correction(mismatch: &SelectorMismatch, label: &LabelSuggestion) -> Option<Te
         })?,
         _ => &*label.value,
     };
+
     Some(if mismatch.source == SelectorSource::NodeSelector {
         let from = (Str::from(from.key.as_str()), Str::from(old_value));
         TemplateEdit::CorrectNodeSelector { from, to: (label.key.clone(), label.value.clone()) }
@@ -108,6 +113,7 @@ fn label_node(cx: &Context<'_>, mismatch: &SelectorMismatch, key: &Str, value: &
     let Some(node) = candidates.min_by_key(|node| cx.n_rejections(node.name(), &[NODE_AFFINITY])) else {
         return;
     };
+
     let change = Change::LabelNode { node: node.name().clone(), key: key.clone(), value: value.clone() };
     let others = other_workloads_selecting(cx, key, value);
     let attracts = (!others.is_empty()).then_some(Advice::LabelAttracts(others));

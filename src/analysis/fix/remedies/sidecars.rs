@@ -60,9 +60,9 @@ pub(super) fn is_injected(cx: &Context<'_>, container: &str) -> bool {
     let has_container =
         |spec: &PodSpec| spec.containers.iter().chain(&spec.init_containers).any(|it| *it.name == *container);
     // The spec of a pod without a controller already includes what was injected.
-    match cx.template.filter(|_| cx.pod.metadata.controller().is_some()) {
-        Some(template) => !has_container(template),
-        None => injector(cx, container).is_some(),
+    match cx.template {
+        Some(template) if cx.pod.metadata.controller().is_some() => !has_container(template),
+        _ => injector(cx, container).is_some(),
     }
 }
 

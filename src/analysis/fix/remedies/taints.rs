@@ -34,11 +34,13 @@ pub(super) fn cordoned(cx: &Context<'_>, names: &[Str], out: &mut Remedies) {
     let (mut usable, unusable): (Vec<&Node>, Vec<&Node>) =
         nodes.partition(|node| policy::is_in_service(node));
     usable.sort_by_key(|node| cx.n_rejections(node.name(), &[]));
+
     let (reserved, ordinary): (Vec<&Node>, Vec<&Node>) =
         usable.iter().copied().partition(|node| is_reserved_by_cordon(cx, node));
     for count in [1, cx.n_pending] {
         out.add(Proposal::new(Risk::Low, uncordons(&ordinary, count)).with_notes([Advice::ConfirmUncordon]));
     }
+
     if usable.is_empty() {
         let taints = unusable.iter().flat_map(|node| &node.spec.taints);
         let is_reason = |class: TaintClass| class.is_lifecycle() && class != TaintClass::Cordon;
@@ -46,10 +48,12 @@ pub(super) fn cordoned(cx: &Context<'_>, names: &[Str], out: &mut Remedies) {
             explain(cx, taint, out);
         }
     }
+
     if reserved.is_empty() {
         capacity::add_nodes(cx, names, out);
         return;
     }
+
     let is_worker = |name: &&Str| reserved.iter().all(|node| node.name() != *name);
     let workers: Vec<Str> = names.iter().filter(is_worker).cloned().collect();
     capacity::add_nodes(cx, &workers, out);
@@ -85,6 +89,7 @@ pub(super) fn untolerated(
         (!is_meant_for(cx, node), untolerated(node).count(), cx.n_rejections(node.name(), &[]))
     });
     let Some(node) = closest else { return };
+
     // The nodes share the key, but can differ in the value.
     let taint = untolerated(node).find(|it| it.key == taint.key).unwrap_or(taint);
     let class = policy::class_of(taint);
@@ -92,6 +97,7 @@ pub(super) fn untolerated(
         out.add(Proposal::new(Risk::Low, removals(cx, nodes, taint)).with_notes([Advice::NoWorkers]));
         return;
     }
+
     if !policy::may_tolerate(cx, taint) {
         explain(cx, taint, out);
         // Other lifecycle taints would also be on a new node: it would lack the same network plugin, for example.
@@ -100,6 +106,7 @@ pub(super) fn untolerated(
         }
         return;
     }
+
     let edit = TemplateEdit::AddToleration(toleration(taint));
     let is_add_on = class == Some(TaintClass::Reserved) && &*cx.pod.metadata.namespace == "kube-system";
     let siblings = cx.cluster.pods_of(&cx.cluster.replica_owner(cx.pod));

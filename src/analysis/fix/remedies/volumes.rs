@@ -21,11 +21,13 @@ pub(super) fn topology(
     if is_unused(cx, &volume.claim) == Some(true) {
         out.add(Proposal::new(Risk::Medium, [Change::RecreateClaim(volume.claim.clone())]));
     }
+
     let is_unavailable = nodes.is_empty() || matches!(blocker, Some(Cause::NodeCondition { .. }));
     let is_other_pool = matches!(blocker, Some(Cause::NodeSelector(_) | Cause::Taint { .. }));
     if !is_unavailable && !is_other_pool {
         return;
     }
+
     match volume.values.first() {
         Some(zone) if labels::is_zone(&volume.key) => {
             capacity::add_nodes_with_label(cx, &volume.key, zone, Risk::Low, out);
@@ -65,6 +67,7 @@ pub(super) fn claim(cx: &Context<'_>, claim: &NamespacedName, problem: &ClaimPro
     if with_template(cx, claim).is_some_and(is_outdated) {
         out.add(Proposal::new(Risk::Low, [Change::RecreateClaim(claim.clone())]));
     }
+
     let set_class = |risk: Risk, class: &Str| {
         Proposal::new(risk, [Change::ClaimClass { claim: claim.clone(), class: class.clone() }])
     };

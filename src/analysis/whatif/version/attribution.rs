@@ -21,8 +21,12 @@ pub(super) fn attribute<D: Copy, E>(
     let mut searches = vec![Search::new(differences.len()); n_findings];
     let stride = n_findings.div_ceil(N_PROBES).max(1);
     search(differences, &mut searches, stride, experiment)?;
+
     // Most findings share a few causes, and trying one takes a single experiment.
-    let single = |search: &Search| search.causes.first().copied().filter(|_| search.causes.len() == 1);
+    let single = |search: &Search| match search.causes.as_slice() {
+        [only] => Some(*only),
+        _ => None,
+    };
     for cause in searches.iter().filter_map(single).collect::<BTreeSet<usize>>() {
         let is_open =
             |at: &usize| searches.get(*at).is_some_and(|search| !matches!(search.stage, Stage::Done));
@@ -30,12 +34,14 @@ pub(super) fn attribute<D: Copy, E>(
         if open.is_empty() {
             break;
         }
+
         for (finding, appears) in open.iter().zip(experiment(&select(differences, &[cause]), &open)?) {
-            if let Some(search) = searches.get_mut(*finding).filter(|_| appears) {
+            if appears && let Some(search) = searches.get_mut(*finding) {
                 *search = Search { causes: vec![cause], stage: Stage::Done };
             }
         }
     }
+
     search(differences, &mut searches, 1, experiment)?;
     Ok(searches.iter().map(|search| select(differences, &search.causes)).collect())
 }
@@ -54,6 +60,7 @@ fn search<D: Copy, E>(
                 requests.entry(applied).or_default().push(finding);
             }
         }
+
         if requests.is_empty() {
             return Ok(());
         }

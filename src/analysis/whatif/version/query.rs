@@ -54,6 +54,7 @@ impl VersionQuery {
         };
         let options = SchedulerOptions { seed: base.scheduler().seed(), ..SchedulerOptions::default() };
         let mut sandbox = start(&schedulers.config(&self.current_gates()?)?, options)?;
+
         let mut timeline = Timeline::default();
         for object in sandbox.api().objects().iter() {
             timeline.push_event(sandbox.now(), WatchEvent::Added(object));
@@ -61,10 +62,13 @@ impl VersionQuery {
         timeline.push_running_pods(sandbox.api().objects());
         run_with_observer(&mut sandbox, Duration::ZERO, &mut |sandbox, _| {
             timeline.push_cycle(sandbox.scheduler());
-            sandbox.last_events().iter().for_each(|event| timeline.push_event(sandbox.now(), event.clone()));
+            for event in sandbox.last_events() {
+                timeline.push_event(sandbox.now(), event.clone());
+            }
             true
         })?;
         sandbox.api().quota.check()?;
+
         sandbox.inventory_mut().omitted_extenders.extend(extender_urls(base.scheduler()));
         self.report(&schedulers, &timeline, &sandbox, &|config, tie_break, seed| {
             let options =
@@ -94,7 +98,9 @@ impl VersionQuery {
             omitted_extenders: extender_urls(replay.scheduler()),
             ..Inventory::default()
         };
-        let (mut timeline, budget) = (Timeline::default(), InputBudget::default());
+
+        let mut timeline = Timeline::default();
+        let budget = InputBudget::default();
         while let Some(record) = branch.next_record()? {
             budget.check(branch.bytes_read()).map_err(|error| ReadError::Io(error.into()))?;
             let (at, input) = match record {
@@ -108,6 +114,7 @@ impl VersionQuery {
                 }
                 _ => continue,
             };
+
             if matches!(input, Input::Command(_)) {
                 timeline.push_running_pods(replay.scheduler().objects());
             }
@@ -115,6 +122,7 @@ impl VersionQuery {
             replay.input(at, input);
             timeline.push_cycle(replay.scheduler());
         }
+
         timeline.push_running_pods(replay.scheduler().objects());
         let end = ClusterSnapshot::new(replay.scheduler(), inventory, replay.now()).resume(|_| {});
         self.report(&schedulers, &timeline, &end, &|config, tie_break, seed| {
@@ -137,6 +145,7 @@ impl VersionQuery {
     ) -> Result<VersionReport, VersionError> {
         let current = self.current_gates()?;
         let target = PortedGates::new(self.target.into(), &self.feature_gates).gates;
+
         let mut rejected = self.rejected_gates();
         let written = self.rejected_configuration([&current, &target], schedulers.registry);
         let message = match schedulers.config(&target) {
@@ -154,6 +163,7 @@ impl VersionQuery {
         let loaded = message.map(|message| RejectedSetting { source: "configuration".to_owned(), message });
         let is_loadable = written.is_none() && loaded.is_none();
         rejected.extend(written.or(loaded));
+
         // That the target does not start is an answer, even if its remaining gates cannot be simulated.
         let is_comparable = is_loadable && (rejected.is_empty() || target.check_supported().is_ok());
         let (n_compared, findings) = if is_comparable {
@@ -161,7 +171,9 @@ impl VersionQuery {
         } else {
             (0, Vec::new())
         };
-        let (n_skipped_replicas, warnings) = (timeline.n_skipped_replicas, Warnings::default());
+
+        let n_skipped_replicas = timeline.n_skipped_replicas;
+        let warnings = Warnings::default();
         let Self { current, target, .. } = *self;
         let report =
             VersionReport { current, target, rejected, n_compared, n_skipped_replicas, findings, warnings };
@@ -200,10 +212,12 @@ impl VersionQuery {
                 unknown,
             )
         };
+
         let [current, target] = gates;
         let omitted = read(current, UnknownPlugins::Omit).ok()?.omitted_plugins;
         // Out-of-tree plugins that the user omits are not the target's concern.
         let unknown = if omitted.is_empty() { UnknownPlugins::Reject } else { UnknownPlugins::Omit };
+
         let message = match read(target, unknown).err()? {
             ImportError::Invalid(errors) | ImportError::UnknownPlugins(errors) => {
                 errors.list.iter().map(|error| error.text.as_str()).collect::<Vec<_>>().join("; ")

@@ -82,6 +82,7 @@ impl Rehearsal<'_> {
         let decide =
             |gates| self.schedulers.scheduler(gates).map(|it| self.timeline.decisions(it, 0..samples.len()));
         let decisions = decide(&self.current)?.into_iter().zip(decide(&self.target)?);
+
         let mut compared = BTreeSet::new();
         let mut worst: BTreeMap<NamespacedName, (usize, VersionFinding)> = BTreeMap::new();
         for (index, (sample, decisions)) in samples.iter().zip(decisions).enumerate() {
@@ -97,6 +98,7 @@ impl Rehearsal<'_> {
                 );
             }
         }
+
         let by_sample: BTreeMap<usize, VersionFinding> = worst.into_values().collect();
         let (indexes, findings): (Vec<usize>, Vec<VersionFinding>) = by_sample.into_iter().unzip();
         let findings = self.with_causes(findings, &|gates, selected| {
@@ -117,10 +119,13 @@ impl Rehearsal<'_> {
         direct: &BTreeMap<NamespacedName, VersionFinding>,
     ) -> Result<Vec<VersionFinding>, VersionError> {
         let run = |gates, tie_break, seed| (self.rerun)(&self.schedulers.config(gates)?, tie_break, seed);
-        let (old, new) = (run(&self.current, TieBreak::ByName, 0)?, run(&self.target, TieBreak::ByName, 0)?);
+        let old = run(&self.current, TieBreak::ByName, 0)?;
+        let new = run(&self.target, TieBreak::ByName, 0)?;
+
         let pending = [&old, &new].into_iter().flat_map(|end| end.api().objects().pods.unassigned().values());
         let finding = |pod: &Arc<Pod>| {
-            let (before, after) = (outcome(&old, &pod.key())?, outcome(&new, &pod.key())?);
+            let before = outcome(&old, &pod.key())?;
+            let after = outcome(&new, &pod.key())?;
             let change = DecisionChange::between(&before, &after)
                 .filter(|change| *change != DecisionChange::Message)?;
             let is_new = direct.get(&pod.key()).is_none_or(|known| change < known.change);
@@ -135,12 +140,14 @@ impl Rehearsal<'_> {
             })
         };
         let mut findings: Vec<VersionFinding> = pending.filter_map(finding).collect();
+
+        // A finding must also hold when ties are broken at random.
         for seed in 1..=N_SEEDS {
             if findings.is_empty() {
                 break;
             }
-            let (old, new) =
-                (run(&self.current, TieBreak::Random, seed)?, run(&self.target, TieBreak::Random, seed)?);
+            let old = run(&self.current, TieBreak::Random, seed)?;
+            let new = run(&self.target, TieBreak::Random, seed)?;
             findings.retain(|it| ends_like(&old, it, &it.before) && ends_like(&new, it, &it.after));
         }
         self.with_causes(findings, &|gates, selected| {
@@ -159,6 +166,7 @@ impl Rehearsal<'_> {
         // Only the newer release has the gates and plugins of both.
         let newer = if self.target.release() > self.current.release() { self.target } else { self.current };
         let base = newer.differences(&self.current).fold(newer, FeatureGates::with_difference);
+
         let causes = attribute(&differences, findings.len(), &mut |applied, selected| {
             let gates = applied.iter().copied().fold(base, FeatureGates::with_difference);
             let selected: Vec<_> = selected.iter().filter_map(|at| Some((*at, findings.get(*at)?))).collect();
@@ -168,6 +176,7 @@ impl Rehearsal<'_> {
             }
             experiment(&gates, &selected)
         })?;
+
         for (finding, causes) in findings.iter_mut().zip(causes) {
             finding.causes = causes;
         }

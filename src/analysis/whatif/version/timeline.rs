@@ -82,6 +82,7 @@ impl Timeline {
         if std::mem::replace(&mut self.has_running_pods, true) {
             return;
         }
+
         let is_movable = |pod: &&Arc<Pod>| {
             pod.is_assigned()
                 && !pod.is_terminal()
@@ -94,6 +95,7 @@ impl Timeline {
             (objects.pods.values().filter(is_movable)).partition(|pod| {
                 is_controlled_by(pod, "StatefulSet") || controllers.insert(controller_reference(pod))
             });
+
         let n_replicas = (MAX_REPLICA_EVALUATIONS / objects.nodes.len().max(1)).saturating_sub(first.len());
         self.n_skipped_replicas = replicas.len().saturating_sub(n_replicas);
         for pod in first.into_iter().chain(replicas.into_iter().take(n_replicas)) {
@@ -114,6 +116,7 @@ impl Timeline {
     ) -> Vec<Option<ReleaseDecision>> {
         let mut changes = self.changes.iter();
         let mut n_applied = 0;
+
         let decide = |sample: &Sample| {
             for (at, input) in changes.by_ref().take(sample.n_changes - n_applied) {
                 scheduler.handle(*at, input.clone());
@@ -137,6 +140,7 @@ impl Sample {
                 scheduler.handle(now, Input::Updated { old: old.into(), new: Arc::clone(new).into() });
             }
         }
+
         let mut pod = Arc::clone(&self.pod);
         if pod.is_assigned() {
             scheduler.handle(now, Input::Deleted(Arc::clone(&pod).into()));
@@ -147,6 +151,7 @@ impl Sample {
             new.status.extended_resource_claim_status.clone_from(&pod.status.extended_resource_claim_status);
             pod = Arc::new(new);
         }
+
         ReleaseDecision::of(&scheduler.evaluate_with_post_filter(&pod)?)
     }
 }

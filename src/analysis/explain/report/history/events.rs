@@ -25,8 +25,10 @@ pub(super) fn event_report(event: &PodEvent) -> EventReport {
         PodEventKind::Deleted if has_finished(event) => ("deleted", "Finished or deleted".to_owned()),
         PodEventKind::Deleted => ("deleted", "Deleted".to_owned()),
     };
+
     let message = if event.gap_start.is_some() { message + " (in a gap)" } else { message };
-    let (time, gap_start) = (event.at.to_rfc3339_nanos(), event.gap_start.map(Time::to_rfc3339_nanos));
+    let time = event.at.to_rfc3339_nanos();
+    let gap_start = event.gap_start.map(Time::to_rfc3339_nanos);
     EventReport { time, gap_start, pod: event.pod.key().to_string(), kind, message }
 }
 

@@ -43,6 +43,7 @@ impl FoundPod {
     /// Returns an error if the log cannot be read, or the name is ambiguous.
     pub fn find(query: &HistoryQuery, history: &ClusterHistory<'_>) -> Result<Option<Self>, HistoryError> {
         let mut pods = query.pods(history, Time::ZERO, |pod| *pod.metadata.name == *query.name)?;
+
         let position = match query.at {
             None => pods.len().saturating_sub(1),
             Some(at) => {
@@ -52,6 +53,7 @@ impl FoundPod {
                 pods.iter().position(exists).or_else(last_before).unwrap_or(0)
             }
         };
+
         pods.truncate(position + 1);
         Ok(pods.pop().map(|found| Self {
             query: query.clone(),
@@ -70,7 +72,8 @@ impl FoundPod {
         history: &mut ClusterHistory<'_>,
         recorded: Option<&RecordedCycle<'_>>,
     ) -> Result<Option<HistoryReport>, HistoryError> {
-        let (pod, (since, at)) = (&self.history, self.query.period(history));
+        let pod = &self.history;
+        let (since, at) = self.query.period(history);
         let awaits_start =
             pod.pod.is_assigned() && pod.end().is_none() && history.inventory(at).is_pending(&pod.pod);
         // A recorded sandbox starts by creating the pods of its input.
@@ -136,6 +139,7 @@ impl FoundPod {
         if pod.is_assigned() && cycle.trace.selected_node() != Some(&pod.spec.node_name) {
             return Ok(false);
         }
+
         let traces = [Some(cycle.trace), cycle.preemption].into_iter().flatten();
         let candidates = traces.filter_map(|trace| trace.preemption()?.selected_candidate());
         // A victim that is terminating or not yet bound is not marked.
@@ -171,9 +175,11 @@ impl FoundPod {
             Ok(reconstruction) => reconstruction,
             Err(missing) => return Ok(self.without_reconstruction(event, missing)),
         };
+
         let sandbox = sandbox_before(&reconstruction, history);
         let explanation =
             explain_reconstruction(event, &reconstruction, &sandbox, self.query.against.as_ref())?;
+
         let certainty = reconstruction.certainty();
         Ok(HistoryReport {
             explanation,
@@ -185,14 +191,19 @@ impl FoundPod {
     }
 
     fn without_reconstruction(&self, event: &PodEvent, missing: MissingInput) -> HistoryReport {
-        let (key, when, spec) = (event.pod.key(), when(event), &event.pod.spec);
+        let key = event.pod.key();
+        let when = when(event);
+        let spec = &event.pod.spec;
+
         let mut report = self.plain(format!("Pod {key} was bound to {} {when}", spec.node_name));
         let Explanation { diagnosis: summary, status, .. } = &mut report.explanation;
         if let PodEventKind::Rejected { message, .. } = &event.kind {
             summary.headline = format!("Pod {key} was rejected {when}.");
-            (summary.message, summary.is_placed) = (Some(message.to_string()), false);
+            summary.message = Some(message.to_string());
+            summary.is_placed = false;
             *status = PodStatus::Pending;
         }
+
         let lacks = match missing {
             MissingInput::State => "state of that time".to_owned(),
             MissingInput::Profile => format!("profile for {}", spec.scheduler_name),
@@ -212,6 +223,7 @@ impl FoundPod {
         let until = decision.at.max(self.query.period(history).1);
         let mut preemptions = history.preemptions(&self.history)?;
         preemptions.retain(|(_, it)| it.at <= until);
+
         let remarks = &mut explanation.diagnosis.remarks;
         remarks.extend(preemptions.iter().map(|(node, it)| preemption_remark(node, it, decision)));
         let mut earlier = self.history.events.iter().filter(|it| it.at < decision.at);
@@ -221,6 +233,7 @@ impl FoundPod {
         {
             remarks.push(format!("It has lost its nomination to {}.", last.pod.status.nominated_node_name));
         }
+
         let victims: Vec<PodEvent> = preemptions.into_iter().flat_map(|(_, it)| it.victims).collect();
         if let Some(decision) = &mut explanation.decision {
             let report =
@@ -233,7 +246,9 @@ impl FoundPod {
     /// Reports why the log has no decision for the pod, unless its current state is the better answer.
     fn without_decision(&self) -> Option<HistoryReport> {
         let PodHistory { pod, events } = &self.history;
-        let (key, node) = (pod.key(), &pod.spec.node_name);
+        let key = pod.key();
+        let node = &pod.spec.node_name;
+
         let headline = match &events.first()?.kind {
             _ if self.history.is_pending() => return None,
             _ if !pod.is_assigned() => {
@@ -272,6 +287,7 @@ impl FoundPod {
         history: &mut ClusterHistory<'_>,
     ) -> Result<(), HistoryError> {
         let Explanation { diagnosis: summary, decision, eviction, .. } = &mut report.explanation;
+
         for event in &self.history.events {
             let when = when(event);
             match &event.kind {
@@ -303,7 +319,9 @@ impl FoundPod {
                 PodEventKind::Deleted => {
                     let or_finished = if has_finished(event) { ", or finished then" } else { "" };
                     summary.remarks.push(format!("It was deleted {when}{or_finished}."));
-                    decision.iter_mut().for_each(|it| it.deleted_at = Some(event.at.to_rfc3339_nanos()));
+                    if let Some(decision) = decision {
+                        decision.deleted_at = Some(event.at.to_rfc3339_nanos());
+                    }
                 }
                 _ => {}
             }
@@ -329,9 +347,12 @@ fn warnings(before: &Sandbox, trace: &CycleTrace) -> Warnings {
     // The pod's condition is about an earlier cycle, so it must not be compared with this one. A pod without any
     // condition could be a manifest that has not passed admission.
     let mut pod = Pod::clone(&trace.pod_info.pod);
-    let (type_, status) = ("PodScheduled".to_owned(), "Unknown".to_owned());
+    let type_ = "PodScheduled".to_owned();
+    let status = "Unknown".to_owned();
     pod.status.conditions = vec![PodCondition { type_, status, ..PodCondition::default() }];
-    let (pod, now, mut scheduler) = (Arc::new(pod), before.now(), before.scheduler().clone());
+    let pod = Arc::new(pod);
+    let now = before.now();
+    let mut scheduler = before.scheduler().clone();
     if let Some(old) = scheduler.objects().get(Kind::Pod, &pod.key()) {
         scheduler.handle(now, Input::Updated { old, new: Object::Pod(Arc::clone(&pod)) });
     }
@@ -345,26 +366,34 @@ fn explain_reconstruction(
     before: &Sandbox,
     against: Option<&Str>,
 ) -> Result<Explanation, HistoryError> {
-    let (key, time, trace) = (event.pod.key(), event.at.to_rfc3339(), &reconstruction.trace);
+    let key = event.pod.key();
+    let time = event.at.to_rfc3339();
+    let trace = &reconstruction.trace;
     let node = Some(&event.pod.spec.node_name).filter(|node| !node.is_empty());
     // Without a selection, the comparison shows how far the real node is from the best one.
     let unselected =
         node.filter(|node| trace.selection.is_none() && reconstruction.before.is_node_cached(node));
     let mut explanation =
         explain_with_trace(ClusterState::of(before), &key, against.or(unselected), Some(trace))?;
+
     let summary = &mut explanation.diagnosis;
     let (outcome, status) = if let PodEventKind::Rejected { message, .. } = &event.kind {
-        let cause = summary.cause.as_ref().filter(|_| summary.feasible == 0);
-        let cause = cause.map_or("it fit on no node".to_owned(), |cause| as_clause(&cause.message));
+        let cause = match &summary.cause {
+            Some(cause) if summary.feasible == 0 => as_clause(&cause.message),
+            _ => "it fit on no node".to_owned(),
+        };
         summary.headline = sentence(format!("Pod {key} was rejected at {time}: {cause}"));
-        (summary.message, summary.is_placed) = (Some(message.to_string()), false);
+        summary.message = Some(message.to_string());
+        summary.is_placed = false;
         ("unschedulable", PodStatus::Pending)
     } else {
         let headline = format!("Pod {key} was bound to {} at {time}.", event.pod.spec.node_name);
-        let (feasible, funnel) = (summary.feasible, std::mem::take(&mut summary.funnel));
+        let feasible = summary.feasible;
+        let funnel = std::mem::take(&mut summary.funnel);
         *summary = Summary { headline, feasible, funnel, is_placed: true, ..Summary::default() };
         ("bound", PodStatus::Placed)
     };
+
     let certainty = certainty_report(reconstruction);
     summary.remarks.insert(0, sentence(format!("The decision is {}", certainty.message)));
     if reconstruction.has_other_counts {
@@ -372,7 +401,9 @@ fn explain_reconstruction(
             .remarks
             .insert(1, "The scheduler's message counts the nodes differently than that state.".to_owned());
     }
-    summary.remarks.extend(reconstruction.before.has_extenders().then(|| EXTENDERS_NOTE.to_owned()));
+    if reconstruction.before.has_extenders() {
+        summary.remarks.push(EXTENDERS_NOTE.to_owned());
+    }
     if !reconstruction.deviations.is_empty() {
         explanation.notes.push(format!("The pod is evaluated {}.", reconstruction.deviations));
     }
@@ -382,6 +413,7 @@ fn explain_reconstruction(
             choice.ties.len()
         );
     }
+
     let decision = DecisionReport {
         time: event.at.to_rfc3339_nanos(),
         outcome,
@@ -389,11 +421,12 @@ fn explain_reconstruction(
         certainty: Some(certainty),
         ..DecisionReport::default()
     };
+    let preemption = if trace.post_filter.is_some() { explanation.preemption.take() } else { None };
     Ok(Explanation {
         status,
         next: String::new(),
         queue: None,
-        preemption: explanation.preemption.take().filter(|_| trace.post_filter.is_some()),
+        preemption,
         decision: Some(decision),
         ..explanation
     })
@@ -402,17 +435,20 @@ fn explain_reconstruction(
 /// Words a preemption with its victims. The certainty of `decision` is reported elsewhere.
 fn preemption_remark(node: &Str, preemption: &Reconstruction, decision: &PodEvent) -> String {
     let pod = preemption.pod();
-    let (time, is_own) = (preemption.at.to_rfc3339(), preemption.at == decision.at);
+    let time = preemption.at.to_rfc3339();
+    let is_own = preemption.at == decision.at;
     let start = if pod.status.nominated_node_name == *node {
         format!("It preempted again on {node} at {time}")
     } else {
         format!("It was nominated to {node} at {time}")
     };
+
     let victims: Vec<String> = preemption.victims.iter().map(|it| it.pod.key().to_string()).collect();
     let others = preemption.before.objects().pods.on_node(node).into_iter();
     let leaving =
         others.filter(|it| it.priority() < pod.priority() && (it.is_terminating() || it.is_preempted()));
     let leaving: Vec<String> = leaving.map(|it| it.key().to_string()).collect();
+
     let certainty = if is_own { String::new() } else { format!(" ({})", preemption.certainty()) };
     match preemption.trace.preemption() {
         _ if victims.is_empty() && leaving.is_empty() => {

@@ -86,9 +86,11 @@ impl HistoryQuery {
         let is_match =
             |pod: &Pod| self.namespace.as_ref().is_none_or(|it| is_in(pod, it)) && is_selected(pod);
         let mut pods = history.pods(Some(&self.name), since, is_match)?;
+
         if pods.iter().any(|it| is_in(&it.pod, "default")) {
             pods.retain(|it| is_in(&it.pod, "default"));
         }
+
         let mut namespaces: Vec<Str> = pods.iter().map(|it| it.pod.metadata.namespace.clone()).collect();
         namespaces.sort();
         namespaces.dedup();
@@ -115,8 +117,13 @@ pub(super) fn gap_remark(history: &ClusterHistory<'_>, from: Time, to: Time) -> 
 /// Returns a pod's name with a time at which a query selects that pod and its last decision up to `until`.
 pub(super) fn selector(pod: &PodHistory, until: Time) -> Option<(NamespacedName, Time)> {
     let last = pod.events.iter().rfind(|event| event.at <= until)?;
+
     // At the end of a gap, another pod may have the name.
-    let last = last.gap_start.filter(|_| last.is_end()).unwrap_or(last.at);
+    let last = match last.gap_start {
+        Some(gap_start) if last.is_end() => gap_start,
+        _ => last.at,
+    };
+
     let rounded = last.truncate_to_second();
     let is_too_early = pod.starts_after(rounded) || pod.decision_at(last).is_some_and(|it| it.at > rounded);
     Some((pod.pod.key(), if is_too_early { last } else { rounded }))

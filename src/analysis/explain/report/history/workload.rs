@@ -35,8 +35,10 @@ pub fn explain_workload(
     if events.is_empty() && query.since.is_none() {
         return Ok(None);
     }
+
     events.sort_by_key(|event| event.at);
     let mut reports: Vec<EventReport> = events.iter().copied().map(event_report).collect();
+
     // Each preemptor may require another segment, so only those that a shortened list shows are looked up.
     let n_victims = events.iter().filter(|event| event.kind == PodEventKind::Preempted).count();
     let unnamed = (n_victims > N_EVENTS).then(|| {
@@ -49,15 +51,18 @@ pub fn explain_workload(
             report.message += &format!(" for {} ({})", preemption.pod().key(), preemption.certainty());
         }
     }
+
     let namespace = pods.first().map(|it| &*it.pod.metadata.namespace).or(query.namespace.as_deref());
     let key = NamespacedName::new(namespace.unwrap_or("default"), query.name.as_str());
     let workload = WorkloadName { kind: kind.into(), key };
     let totals = totals(&reports, events.iter().any(|event| event.is_end() && has_finished(event)));
     let headline = format!("{workload} from {} to {}: {totals}.", from.to_rfc3339(), to.to_rfc3339());
+
     let pending: Vec<&PodHistory> = pods.iter().filter(|pod| is_pending_at(pod, to)).collect();
     let still_pending =
         (!pending.is_empty()).then(|| format!("{} had no node at the end.", counted(pending.len(), "pod")));
     let remarks = still_pending.into_iter().chain(unnamed).chain(gap_remark(history, from, to)).collect();
+
     // The pod that most needs an explanation: one that is Pending, the last victim, or the last one that was bound.
     let last_with = |kind: PodEventKind| {
         let event = events.iter().rfind(|event| event.kind == kind)?;
@@ -66,6 +71,7 @@ pub fn explain_workload(
     let related = pending.last().copied();
     let related =
         related.or_else(|| last_with(PodEventKind::Preempted)).or_else(|| last_with(PodEventKind::Bound));
+
     let explanation = Explanation {
         schema: SCHEMA,
         pod: workload.key.to_string(),
@@ -75,6 +81,7 @@ pub fn explain_workload(
         events: reports,
         ..Explanation::default()
     };
+
     // No state is loaded, so only the coverage is checked, and not the references between the objects of a snapshot.
     let inventory = Inventory { is_snapshot: false, ..history.inventory(to) };
     let warnings = cluster_warnings(&ObjectStore::default(), &inventory);
@@ -118,6 +125,7 @@ fn totals(events: &[EventReport], may_have_finished: bool) -> String {
             pods.sort_unstable();
             pods.dedup();
         }
+
         let kind = if kind == "deleted" && may_have_finished { "finished or deleted" } else { kind };
         match (pods.len(), parts.is_empty()) {
             (0, _) => {}
@@ -125,6 +133,7 @@ fn totals(events: &[EventReport], may_have_finished: bool) -> String {
             (n, false) => parts.push(format!("{n} {kind}")),
         }
     }
+
     if parts.is_empty() {
         "no pod of it was created, scheduled or deleted".to_owned()
     } else {
