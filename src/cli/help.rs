@@ -152,7 +152,9 @@ const EXAMPLES: &[(&str, &[Example])] = &[
 
 /// Adds the groups and the examples to the help. `program` is the name by which the program is invoked.
 pub(super) fn apply(root: Command, program: &str) -> Command {
-    let (heading, literal) = (*root.get_styles().get_header(), *root.get_styles().get_literal());
+    let heading = *root.get_styles().get_header();
+    let literal = *root.get_styles().get_literal();
+
     let mut template = "{about}\n\n".to_owned();
     for (title, names) in GROUPS {
         template.push_str(&format!("{heading}{title}:{heading:#}\n"));
@@ -162,6 +164,7 @@ pub(super) fn apply(root: Command, program: &str) -> Command {
         }
         template.push('\n');
     }
+
     template.push_str(&format!(
         "{heading}Examples:{heading:#}\n{}\n{{usage-heading}} {{usage}}\n\n\
          Use \"{program} COMMAND --help\" for the examples and flags of a command.\n\
@@ -169,6 +172,7 @@ pub(super) fn apply(root: Command, program: &str) -> Command {
          {{after-help}}",
         examples("", program)
     ));
+
     let shared = SharedFlags::new();
     let (root, _) = shared.hide(root);
     root.help_template(template).mut_subcommands(|command| lay_out(command, "", program, heading, &shared))

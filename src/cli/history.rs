@@ -51,6 +51,7 @@ pub(super) fn start(
     if args.history_memory == 0 {
         return Ok(None);
     }
+
     let settings = FlightSettings {
         format: RecordingFormat {
             header: header.context("cannot keep a history; --history-memory=0 disables it")?,
@@ -70,8 +71,11 @@ pub(super) fn start(
             files_max: args.autosave_files.into(),
         },
     };
+
     let flight = FlightRecorder::start(settings, engine).context("starting the flight recorder")?;
-    record.file.as_deref().map(|file| flight.record(file)).transpose().context("--record")?;
+    if let Some(file) = record.file.as_deref() {
+        flight.record(file).context("--record")?;
+    }
     Ok(Some(flight))
 }
 

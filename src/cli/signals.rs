@@ -17,10 +17,11 @@ impl StopSignals {
     /// Installs the signal handlers. Must be called within a Tokio runtime.
     pub(super) fn new() -> io::Result<Self> {
         #[cfg(unix)]
-        let (interrupt, terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let signals =
+            Self { interrupt: signal(SignalKind::interrupt())?, terminate: signal(SignalKind::terminate())? };
         #[cfg(windows)]
-        let (interrupt, terminate) = (ctrl_c()?, ctrl_break()?);
-        Ok(Self { interrupt, terminate })
+        let signals = Self { interrupt: ctrl_c()?, terminate: ctrl_break()? };
+        Ok(signals)
     }
 
     /// Waits for the next stop signal.

@@ -41,8 +41,11 @@ pub(super) fn is_input_file(path: &Path) -> bool {
 
 /// Returns whether the arguments are valid once `-f` precedes `word`.
 fn is_file_without_flag(word: &str, command: Command, arguments: &[OsString]) -> bool {
-    let position = arguments.iter().rposition(|argument| argument == word);
-    let Some(position) = position.filter(|_| is_input_file(Path::new(word))) else { return false };
+    let Some(position) = arguments.iter().rposition(|argument| argument == word) else { return false };
+    if !is_input_file(Path::new(word)) {
+        return false;
+    }
+
     let mut corrected = arguments.to_vec();
     corrected.insert(position, "-f".into());
     command.try_get_matches_from(corrected).is_ok()

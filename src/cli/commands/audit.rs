@@ -73,6 +73,7 @@ fn removal_document(plan: &RemovalPlan, line: CommandLine<'_>) -> Value {
         .kept
         .iter()
         .map(|(node, it)| json!({"node": node, "reason": it.code(), "message": it.to_string()}));
+
     json!({
         "order": plan.order,
         "verdict": plan.verdict.code(),
@@ -105,6 +106,7 @@ fn finding_document(finding: &AuditFinding, line: CommandLine<'_>) -> Value {
         document["disruptions"] = disruptions.collect();
         document
     });
+
     let problem = &finding.example().problem;
     json!({
         "harm": problem.harm.code(),

@@ -62,15 +62,18 @@ pub(super) fn run(args: &CapacityArgs, program: &Program) -> anyhow::Result<u8> 
             return print_report(&report, &target.provenance, args);
         }
     };
+
     let pod: Arc<Pod> = target.cluster.scheduler().objects().pods.get(&key).cloned().unwrap_or_default();
     if is_hypothetical {
         // Only the copies count, not the template pod. A deletion by a user would make a prediction replace it.
         target.cluster.fork().apply_external_change(|api, now| api.delete_pod(&key, now))?;
     }
+
     let sandbox = target.cluster.to_sandbox();
     if !sandbox.scheduler().has_profile(&pod.spec.scheduler_name) {
         return print_not_evaluated(&sandbox, pod, SCHEMA, &target.provenance, args.output);
     }
+
     let query = CapacityQuery { pod, may_preempt: args.preempt, max_replicas: args.max };
     let job = JobHandle::with_time_limit(Some(args.timeout));
     let report = query.run(&sandbox, &job)?;
@@ -153,6 +156,7 @@ impl<'a> Report<'a> {
                 })
                 .collect(),
         });
+
         Self {
             schema: SCHEMA,
             pod: report.pod.to_string(),

@@ -100,12 +100,14 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     if args.target.input.config.is_some() || args.target.input.profiles.preset.is_some() {
         bail!("--config, --preset: specify the configurations with --configs");
     }
-    let whole = args.target.whole_recording().filter(|_| !args.reschedule);
+
+    let whole = if args.reschedule { None } else { args.target.whole_recording() };
     if args.record.is_some() && (whole.is_none() || args.configs.len() != 1) {
         bail!(
             "--record: specify one configuration and a whole recording, as in: --configs FILE --rec RECORDING"
         );
     }
+
     let (results, mut provenance) = match (&args.scenario, whole) {
         (Some(name), _) => compare_scenario(args, name, program)?,
         (None, Some(file)) => compare_recording(args, file, program)?,
@@ -113,6 +115,7 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     };
     let names: Vec<String> = results.iter().map(|result| result.name.clone()).collect();
     provenance.scheduler_configuration = ConfigurationSource::Compared(names);
+
     let mut warnings = Warnings::default();
     for result in &results {
         warnings.merge(result.warnings.clone());
@@ -128,8 +131,9 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
 
 /// Returns the flags that select one entry of `--configs`. A file takes precedence over a name.
 fn select(entry: &Path, input: &InputArgs) -> InputArgs {
+    let name = if entry.exists() { None } else { entry.to_str() };
+
     let mut input = input.clone();
-    let name = entry.to_str().filter(|_| !entry.exists());
     input.profiles.preset = name.and_then(|name| name.parse().ok());
     input.config = (name != Some("default") && input.profiles.preset.is_none()).then(|| entry.to_owned());
     input
@@ -171,12 +175,14 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec
     let mut source = args.target.clone();
     source.input.profiles = ProfileArgs::default();
     let target = AnalysisTarget::load(&source, program)?;
+
     let base = target.cluster.fork();
     let version = Release::select(base.inventory().version.map(|version| version.cluster));
     let selections = selections(args, version, base.scheduler().gates(), program)?;
     let now = base.now();
     let objects: Vec<Object> = base.api().objects().iter().collect();
     let schedulers = ClusterSchedulers::of_objects(&objects);
+
     let mut results = Vec::new();
     for (name, selection) in selections {
         let (configuration, omissions) = resolve(selection, &schedulers, program)?;
@@ -184,12 +190,14 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec
         if args.reschedule {
             objects.iter_mut().for_each(|object| unbind(object, &configuration));
         }
+
         let options = setup::options(&configuration, input.seed, RunMode::Headless);
         let cluster = ClusterInput::new(&objects, Vec::new(), false);
         let mut api = SandboxApi::new(objects, now)?;
         api.quota.limit = input.limit.max_objects;
         let mut sandbox =
             setup::new_sandbox(&configuration, options, api, now, None, program)?.with_input_of(base);
+
         let inventory = sandbox.inventory_mut();
         inventory.omitted_plugins = omissions.omitted_plugins;
         inventory.omitted_extenders = omissions.omitted_extenders;
@@ -197,8 +205,10 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec
         if !input.controllers.is_scheduler_only() {
             sandbox = sandbox.with_controllers(Controllers::new(input.seed).with_input(cluster));
         }
+
         results.push(ConfigResult::simulate(name, &sandbox, Duration::ZERO)?);
     }
+
     Ok((results, target.provenance.clone()))
 }
 
@@ -223,18 +233,17 @@ fn compare_scenario(
     program: &Program,
 ) -> anyhow::Result<(Vec<ConfigResult>, Provenance)> {
     let scenario = scenario::load(name, &args.target.input)?;
+
     let mut results = Vec::new();
     let mut provenance = None;
     for path in &args.configs {
         let input = select(path, &args.target.input);
         let setup = scenario::build(&scenario, &input, &RecordArgs::default(), RunMode::Headless, program)?;
-        results.push(ConfigResult::simulate(
-            path.display().to_string(),
-            &setup.sandbox,
-            scenario.file.plan.attempt,
-        )?);
+        let name = path.display().to_string();
+        results.push(ConfigResult::simulate(name, &setup.sandbox, scenario.file.plan.attempt)?);
         provenance = Some(setup.provenance);
     }
+
     Ok((results, provenance.context("--configs: specify at least one configuration")?))
 }
 
@@ -250,6 +259,7 @@ fn compare_recording(
     let flags = &args.target.input.gates;
     let version = flags.select(header.version().map(|version| version.cluster));
     let gates = recorded_release::gates(&header.feature_gates().with_context(context)?, version, flags)?;
+
     let SimulationSummary { totals, outcome } =
         recorded_summary(&mut || recorded.open(), registry).with_context(context)?;
     if header.observed {
@@ -260,6 +270,7 @@ fn compare_recording(
     }
     let mut results =
         vec![ConfigResult { name: "as recorded".to_owned(), totals, outcome, warnings: Warnings::default() }];
+
     let schedulers = ClusterSchedulers::recorded(&mut || recorded.open()).with_context(context)?;
     let compression = args
         .record
@@ -273,6 +284,7 @@ fn compare_recording(
                 "{name} has no profile for the schedulerName {scheduler:?}: its pods are not evaluated"
             ));
         }
+
         let other =
             replay_with_config(&mut || recorded.open(), &configuration, Some(version), registry, compression)
                 .with_context(context)?;
@@ -283,6 +295,7 @@ fn compare_recording(
             let context = || format!("--record: {}", path.display());
             new_file(path).with_context(context)?.write_all(&other.recording).with_context(context)?;
         }
+
         let bytes: Arc<[u8]> = other.recording.into();
         let mut open =
             || -> Result<Box<dyn BufRead>, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&bytes)))) };
@@ -291,6 +304,7 @@ fn compare_recording(
         let warnings = cluster_warnings(&ObjectStore::default(), &omissions);
         results.push(ConfigResult { name, totals, outcome, warnings });
     }
+
     Ok((results, Provenance::recorded(recorded.name(), recorded.has_only_observed()?, version)))
 }
 
@@ -364,6 +378,7 @@ fn write(out: &mut Document, results: &[ConfigResult]) {
     if has_other_schedulers {
         header.insert(2, "NOT EVALUATED");
     }
+
     let rows: Vec<Vec<String>> = results
         .iter()
         .map(|ConfigResult { name, totals, .. }| {
@@ -372,6 +387,7 @@ fn write(out: &mut Document, results: &[ConfigResult]) {
                 let format_value = |value: Option<u64>| value.map_or_else(|| "-".to_owned(), percent);
                 [format_value(measure.map(|it| it.mean)), format_value(measure.map(|it| it.deviation))]
             };
+
             let mut row = vec![
                 name.clone(),
                 totals.placed.to_string(),

@@ -74,14 +74,16 @@ pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
             let Some(config) = read(args.file.as_deref(), &args.gates, program)? else {
                 return Ok(exit_code::INVALID_INPUT);
             };
-            print(&match args.output {
+
+            let text = match args.output {
                 _ if args.changed => match view::diff(&config) {
                     diff if diff.is_empty() => "no differences from the default configuration\n".to_owned(),
                     diff => diff,
                 },
                 ConfigFormat::Table => view::table(&config),
                 ConfigFormat::Yaml => view::yaml(&config)?,
-            })?;
+            };
+            print(&text)?;
         }
         ConfigCommand::Validate(args) => {
             let Some(config) = read(Some(&args.file), &args.gates, program)? else {
@@ -90,6 +92,7 @@ pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
             print(&view::summary(&config))?;
         }
     }
+
     Ok(exit_code::OK)
 }
 

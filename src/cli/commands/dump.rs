@@ -78,6 +78,7 @@ impl Format {
     fn write(self, dump: &ClusterDump, out: &mut dyn Write) -> io::Result<()> {
         let metadata = dump.metadata.to_manifest();
         let items = dump.lists.iter().flat_map(|list| &list.items);
+
         match self {
             Self::Json => {
                 write!(
@@ -121,6 +122,7 @@ impl Format {
                 encoder.finish()?;
             }
         }
+
         out.flush()
     }
 }
@@ -133,17 +135,22 @@ pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
     if !is_stdout && !args.force && path.symlink_metadata().is_ok() {
         bail!("{} already exists (use --force to overwrite)", path.display());
     }
+
     let (mut dump, ..) =
         read(&args.connection, args.namespace.as_deref(), false, args.all_messages, program)?;
     if let Some(version) = args.kubernetes_version {
         dump.metadata.server_version = Some(version.to_string());
     }
+
+    // The notes are collected before redaction replaces the names in the dump.
     let gaps = permission_notes(&dump.metadata).into_iter().chain(failure_notes(&dump.metadata));
     let gaps: Vec<String> = gaps.chain(unread_configuration_notes(&dump.metadata.schedulers)).collect();
+
     if args.redact {
         let annotations: Vec<&str> = program.registry.annotations().collect();
         dump = redact_dump(&dump, &annotations).context("redacting the dump")?;
     }
+
     let destination = if is_stdout { "standard output".to_owned() } else { path.display().to_string() };
     let written = if is_stdout {
         format.write(&dump, &mut BufWriter::new(io::stdout().lock()))
@@ -154,6 +161,7 @@ pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(exit_code::OK),
         other => other.with_context(|| format!("writing {destination}"))?,
     }
+
     print_notice(&summary(&dump, &destination));
     gaps.iter().for_each(|note| print_notice(note));
     if args.redact {
@@ -184,10 +192,12 @@ fn summary(dump: &ClusterDump, destination: &str) -> String {
             .map(|list| list.items.len())
             .sum()
     };
-    let (nodes, pods) = (count("nodes"), count("pods"));
+    let nodes = count("nodes");
+    let pods = count("pods");
     let others = dump.lists.iter().map(|list| list.items.len()).sum::<usize>() - nodes - pods;
-    let (nodes, pods, others) =
-        (counted(nodes, "node"), counted(pods, "pod"), counted(others, "other object"));
+    let nodes = counted(nodes, "node");
+    let pods = counted(pods, "pod");
+    let others = counted(others, "other object");
     let version = dump.metadata.server_version.as_ref().map(|version| format!(": Kubernetes {version}"));
     format!("wrote {nodes}, {pods} and {others} to {destination}{}", version.unwrap_or_default())
 }

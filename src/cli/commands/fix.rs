@@ -70,12 +70,14 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
             "the fixes are for the cluster after the release; make them in its manifest before you apply it",
         );
     }
+
     let pod = match target.resolve_subject(name.as_deref(), args.subject.pod_file.as_deref(), &args.target)? {
         Subject::Pod(pod) => pod,
         Subject::Missing(missing) => return print_missing_pods(*missing, target, args),
     };
     let query = FixQuery { pod: pod.key, is_hypothetical: pod.is_hypothetical, max_fixes: args.max.get() };
     let report = query.run(&target.cluster.to_sandbox(), &JobHandle::with_time_limit(Some(args.timeout)))?;
+
     match args.output {
         TextOrJson::Text => {
             Printer::new(&report.warnings, &target.provenance, TextFormat::Text, args.target.input.verbose)
@@ -85,10 +87,9 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
             print_json(&document(&report, &target.kubectl), &report.warnings, &target.provenance)?
         }
     }
-    Ok(exit_code::from_answer(
-        report.cause().is_none() || report.only_waits() || !report.fixes.is_empty(),
-        &report.warnings,
-    ))
+
+    let is_resolvable = report.cause().is_none() || report.only_waits() || !report.fixes.is_empty();
+    Ok(exit_code::from_answer(is_resolvable, &report.warnings))
 }
 
 /// Returns the cluster in which the workloads of a manifest have rolled out as far as they can.
@@ -141,6 +142,7 @@ fn document(report: &FixReport, kubectl: &ConnectionFlags) -> Value {
     };
     let rejected =
         report.rejected.iter().map(|it| json!({"title": it.title(), "reason": it.objection.to_string()}));
+
     json!({
         "schema": SCHEMA,
         "pod": report.pod.to_string(),
@@ -185,12 +187,14 @@ fn fix_document(fix: &Fix, kubectl: &ConnectionFlags) -> Value {
         }
         document
     };
+
     let commands = fix.commands(kubectl);
     let mut lines = commands.iter().flatten();
     let step = |action: &FixAction<'_>| match action {
         FixAction::Manual(step) => json!({"manual": instruction(step)}),
         FixAction::Run(_) => json!({"command": lines.next()}),
     };
+
     let consequences =
         fix.consequences.iter().map(|it| json!({"code": it.code(), "message": it.to_string()}));
     let snippets =

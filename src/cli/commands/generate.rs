@@ -56,15 +56,15 @@ fn share(text: &str) -> anyhow::Result<u32> {
 /// Generates and writes the manifests, and returns the exit code.
 pub(super) fn run(args: &GenerateArgs) -> anyhow::Result<u8> {
     let pods = args.pods.unwrap_or(args.nodes.saturating_mul(10));
-    let pending = match args.pending.ends_with('%') {
-        true => {
-            let share = share(&args.pending).map_err(|error| anyhow::anyhow!("--pending: {error}"))?;
-            pods.saturating_mul(share as usize) / 1_000
-        }
-        false => args.pending.parse().with_context(|| format!("--pending: {:?}", args.pending))?,
+    let pending = if args.pending.ends_with('%') {
+        let per_mille = share(&args.pending).map_err(|error| anyhow::anyhow!("--pending: {error}"))?;
+        pods.saturating_mul(per_mille as usize) / 1_000
+    } else {
+        args.pending.parse().with_context(|| format!("--pending: {:?}", args.pending))?
     };
     let mix: Vec<(WorkloadType, u32)> =
         parse_mix(&args.mix).map_err(|error| anyhow::anyhow!("--mix: {error}"))?;
+
     let options = GenerateOptions {
         nodes: args.nodes,
         pods,
@@ -75,6 +75,7 @@ pub(super) fn run(args: &GenerateArgs) -> anyhow::Result<u8> {
         pending,
     };
     options.check(args.limit.max_objects).map_err(|error| anyhow::anyhow!("--{error}"))?;
+
     let generated = generate(&options);
     match &args.output {
         None => {
@@ -84,18 +85,22 @@ pub(super) fn run(args: &GenerateArgs) -> anyhow::Result<u8> {
         }
         Some(directory) => {
             fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
+
+            // All paths are checked first, so that a conflict leaves no partial output.
             for manifest in &generated.files {
                 let path = directory.join(manifest.file);
                 if path.exists() {
                     bail!("{}: the file already exists and is not overwritten", path.display());
                 }
             }
+
             for manifest in &generated.files {
                 let path = directory.join(manifest.file);
                 fs::write(&path, &manifest.text).with_context(|| path.display().to_string())?;
             }
         }
     }
+
     print_notice(&format!("{} nodes, {generated}", args.nodes));
     Ok(exit_code::OK)
 }

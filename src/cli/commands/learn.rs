@@ -51,16 +51,19 @@ pub(super) fn run(args: &LearnArgs, program: &Program) -> anyhow::Result<u8> {
         print(&format!("lesson progress was reset in {}\n", store.path.display()))?;
         return Ok(exit_code::OK);
     }
+
     let course = bundled::course().map_err(|errors| anyhow::anyhow!(lines(&errors)))?;
     let (lessons, at) = select_lessons(args, course)?;
     if args.check {
         return check_all(&lessons, program);
     }
+
     let progress = store.read();
     if args.list {
         print(&list(&lessons, &progress))?;
         return Ok(exit_code::OK);
     }
+
     let at = at.unwrap_or_else(|| first_incomplete(&lessons, &progress));
     open_console(args, lessons, at, progress, store, program)
 }
@@ -72,40 +75,48 @@ fn select_lessons(args: &LearnArgs, course: Vec<Lesson>) -> anyhow::Result<(Vec<
         [one] if !one.exists() => {
             let name = one.to_string_lossy();
             let number = name.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
-            let at = number.filter(|at| *at < course.len());
-            let at = at.or_else(|| course.iter().position(|lesson| lesson.is_named(&name)));
-            let at = at.with_context(|| {
-                format!("{name}: no such file or lesson (`schedscope learn --list` lists them)")
-            })?;
-            Ok(if args.check {
-                let is_selected = |(i, lesson): &(usize, Lesson)| *i == at || lesson.is_named(&name);
-                (course.into_iter().enumerate().filter(is_selected).map(|(_, lesson)| lesson).collect(), None)
-            } else {
-                (course, Some(at))
-            })
+            let index = number
+                .filter(|index| *index < course.len())
+                .or_else(|| course.iter().position(|lesson| lesson.is_named(&name)))
+                .with_context(|| {
+                    format!("{name}: no such file or lesson (`schedscope learn --list` lists them)")
+                })?;
+            if !args.check {
+                return Ok((course, Some(index)));
+            }
+
+            let is_selected = |(i, lesson): &(usize, Lesson)| *i == index || lesson.is_named(&name);
+            let selected = course.into_iter().enumerate().filter(is_selected).map(|(_, lesson)| lesson);
+            Ok((selected.collect(), None))
         }
-        paths => {
-            let mut found = Vec::new();
-            for path in paths {
-                find(path, &mut found)?;
-            }
-            let (mut lessons, mut errors) = (Vec::new(), Vec::new());
-            for file in &found {
-                match read(file) {
-                    Ok(lesson) => lessons.push(lesson),
-                    Err(error) => errors.push(error.to_string()),
-                }
-            }
-            match errors.is_empty() {
-                true if lessons.is_empty() => Err(anyhow::anyhow!(
-                    "no lessons (.toml files) found in {}",
-                    paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ")
-                )),
-                true => Ok((lessons, None)),
-                false => Err(anyhow::anyhow!(errors.join("\n"))),
-            }
+        paths => Ok((read_lessons(paths)?, None)),
+    }
+}
+
+/// Reads the lessons in files and directories. The error lists every invalid lesson.
+fn read_lessons(paths: &[PathBuf]) -> anyhow::Result<Vec<Lesson>> {
+    let mut found = Vec::new();
+    for path in paths {
+        find(path, &mut found)?;
+    }
+
+    let mut lessons = Vec::new();
+    let mut errors = Vec::new();
+    for file in &found {
+        match read(file) {
+            Ok(lesson) => lessons.push(lesson),
+            Err(error) => errors.push(error.to_string()),
         }
     }
+
+    if !errors.is_empty() {
+        anyhow::bail!(errors.join("\n"));
+    }
+    if lessons.is_empty() {
+        let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
+        anyhow::bail!("no lessons (.toml files) found in {}", paths.join(", "));
+    }
+    Ok(lessons)
 }
 
 /// Collects the lesson files at `path`: the file itself, a directory's `lesson.toml`, or else its lessons in
@@ -115,6 +126,7 @@ fn find(path: &Path, found: &mut Vec<PathBuf>) -> anyhow::Result<()> {
         found.push(path.to_owned());
         return Ok(());
     }
+
     let mut names = vec![PathBuf::from(LESSON_FILE)];
     if !path.join(LESSON_FILE).exists() {
         names.clear();
@@ -128,6 +140,7 @@ fn find(path: &Path, found: &mut Vec<PathBuf>) -> anyhow::Result<()> {
         }
         names.sort();
     }
+
     let directory = BaseDirectory::new(path);
     for name in names {
         let file = path.join(&name);
@@ -172,11 +185,13 @@ fn list(lessons: &[Lesson], progress: &CourseProgress) -> String {
             clean(&lesson.title).into_owned(),
         ]
     }));
+
     let width = rows.iter().map(|[_, _, name, ..]| name.chars().count()).max().unwrap_or(0);
     let mut text = String::new();
     for [number, course, name, correct, title] in rows {
         text.push_str(&format!("{number:6}   {course:9}   {name:width$}   {correct:7}   {title}\n"));
     }
+
     let n_done = lessons.iter().filter(|lesson| progress.of(&lesson.id).is_some()).count();
     text.push_str(&format!("\nCompleted: {n_done} of {}\n", lessons.len()));
     text
@@ -184,8 +199,10 @@ fn list(lessons: &[Lesson], progress: &CourseProgress) -> String {
 
 /// Checks the expected answers of every lesson against the scheduler, and returns the exit code.
 fn check_all(lessons: &[Lesson], program: &Program) -> anyhow::Result<u8> {
-    let (mut n_questions, mut n_failed) = (0, 0);
+    let mut n_questions = 0;
+    let mut n_failed = 0;
     let mut text = String::new();
+
     for lesson in lessons {
         match check(lesson, &program.registry) {
             Ok(answers) => {
@@ -201,17 +218,19 @@ fn check_all(lessons: &[Lesson], program: &Program) -> anyhow::Result<u8> {
             }
         }
     }
+
     if n_failed > 0 {
         text.push_str(&format!("{n_failed} of {} lessons failed the check\n", lessons.len()));
         print(&text)?;
         return Ok(exit_code::DIFFERENT);
     }
+
     let n_lessons = lessons.len();
-    let s = |n: usize| if n == 1 { "" } else { "s" };
+    let plural = |count: usize| if count == 1 { "" } else { "s" };
     text.push_str(&format!(
         "{n_lessons} lesson{}, {n_questions} question{}: all answers match the scheduler\n",
-        s(n_lessons),
-        s(n_questions)
+        plural(n_lessons),
+        plural(n_questions)
     ));
     print(&text)?;
     Ok(exit_code::OK)
@@ -231,12 +250,12 @@ fn open_console(
     let course = Course::open(lessons.into(), at, program.registry.clone(), progress, Some(Arc::new(store)))?;
     schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     console::start_log(&args.console, &options.log)?;
+
     let session =
         spawn_sandbox(course.initial(), "lesson".into(), None, None).context("starting the session")?;
-    Ok(exit_code::from_console(
-        schedscope_tui::run_with(session, options, Some(course))
-            .map_err(|error| console::with_hint(&error))?,
-    ))
+    let reason = schedscope_tui::run_with(session, options, Some(course))
+        .map_err(|error| console::with_hint(&error))?;
+    Ok(exit_code::from_console(reason))
 }
 
 /// The file with the learner's progress.

@@ -99,6 +99,7 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     if args.output.is_some() || !std::io::stderr().is_terminal() {
         queue_streams()?;
     }
+
     // Validate everything before the terminal is initialized.
     let options = console::options(&args.console)?;
     history::validate(&args.history, &args.record)?;
@@ -108,17 +109,20 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     {
         anyhow::bail!("--namespace {namespace:?}: {error}");
     }
+
     let request = if args.operate {
         ConfigRequest::strict(args.config.as_deref(), &args.gates)?
     } else {
         ConfigRequest::new(ConfigText::read(args.config.as_deref())?, &args.gates, &args.profiles, args.trust)
     };
     request.select_any(program)?;
+
     let network = runtime("network")?;
     let terminal = Terminal::default();
     let (setup, provenance) =
         network.block_on(prepare(args, &request, program, &terminal, heartbeat.clone()))?;
     let flight = setup.flight.clone();
+
     if let Some(format) = args.output {
         console::start_plain_log(&args.console)?;
         let mut printer = Printer { format, provenance, server: setup.target.server.clone(), warning: None };
@@ -128,11 +132,13 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
         check_exit(is_clean, flight.as_ref(), &heartbeat)?;
         return Ok(exit_code::OK);
     }
+
     schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     console::start_log(&args.console, &options.log)?;
     terminal.take();
     let (session, thread) = spawn(setup, network).context("starting the session")?;
     let reason = schedscope_tui::run(session, options).map_err(|error| console::with_hint(&error));
+
     let is_clean = thread.wait();
     history::finish(flight.as_ref())?;
     check_exit(is_clean, flight.as_ref(), &heartbeat)?;
@@ -184,7 +190,8 @@ impl Reporter for Printer {
             HeadlessEvent::Notice(text) => (json!({"notice": text}), vec![text]),
             HeadlessEvent::Compared { comparison, is_partial } => {
                 let Comparison { at, pod, ours, theirs, agreement, explanation, .. } = comparison;
-                let (ours, agreement) = (ours.map(|it| it.to_string()), agreement.as_str());
+                let ours = ours.map(|it| it.to_string());
+                let agreement = agreement.as_str();
                 let object = json!({
                     "at": at.to_rfc3339_micros(),
                     "pod": pod.to_string(),
@@ -209,6 +216,7 @@ impl Reporter for Printer {
                 (object, vec![format!("warning: {message}")])
             }
         };
+
         match self.format {
             OutputFormat::Json => Output::Stdout.write(format!("{object}\n")),
             OutputFormat::Table => {
@@ -237,6 +245,7 @@ async fn prepare(
     let absence = args.stall.absence_policy(GiveWay::Disarm)?;
     let connection = connection::from_args(&args.connection);
     let (cluster, client) = Cluster::connect(&connection, terminal).await?;
+
     let schedulers = if args.operate {
         LiveSchedulers::default()
     } else {
@@ -250,6 +259,7 @@ async fn prepare(
         kubernetes: resolved.version,
         scheduler_configuration: resolved.origin.clone(),
     };
+
     let config = &resolved.config;
     if args.operate {
         config_file::refuse_rules(config)?;
@@ -260,10 +270,12 @@ async fn prepare(
     } else {
         Err(ReadOnly::Adapted)
     };
+
     let kubectl = connection::kubectl_flags(&connection, &cluster.target);
     let operator = connection::operator_settings(&args.audit, args.serve_anyway, config, kubectl)?;
     let path = directories::state_file("audit.jsonl", &directories::environment);
     let default_audit = Some(DefaultAudit { path, rotation: args.audit.rotation() });
+
     let plan = SessionPlan {
         config,
         inventory,

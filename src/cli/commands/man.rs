@@ -24,6 +24,7 @@ pub struct ManArgs {
 /// Prints one page or writes all pages, and returns the exit code.
 pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
     program.build();
+
     if let Some(directory) = &args.out {
         fs::create_dir_all(directory).with_context(|| format!("--out: creating {}", directory.display()))?;
         for command in visible_commands(&program) {
@@ -32,6 +33,7 @@ pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
         }
         return Ok(exit_code::OK);
     }
+
     let mut command = &program;
     for name in &args.subcommands {
         let Some(found) = command.find_subcommand(name) else {
@@ -39,6 +41,7 @@ pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
         };
         command = found;
     }
+
     std::io::stdout().write_all(&text(command)?)?;
     Ok(exit_code::OK)
 }

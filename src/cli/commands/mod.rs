@@ -123,6 +123,7 @@ pub(super) fn run<W: Into<OsString> + Clone>(
     let mut command = command();
     let arguments = go_flags::normalize(&command, arguments.into_iter().map(Into::into).collect());
     let arguments = with_subcommand_first(&command, controllers::join_sample_name(arguments));
+
     let mut matches = match command.try_get_matches_from_mut(&arguments) {
         Ok(matches) => matches,
         Err(mut error) if error.use_stderr() => {
@@ -131,10 +132,12 @@ pub(super) fn run<W: Into<OsString> + Clone>(
         }
         Err(help) => help.exit(),
     };
+
     let serve_flags = go_flags::values(&command, &matches);
     let cli =
         Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit());
     set_max_input_mib(cli.limit.max_input_size);
+
     let code = match cli.command {
         None => sandbox::open_manifests(&cli.input, &cli.record, &cli.console, program)?,
         Some(Command::Sandbox(sandbox)) => sandbox::run(&sandbox, program)?,
@@ -172,6 +175,7 @@ fn with_subcommand_first(root: &clap::Command, arguments: Vec<OsString>) -> Vec<
     if !starts_with_flag || is_valid(&arguments) {
         return arguments;
     }
+
     let moved = |at: usize| {
         let mut moved = arguments.clone();
         moved[1..=at].rotate_right(1);
@@ -183,6 +187,7 @@ fn with_subcommand_first(root: &clap::Command, arguments: Vec<OsString>) -> Vec<
     if let Some(valid) = (1..arguments.len()).filter(is_subcommand).map(moved).find(is_valid) {
         return valid;
     }
+
     let Some(at) = arguments.iter().skip(1).position(|word| word == "--live") else { return arguments };
     let mut live = moved(at + 1);
     live[1] = "live".into();

@@ -80,13 +80,17 @@ pub(super) fn run(args: &PendingArgs, program: &Program) -> anyhow::Result<u8> {
     if args.watch {
         return watch(args, &query, program);
     }
+
     let target = AnalysisTarget::load(&args.target, program)?;
     let sandbox = target.cluster.to_sandbox_without_controllers();
     let query = if args.target.rec.is_some() { query.at_time_of(&sandbox) } else { query };
     let report = query.run(&sandbox, &JobHandle::default())?;
-    if let Some(namespace) = args.target.namespace.as_deref().filter(|_| report.groups.is_empty()) {
+    if report.groups.is_empty()
+        && let Some(namespace) = &args.target.namespace
+    {
         check_namespace(&sandbox, namespace)?;
     }
+
     print(&render(&report, &sandbox, &target.provenance, args, &target.kubectl)?)?;
     Ok(exit_code::from_answer(report.is_resolving(), &report.warnings))
 }
@@ -113,9 +117,11 @@ fn watch(args: &PendingArgs, query: &PendingQuery, program: &Program) -> anyhow:
     let kubectl = connection::kubectl_flags(&flags, &target);
     let options = dump::read_options(&client, args.target.namespace.as_deref(), true, program);
     let mut poller = ClusterPoller::new(client, options, args.target.namespace.clone());
+
     if args.target.input.config.as_ref().is_some_and(|path| path.as_os_str() == "-") {
         bail!("--watch reads --config repeatedly, so it cannot be read from standard input");
     }
+
     let mut printed = None;
     loop {
         let dump = match runtime.block_on(poller.next()) {
@@ -125,17 +131,20 @@ fn watch(args: &PendingArgs, query: &PendingQuery, program: &Program) -> anyhow:
             }
             other => other?,
         };
+
         let configuration = setup::read_configuration(&args.target.input, false, program)?;
         let setup =
             analysis_target::assemble_live(&configuration, dump, &target.context, &args.target, program)?;
         if printed.is_none() {
             setup.print_report();
         }
+
         let report = query.clone().run(&setup.sandbox, &JobHandle::default())?;
         let state = Some(without_ages(&report));
         if state == printed {
             continue;
         }
+
         let time = report.time.map(Time::to_rfc3339).unwrap_or_default();
         let separator = match args.output {
             PendingFormat::Table | PendingFormat::Wide if printed.is_some() && !args.no_headers => {
@@ -144,7 +153,8 @@ fn watch(args: &PendingArgs, query: &PendingQuery, program: &Program) -> anyhow:
             PendingFormat::Yaml => "---\n".to_owned(),
             _ => String::new(),
         };
-        if !try_print(&(separator + &render(&report, &setup.sandbox, &setup.provenance, args, &kubectl)?))? {
+        let text = separator + &render(&report, &setup.sandbox, &setup.provenance, args, &kubectl)?;
+        if !try_print(&text)? {
             return Ok(exit_code::OK);
         }
         end_report();
@@ -221,11 +231,13 @@ fn next_command(
     // Given a workload, `explain` selects a pod itself, which may be that of another row.
     let is_unambiguous = report.groups.iter().filter(|it| it.workload == *workload).count() == 1
         && !sandbox.workloads().named(&workload.kind, &workload.key.name).is_empty();
+
     let name = workload.to_string();
     let (kind, name) = match group.pods.first() {
         Some(pod) if !is_unambiguous || pod.node.is_some() => ("pod", &*pod.key.name),
         _ => name.split_once('/')?,
     };
+
     let command = ShellCommand::new("schedscope").arg("explain").arg(&format!("{kind}/{name}"));
     args.command_line(command.namespace(&workload.key.namespace), kubectl, false)
 }
@@ -253,5 +265,6 @@ fn document(report: &PendingReport) -> Value {
             "pods": pods.collect::<Vec<_>>(),
         })
     });
+
     json!({"schema": SCHEMA, "time": report.time.map(Time::to_rfc3339), "groups": groups.collect::<Vec<_>>()})
 }

@@ -86,6 +86,7 @@ fn rerun(
     let own = recorded.header()?.configuration(&|_| true)?;
     let config =
         recorded_release::configuration((&own.document, &own.gates), version, &GateArgs::default(), program)?;
+
     let rerun = replay_with_config(
         &mut || recorded.open(),
         &config,
@@ -115,16 +116,20 @@ fn open_console(
     // Validate everything before the terminal is initialized.
     let options = console::options(args)?;
     schedscope_tui::check(options.is_plain).map_err(|error| with_hint(&error))?;
+
     let (session, source) = match version {
         None => (recorded.open().and_then(RecordedSession::read).map_err(Into::into), recorded.name()),
         Some(version) => (rerun(recorded, version, program), format!("{} (rerun)", recorded.name())),
     };
     let session = session.with_context(|| recorded.name())?;
+
     console::start_log(args, &options.log)?;
     let handle =
         spawn_replay(&session, &program.registry, Str::from(source)).with_context(|| recorded.name())?;
     drop(session);
-    Ok(exit_code::from_console(schedscope_tui::run(handle, options).map_err(|error| with_hint(&error))?))
+
+    let reason = schedscope_tui::run(handle, options).map_err(|error| with_hint(&error))?;
+    Ok(exit_code::from_console(reason))
 }
 
 fn with_hint(error: &TuiError) -> anyhow::Error {
@@ -149,6 +154,7 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
         exit_code::CORRUPT => "damaged",
         _ => "unreadable",
     };
+
     let file = args.file.as_deref().unwrap_or(Path::new("")).display();
     if let Err(error) = &outcome {
         print_notice(&format!("{file}: {error}"));
@@ -157,6 +163,7 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
     let provenance = report
         .version
         .map(|version| Provenance::recorded(recorded.name(), report.has_only_observed, version));
+
     match args.output {
         OutputFormat::Table if code == exit_code::INVALID_INPUT => {}
         OutputFormat::Table => {
@@ -180,15 +187,15 @@ fn line(report: &CheckReport, result: &str) -> String {
     } else if report.lines > 0 {
         text.push_str(", only decisions compared because this version uses a different state digest");
     }
+
     if report.snapshots > 0 {
-        text.push_str(&format!(
-            ", {} restored",
-            counted(usize::try_from(report.snapshots).unwrap_or(usize::MAX), "snapshot")
-        ));
+        let n_snapshots = usize::try_from(report.snapshots).unwrap_or(usize::MAX);
+        text.push_str(&format!(", {} restored", counted(n_snapshots, "snapshot")));
     }
     if !report.gaps.is_empty() {
         text.push_str(&format!(", {}", counted(report.gaps.len(), "gap")));
     }
+
     match &report.end {
         Some(reason) => text.push_str(&format!("; the recording ends: {reason}")),
         None => text.push_str("; the recording has no end marker"),
@@ -256,6 +263,7 @@ impl<'a> Report<'a> {
             until: at.to_rfc3339_nanos(),
             lost_inputs: if let Gap::Lost(count) = gap { Some(*count) } else { None },
         });
+
         Self {
             schema: SCHEMA,
             result,

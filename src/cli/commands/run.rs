@@ -139,6 +139,7 @@ fn table(summary: &RunSummary) -> Table {
 fn summary_line(summary: &RunSummary) -> String {
     let count = |state: PodState| summary.pods.iter().filter(|pod| pod.state == state).count();
     let pending = summary.pods.iter().filter(|pod| pod.state.is_pending()).count();
+
     let mut text = format!("{} bound, {pending} pending", count(PodState::Bound));
     if let n @ 1.. = count(PodState::NotEvaluated) {
         text.push_str(&format!(", {n} not evaluated"));
@@ -150,6 +151,7 @@ fn summary_line(summary: &RunSummary) -> String {
         let names: Vec<String> = summary.evicted.iter().map(|key| visible(&key.to_string())).collect();
         text.push_str(&format!(", {} evicted ({})", names.len(), names.join(", ")));
     }
+
     let simulated = Duration::from_millis(summary.simulated_ms);
     let simulated = schedscope_api::time::human_duration(simulated);
     text.push_str(&format!("; {} attempts, {simulated} simulated", summary.cycles));
@@ -182,20 +184,18 @@ struct PodReport<'a> {
 }
 
 fn document(summary: &RunSummary) -> Report<'_> {
+    let pods = summary.pods.iter().map(|pod| PodReport {
+        pod: pod.pod.to_string(),
+        // The schema has its own name for this state.
+        state: if pod.state == PodState::NotEvaluated { "ignored" } else { pod.state.as_str() },
+        node: pod.node.as_deref(),
+        nominated_node: if pod.node.is_none() { pod.nominated_node.as_deref() } else { None },
+        message: &pod.message,
+    });
+
     Report {
         schema: SCHEMA,
-        pods: summary
-            .pods
-            .iter()
-            .map(|pod| PodReport {
-                pod: pod.pod.to_string(),
-                // The schema has its own name for this state.
-                state: if pod.state == PodState::NotEvaluated { "ignored" } else { pod.state.as_str() },
-                node: pod.node.as_deref(),
-                nominated_node: pod.nominated_node.as_deref().filter(|_| pod.node.is_none()),
-                message: &pod.message,
-            })
-            .collect(),
+        pods: pods.collect(),
         rejected: rejections::documents(&summary.rejected),
         evicted: summary.evicted.iter().map(ToString::to_string).collect(),
         attempts: summary.cycles,

@@ -72,12 +72,14 @@ pub(super) fn run(
         print(concat!("schedscope ", env!("CARGO_PKG_VERSION"), "\n"))?;
         return Ok(exit_code::OK);
     }
+
     queued_output::queue_streams()?;
     args.check_mode()?;
     history::validate(&args.history, &args.record)?;
     let heartbeat = args.stall.heartbeat()?;
     let absence = args.stall.absence_policy(GiveWay::Resume)?;
     let started = now();
+
     let request = if args.observe {
         ConfigRequest::new(
             ConfigText::read(args.config.as_deref())?,
@@ -88,6 +90,7 @@ pub(super) fn run(
     } else {
         ConfigRequest::strict(args.config.as_deref(), &gates(args)?)?
     };
+
     // The configuration names the cluster, whose version determines the configuration's defaults.
     let provisional = with_flags(request.select_any(program)?.config, args);
     if !args.observe {
@@ -95,6 +98,7 @@ pub(super) fn run(
     }
     let election = election(&provisional)?;
     let lease_name = election.as_ref().map(|(lease, _)| lease.name.clone()).unwrap_or_default();
+
     start_log(&args.log)?;
     for (flag, reason) in args.without_effect() {
         tracing::info!(flag, reason, "Flag has no effect");
@@ -103,9 +107,11 @@ pub(super) fn run(
         write_config(path, &provisional).with_context(|| format!("--write-config-to: {}", path.display()))?;
         return Ok(exit_code::OK);
     }
+
     let metric_filter = args.metrics.filter()?;
     let serving = runtime("serve")?;
     let network = runtime("network")?;
+
     let kubeconfig = PathBuf::from(&provisional.document.client_connection.kubeconfig);
     let connection = Connection {
         kubeconfig: Some(kubeconfig).filter(|path| !path.as_os_str().is_empty()),
@@ -113,6 +119,7 @@ pub(super) fn run(
         ..Connection::default()
     };
     let (cluster, client) = network.block_on(Cluster::connect(&connection, &Terminal::default()))?;
+
     let (version, configuration, inventory, alternatives) = if args.observe {
         let schedulers = network.block_on(LiveSchedulers::read(&cluster.client, None, &request, program))?;
         let LiveConfig { resolved, inventory, alternatives } =
@@ -125,6 +132,7 @@ pub(super) fn run(
         (selection.version, selection.config, inventory, Vec::new())
     };
     let configuration = with_flags(configuration, args);
+
     let role = if args.observe { "Observer of the Kubernetes Scheduler" } else { "Kubernetes Scheduler" };
     tracing::info!(
         version = env!("CARGO_PKG_VERSION"),
@@ -146,6 +154,7 @@ pub(super) fn run(
         tracing::info!(lock, "Attempting to acquire leader lease...");
         registry.set(Metric::LeaderElectionMasterStatus, &[&lease_name], 0.0);
     }
+
     let target = &cluster.target;
     if target.is_insecure {
         tracing::warn!(server = target.server, "The API server certificate is not verified");
@@ -157,8 +166,10 @@ pub(super) fn run(
         registry: Some(Arc::clone(&registry)),
         is_armed: true,
     };
+
     let kubectl = connection::kubectl_flags(&connection, target);
     let operator = connection::operator_settings(&args.audit, args.serve_anyway, &configuration, kubectl)?;
+
     // Tracing starts disabled and is enabled only while a console is attached.
     let mut options = setup::options(&configuration, connection::random_seed(), RunMode::Headless);
     options.queue.pod_max_in_unschedulable_pods_duration = args.client.pod_max_in_unschedulable_pods_duration;
@@ -177,6 +188,7 @@ pub(super) fn run(
         record: &args.record,
     };
     let setup = plan.build(cluster, program)?;
+
     let (headless, monitor) = Headless::new(args.observe);
     let audit = setup.operator.audit.as_ref().map(|audit| ("audit", audit.dropped()));
     let endpoints = Arc::new(Endpoints {
@@ -192,6 +204,7 @@ pub(super) fn run(
         requests: RequestOptions::from_gates(&configuration.gates),
     });
     serving.block_on(listen(&args.server, &endpoints))?;
+
     let session = HeadlessSession::start(setup, headless, monitor, network)?;
     #[cfg(unix)]
     let _consoles = match &args.console_socket {
@@ -205,6 +218,7 @@ pub(super) fn run(
             Some(server)
         }
     };
+
     let watching = Arc::clone(&endpoints);
     serving.spawn(async move { watching.watch_for_sync().await });
     match serving.block_on(session.run(&mut LogReporter::new(&endpoints, lease_name)))? {
@@ -254,7 +268,9 @@ fn with_defaults(
     configuration: &SchedulerConfig,
 ) -> BTreeMap<String, String> {
     let document = &configuration.document;
-    let (client, leader) = (&document.client_connection, &document.leader_election);
+    let client = &document.client_connection;
+    let leader = &document.leader_election;
+
     for (flag, field) in [
         ("contention-profiling", document.enable_contention_profiling.unwrap_or_default().to_string()),
         ("kube-api-burst", client.burst.to_string()),
@@ -273,6 +289,7 @@ fn with_defaults(
             *value = field;
         }
     }
+
     flags
 }
 
@@ -281,6 +298,7 @@ fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> Scheduler
     // `/configz` and `--write-config-to` show the Lease that is used.
     configuration.document.leader_election.resource_name = connection::lease(&configuration).name;
     configuration.has_lease_name = true;
+
     let leader = &mut configuration.document.leader_election;
     let flags = &args.election;
     leader.leader_elect = Some(!args.observe && flags.leader_elect.or(leader.leader_elect).unwrap_or(true));
@@ -293,6 +311,7 @@ fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> Scheduler
             field.clone_from(value);
         }
     }
+
     for (flag, field) in [
         (flags.leader_elect_lease_duration, &mut leader.lease_duration),
         (flags.leader_elect_renew_deadline, &mut leader.renew_deadline),
@@ -302,7 +321,9 @@ fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> Scheduler
             field.0 = i64::try_from(value.as_nanos()).unwrap_or(i64::MAX);
         }
     }
-    let (document, flags) = (&mut configuration.document, &args.client);
+
+    let document = &mut configuration.document;
+    let flags = &args.client;
     let client = &mut document.client_connection;
     // The configuration of an observer is that of another scheduler, and names that scheduler's credentials.
     if args.observe {
@@ -310,9 +331,12 @@ fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> Scheduler
     }
     // DIVERGES: kube-scheduler ignores `--kubeconfig` if `--config` is set; here it applies if the configuration names no
     // kubeconfig.
-    if let Some(path) = flags.kubeconfig.as_ref().filter(|_| client.kubeconfig.is_empty()) {
+    if client.kubeconfig.is_empty()
+        && let Some(path) = &flags.kubeconfig
+    {
         client.kubeconfig = path.display().to_string();
     }
+
     if args.config.is_none() {
         client.qps = flags.kube_api_qps.unwrap_or(client.qps);
         client.burst = flags.kube_api_burst.unwrap_or(client.burst);
@@ -323,6 +347,7 @@ fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> Scheduler
         document.enable_contention_profiling =
             flags.contention_profiling.or(document.enable_contention_profiling);
     }
+
     configuration
 }
 
@@ -348,16 +373,20 @@ fn set_static_metrics(registry: &Registry, gates: &FeatureGates) {
         let number = if gates.is_enabled(gate) { 1.0 } else { 0.0 };
         registry.set(Metric::KubernetesFeatureEnabled, &[gate.as_str(), stage], number);
     }
+
     let version = &gates.release().to_string();
     let mut parts = version.trim_start_matches('v').split('.');
-    let (major, minor) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+    let major = parts.next().unwrap_or_default();
+    let minor = parts.next().unwrap_or_default();
     let platform = format!("{}/{}", std::env::consts::OS, std::env::consts::ARCH);
     let labels = ["", "rustc", "", "", version, "", major, minor, &platform];
     registry.set(Metric::KubernetesBuildInfo, &labels, 1.0);
+
     let binary = format!("{major}.{minor}");
     let previous_minor = minor.parse::<u32>().map(|minor| format!("{major}.{}", minor.saturating_sub(1)));
     let labels = [&binary, "kube", &binary, &previous_minor.unwrap_or_default()];
     registry.set(Metric::VersionInfo, &labels, 1.0);
+
     registry.count_families();
 }
 

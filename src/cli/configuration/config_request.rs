@@ -110,15 +110,19 @@ impl ConfigRequest {
     }
 
     fn parse(&self, version: SelectedVersion, program: &Program) -> anyhow::Result<ConfigSelection> {
-        let (release, list, flags) = (version.into(), &self.gates.list, &self.profiles);
+        let release = version.into();
+        let list = &self.gates.list;
         let list = if self.has_sample { sample::feature_gates(list, release) } else { list.clone() };
         let gates = FeatureGates::parse_for(release, &list).map_err(ConfigError::Gates)?;
+
+        let flags = &self.profiles;
         let select = |config| ConfigSelection::new(config, version, flags);
         let select_file = |config, source: &Source| {
             let mut selection = select(config);
             selection.origin = ConfigurationSource::File(source.name.clone());
             selection
         };
+
         Ok(match &self.text {
             ConfigText::Default => {
                 let mut selection = select(config_file::default(&gates, program)?);
@@ -133,6 +137,7 @@ impl ConfigRequest {
                 let unknown = if omits { UnknownPlugins::Omit } else { UnknownPlugins::Reject };
                 let imported = import(source, &gates, unknown, program)?;
                 config_file::check_profiles(&imported.config, &source.name, program)?;
+
                 let is_embedded = imported.is_embedded;
                 let mut selection = ConfigSelection::imported(imported, source, version, flags);
                 if is_embedded {

@@ -36,6 +36,7 @@ impl TrustArgs {
                  them with --ignore-extenders, or use another configuration with --config"
             );
         }
+
         for (index, extender) in configuration.extenders.iter_mut().enumerate() {
             let Some(tls) = &mut extender.tls_config else { continue };
             let files = [
@@ -50,6 +51,7 @@ impl TrustArgs {
                 *file = path.to_string_lossy().into_owned();
             }
         }
+
         Ok(())
     }
 }

@@ -255,6 +255,7 @@ impl ConfigSelection {
         if self.is_default {
             self.use_cluster_configuration(cluster, inventory.is_snapshot, &catalog, program)?;
         }
+
         if let Some(preset) = self.flags.preset {
             self.origin = ConfigurationSource::Preset(preset.as_str());
         }
@@ -263,6 +264,7 @@ impl ConfigSelection {
             self.substitute(&scheduler, &profile, &catalog, inventory)
                 .with_context(|| format!("--scheduler-profile {scheduler}={profile}"))?;
         }
+
         for (scheduler, preset) in Preset::SCHEDULER_NAMES {
             if !cluster.names.contains(scheduler) || self.config.profile(scheduler).is_some() {
                 continue;
@@ -276,6 +278,7 @@ impl ConfigSelection {
                 self.notes.push(format!("the preset {preset} is not used: {error}"));
             }
         }
+
         let Self {
             mut config,
             version,
@@ -295,6 +298,7 @@ impl ConfigSelection {
             all.sort();
             all.dedup();
         }
+
         config.drop_unavailable_plugins(&|name| program.registry.contains(name));
         notes.extend(configuration_notes(&config));
         Ok(ResolvedConfig { config, version, origin, source, notes, is_verbatim })
@@ -313,9 +317,13 @@ impl ConfigSelection {
             let names: Vec<&str> = profiles.chain(Preset::ALL.map(Preset::as_str)).collect();
             anyhow!("{profile:?} is neither a profile nor a preset; use one of: {}", names.join(", "))
         })?;
-        let preset = profile.parse::<Preset>().ok().filter(|_| self.config.profile(profile).is_none());
+
+        // A profile of the configuration takes precedence over a preset of the same name.
+        let is_profile = self.config.profile(profile).is_some();
+        let preset = if is_profile { None } else { profile.parse::<Preset>().ok() };
         self.config.set_profile(scheduler, found, catalog)?;
         self.is_verbatim = false;
+
         // A preset describes a distribution's own scheduler. Under any other name it is only a stand-in.
         let is_own = |preset| {
             scheduler == DEFAULT_SCHEDULER_NAME || Preset::for_scheduler_name(scheduler) == Some(preset)
@@ -326,7 +334,9 @@ impl ConfigSelection {
             }
             _ => (scheduler != profile).then(|| Approximation::Substitute(profile.into())),
         };
-        inventory.approximations.extend(approximation.map(|it| (Str::from(scheduler), it)));
+        if let Some(approximation) = approximation {
+            inventory.approximations.insert(Str::from(scheduler), approximation);
+        }
         Ok(())
     }
 
@@ -358,6 +368,7 @@ impl ConfigSelection {
                     .push(format!("OpenShift's profile {profile:?} is unknown; using the default profile"));
             }
         }
+
         for name in &cluster.names {
             if self.config.profile(name).is_some() {
                 continue;
@@ -365,6 +376,7 @@ impl ConfigSelection {
             let Some((source, imported)) = self.only_candidate(&candidates, name) else { continue };
             let source = &source.name;
             let Some(mut profile) = imported.config.profile(name).cloned() else { continue };
+
             // Plugins and extenders are usually the very reason for a second scheduler.
             if !imported.omitted_plugins.is_empty() || !imported.config.extenders.is_empty() {
                 self.notes.push(format!(
@@ -372,12 +384,14 @@ impl ConfigSelection {
                 ));
                 continue;
             }
+
             profile.percentage_of_nodes_to_score.get_or_insert(imported.config.percentage_of_nodes_to_score);
             self.notes.push(match self.config.set_profile(name, profile, catalog) {
                 Ok(()) => format!("using the profile {name:?} from {source}"),
                 Err(error) => format!("{source}: not used: {error}"),
             });
         }
+
         Ok(())
     }
 
@@ -393,12 +407,14 @@ impl ConfigSelection {
             let key = found.config_map.as_ref();
             key.is_some_and(|key| &*key.namespace == OPENSHIFT_NAMESPACE && key.name.starts_with("config-"))
         };
+
         let current: Vec<_> = cluster.configurations.iter().filter(|found| !is_revision(found)).collect();
         if current.len() > MAX_FOUND {
             let n = current.len();
             self.notes.push(format!("the input has {n} scheduler configurations; select one with --config"));
             return Vec::new();
         }
+
         let mut candidates = Vec::new();
         for FoundConfiguration { source, config_map } in current {
             let name = source.name.as_str();
@@ -409,6 +425,7 @@ impl ConfigSelection {
                 ));
                 continue;
             }
+
             match import(source, self.gates(), UnknownPlugins::OmitWithRules, program) {
                 Ok(imported) => candidates.push((source, imported)),
                 Err(error) => {
@@ -416,6 +433,7 @@ impl ConfigSelection {
                 }
             }
         }
+
         candidates
     }
 
@@ -428,11 +446,13 @@ impl ConfigSelection {
         let mut matching =
             candidates.iter().filter(|(_, imported)| imported.config.profile(scheduler).is_some());
         let first = matching.next()?;
+
         let differs = |(_, other): &&(&Source, ImportedConfig)| {
             other.config.document != first.1.config.document
                 || other.omitted_plugins != first.1.omitted_plugins
         };
         let Some(second) = matching.find(differs) else { return Some(first) };
+
         self.notes.push(format!(
             "both {} and {} configure the scheduler {scheduler:?}, so neither is used; select one with --config",
             first.0.name, second.0.name

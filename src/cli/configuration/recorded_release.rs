@@ -23,6 +23,7 @@ pub(crate) fn gates(
     if !args.list.is_empty() {
         return FeatureGates::parse_for(version.into(), &args.list).map_err(ConfigError::Gates);
     }
+
     let PortedGates { gates, rejected } = PortedGates::new(version.into(), &recorded.to_list());
     for error in rejected {
         print_notice(&format!(
@@ -30,6 +31,7 @@ pub(crate) fn gates(
             version.release
         ));
     }
+
     let Err(unsupported) = gates.check_supported() else { return Ok(gates) };
     let names: Vec<&str> = unsupported.gates.iter().map(|(gate, _)| gate.as_str()).collect();
     print_notice(&format!(

@@ -53,6 +53,7 @@ pub(crate) fn start_log(args: &ConsoleArgs, ring: &LogRing) -> anyhow::Result<()
             Some(layer.with_filter(filter()?))
         }
     };
+
     log_filter::registry()
         .with(ring.clone().with_filter(filter()?))
         .with(file)

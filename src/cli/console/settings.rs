@@ -71,6 +71,7 @@ impl SettingsFiles {
     ) -> Result<Self, SettingsError> {
         let directory = directory(args, var);
         let settings = read_settings(directory.as_deref())?;
+
         let color = match (args.color, &settings.color) {
             (Some(when), _) => when,
             (None, None) => ColorWhen::Auto,
@@ -92,9 +93,11 @@ impl SettingsFiles {
             ColorWhen::Ansi256 => ColorDepth::Ansi256,
             ColorWhen::Truecolor => ColorDepth::TrueColor,
         };
+
         let has_mouse = !args.no_mouse && settings.mouse.unwrap_or(true);
-        let history =
-            settings.history.unwrap_or(true).then(|| directories::state_file("history", var)).flatten();
+        let has_history = settings.history.unwrap_or(true);
+        let history = if has_history { directories::state_file("history", var) } else { None };
+
         Ok(Self {
             directory,
             history,
@@ -118,13 +121,18 @@ impl SettingsFiles {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(themes),
             Err(error) => return Err(SettingsError::Io { path: directory, error }),
         };
+
         let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
         paths.sort();
         for path in paths.iter().filter(|path| path.extension().is_some_and(|end| end == "toml")) {
-            if let (Some(name), Some(text)) = (path.file_stem(), read_optional(path)?) {
+            let text = read_optional(path)?;
+            if let Some(name) = path.file_stem()
+                && let Some(text) = text
+            {
                 themes.add(&name.to_string_lossy(), text);
             }
         }
+
         Ok(themes)
     }
 }
@@ -150,6 +158,7 @@ impl SettingsSource for SettingsFiles {
     fn read(&self) -> Result<Appearance, SourceError> {
         let settings = read_settings(self.directory.as_deref())?;
         let mut themes = self.themes()?;
+
         let (name, origin) = match (&self.theme, &settings.theme) {
             (Some(name), _) => (name.as_str(), "--theme".to_owned()),
             (None, Some(name)) => {
@@ -163,16 +172,13 @@ impl SettingsSource for SettingsFiles {
             themes.add(&path.display().to_string(), text);
             name = path.display().to_string();
         }
+
         let Some((theme, warnings)) = themes.load(&name, self.depth) else {
             let hint = nearest(&name, themes.names());
             let available = themes.names().map(str::to_owned).collect();
             return Err(SettingsError::UnknownTheme { location: origin, name, hint, available }.into());
         };
-        let invalid = |key, error| SettingsError::Invalid {
-            location: setting_location(key, self.directory.as_deref()),
-            key,
-            error,
-        };
+
         let mut keymap_source = KeymapSource::default();
         if let Some(path) = self.directory.as_ref().map(|directory| directory.join("keys.toml"))
             && let Some(text) = read_optional(&path)?
@@ -185,7 +191,13 @@ impl SettingsSource for SettingsFiles {
             keymap_source.files.push((file, text));
         }
         let keymap = keymap_source.read().map_err(SettingsError::Keymap)?;
-        let layout = settings.layout().map_err(|error| invalid("layout", error))?;
+
+        let layout = settings.layout().map_err(|error| SettingsError::Invalid {
+            location: setting_location("layout", self.directory.as_deref()),
+            key: "layout",
+            error,
+        })?;
+
         Ok(Appearance {
             depth: self.depth,
             layout,

@@ -109,6 +109,7 @@ pub(crate) fn take_input(
             "{errors}\nWith `--controllers=resources` the cluster is loaded with only the volume and device controllers."
         );
     }
+
     let mut notes = Vec::new();
     for error in &errors.errors {
         let kind = error.object.split(' ').next().unwrap_or_default();
@@ -117,6 +118,7 @@ pub(crate) fn take_input(
         }
         notes.push(format!("skipped {}", error.to_string().lines().next().unwrap_or_default()));
     }
+
     loaded.report.mark_controller_kinds_used();
     let objects = std::mem::take(&mut loaded.controller_objects);
     let groups = objects.iter().filter(|object| matches!(object, ControllerObject::NodeGroup(_)));
@@ -124,6 +126,7 @@ pub(crate) fn take_input(
     if !is_requested {
         notes.extend(listing("no nodes are added without --controllers", &groups));
     }
+
     Ok((ClusterInput::new(&loaded.objects, objects, loaded.inventory.is_snapshot), notes))
 }
 
@@ -135,13 +138,18 @@ pub(crate) fn workload_notes(sandbox: &Sandbox) -> Vec<String> {
     {
         return Vec::new();
     }
+
     let workloads = sandbox.workloads();
     let has_dump = workloads.iter().any(|it| it.origin == WorkloadOrigin::Cluster);
-    let (mut created, mut not_created, mut not_applied, mut without_pods) = (vec![], vec![], vec![], vec![]);
+    let mut created = vec![];
+    let mut not_created = vec![];
+    let mut not_applied = vec![];
+    let mut without_pods = vec![];
     for WorkloadRef { workload, origin, is_simulated } in workloads.iter() {
         if workload.metadata.controller().is_some() || origin == WorkloadOrigin::Inferred {
             continue;
         }
+
         let has_pods = !workloads.pods(workload).is_empty();
         let is_batch = matches!(workload.spec, WorkloadSpec::Job(_) | WorkloadSpec::CronJob(_));
         let list = match origin {
@@ -160,6 +168,7 @@ pub(crate) fn workload_notes(sandbox: &Sandbox) -> Vec<String> {
         };
         list.push(format!("{}/{}", workload.metadata.namespace, workload.label()));
     }
+
     let notes = [
         listing("created the pods of new workloads", &created),
         listing("no pods are created without --controllers", &not_created),

@@ -53,20 +53,26 @@ pub(crate) fn with_optional_bool(arg: Arg) -> Arg {
 /// Rewrites the forms that clap cannot parse, if the subcommand is `serve`: `_` in place of `-` in a name, an empty
 /// path or address, and `--feature-gates` that is repeated or names the component.
 pub(crate) fn normalize(root: &Command, arguments: Vec<OsString>) -> Vec<OsString> {
-    let is_serve = arguments.get(1).is_some_and(|word| word == SERVE);
-    let Some(serve) = root.find_subcommand(SERVE).filter(|_| is_serve) else { return arguments };
+    if arguments.get(1).is_none_or(|word| word != SERVE) {
+        return arguments;
+    }
+    let Some(serve) = root.find_subcommand(SERVE) else { return arguments };
+
     let is_unset_if_empty = |name: &str| {
         let arg = serve.get_arguments().find(|arg| arg.get_long() == Some(name));
         let kinds = arg.and_then(Arg::get_value_names).unwrap_or_default();
         kinds.iter().any(|kind| UNSET_IF_EMPTY.contains(&kind.as_str()))
     };
-    let (mut normalized, mut gates) = (Vec::new(), Vec::new());
+
+    let mut normalized = Vec::new();
+    let mut gates = Vec::new();
     let mut words = arguments.into_iter().peekable();
     while let Some(word) = words.next() {
         let Some(flag) = word.to_str().and_then(|word| word.strip_prefix("--")) else {
             normalized.push(word);
             continue;
         };
+
         let (name, value) = flag.split_once('=').map_or((flag, None), |(name, value)| (name, Some(value)));
         let name = name.replace('_', "-");
         let is_gates = name == "feature-gates";
@@ -74,6 +80,7 @@ pub(crate) fn normalize(root: &Command, arguments: Vec<OsString>) -> Vec<OsStrin
             let next = words.next_if(|next| is_gates || next.is_empty())?;
             Some(next.to_string_lossy().into_owned())
         });
+
         match value {
             Some(list) if is_gates => {
                 gates.push(list.strip_prefix("kube:").unwrap_or(&list).replace(",kube:", ","))
@@ -83,6 +90,7 @@ pub(crate) fn normalize(root: &Command, arguments: Vec<OsString>) -> Vec<OsStrin
             None => normalized.push(format!("--{name}").into()),
         }
     }
+
     if !gates.is_empty() {
         normalized.push(format!("--feature-gates={}", gates.join(",")).into());
     }
@@ -91,10 +99,8 @@ pub(crate) fn normalize(root: &Command, arguments: Vec<OsString>) -> Vec<OsStrin
 
 /// Returns the value of each flag of `serve`, without the credentials in URLs. Empty for other subcommands.
 pub(crate) fn values(root: &Command, matches: &ArgMatches) -> BTreeMap<String, String> {
-    let (Some(serve), Some(matches)) = (root.find_subcommand(SERVE), matches.subcommand_matches(SERVE))
-    else {
-        return BTreeMap::new();
-    };
+    let Some(serve) = root.find_subcommand(SERVE) else { return BTreeMap::new() };
+    let Some(matches) = matches.subcommand_matches(SERVE) else { return BTreeMap::new() };
     let entry = |arg: &Arg| {
         let values = matches.try_get_raw(arg.get_id().as_str()).ok()?.into_iter().flatten();
         let text = values.map(|value| value.to_string_lossy()).collect::<Vec<_>>().join(",");

@@ -25,7 +25,8 @@ pub struct SubjectArgs {
 impl SubjectArgs {
     /// Returns the name as one word, in which `KIND NAME` is `KIND/NAME`.
     pub(crate) fn name(&self) -> anyhow::Result<Option<String>> {
-        let (Some(kind), Some(name)) = (&self.pod, &self.name) else { return Ok(self.pod.clone()) };
+        let Some(kind) = &self.pod else { return Ok(None) };
+        let Some(name) = &self.name else { return Ok(self.pod.clone()) };
         // The cluster, which is not loaded yet, may define other kinds.
         if kind_named(kind).is_none() && workload_kind(kind).is_none() {
             ensure!(

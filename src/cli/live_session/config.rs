@@ -43,10 +43,12 @@ impl LiveSchedulers {
         if !matches!(request.text, ConfigText::Default) || program.configuration.is_some() {
             return Ok(Self::default());
         }
+
         let client = client.as_client();
         let names = Preset::SCHEDULER_NAMES.map(|(name, _)| name);
         let (names, found) =
             tokio::join!(scheduler_names_in_use(client, &names, namespace), read_schedulers(client));
+
         let source = |list: &ObjectList| Source { name: "the API server".to_owned(), text: list.to_json() };
         let loaded = manifest::load(&found.lists.iter().map(source).collect::<Vec<_>>())?;
         Ok(Self {

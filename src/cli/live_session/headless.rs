@@ -63,7 +63,8 @@ impl HeadlessSession {
         monitor: Monitor,
         network: Runtime,
     ) -> anyhow::Result<Self> {
-        let (heartbeat, flight) = (setup.engine.heartbeat().clone(), setup.flight.clone());
+        let heartbeat = setup.engine.heartbeat().clone();
+        let flight = setup.flight.clone();
         let setup = LiveSetup { headless: Some(headless), ..setup };
         let (handle, thread) = spawn(setup, network).context("starting the session")?;
         Ok(Self { handle: Arc::new(Mutex::new(handle)), thread, monitor, heartbeat, flight })
@@ -75,6 +76,7 @@ impl HeadlessSession {
         let Self { handle, thread, mut monitor, heartbeat, flight } = self;
         let send =
             |command: SessionCommand| handle.lock().unwrap_or_else(PoisonError::into_inner).send(command);
+
         let mut signals = StopSignals::new().context("waiting for signals")?;
         let ending = tokio::select! {
             () = signals.next() => Ok(Ending::Signal),
@@ -84,6 +86,7 @@ impl HeadlessSession {
         if let Ok(ending) = ending {
             reporter.report_ending(ending);
         }
+
         let shut_down = async {
             if matches!(ending, Ok(Ending::Signal)) {
                 send(SessionCommand::Run(RunCommand::Pause));
@@ -102,6 +105,7 @@ impl HeadlessSession {
                 std::process::exit(1);
             }
         };
+
         history::finish(flight.as_ref())?;
         let ending = ending?;
         while let Ok(event) = monitor.events.try_recv() {

@@ -80,6 +80,7 @@ impl SessionPlan<'_> {
         let kinds = connection::watched_kinds(config);
         let header = Header::new(config, &options, now(), &cluster.target.context)
             .map(|header| header.with_version(inventory.version).as_observed());
+
         let mut profiles = setup::profiles(config, program)?;
         if let Ok(WriteAccess { registry: Some(registry), .. }) = &writes {
             let meter = Arc::new(SchedulerMeter::new(Arc::clone(registry)));
@@ -87,11 +88,13 @@ impl SessionPlan<'_> {
             let metered = profiles.into_iter().map(|it| it.with_meter(Arc::<SchedulerMeter>::clone(&meter)));
             profiles = metered.collect();
         }
+
         let engine = Engine::new(profiles, setup::profiles(config, program)?, options, &kinds)
             .context("building the scheduler")?
             .with_alternatives(self.alternatives)
             .with_heartbeat(self.heartbeat)
             .with_inventory(inventory);
+
         let limits = &config.document.client_connection;
         Ok(LiveSetup {
             flight: history::start(self.history, self.record, header, &engine, program)?,

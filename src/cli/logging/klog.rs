@@ -139,6 +139,7 @@ impl<S: Subscriber> Layer<S> for Klog {
         if verbosity > self.verbosity {
             return;
         }
+
         let mut fields = Fields::default();
         event.record(&mut fields);
         let location = (metadata.file().unwrap_or_default(), metadata.line().unwrap_or_default().into());
@@ -150,6 +151,7 @@ impl<S: Subscriber> Layer<S> for Klog {
             LogFormat::Json => json_line(*metadata.level(), now.as_micros(), &caller, verbosity, fields),
         };
         line.push('\n');
+
         let is_split = self.splits_streams && *metadata.level() != Level::ERROR;
         let output = if is_split { Output::Stdout } else { Output::Stderr };
         output.write(line);
@@ -170,6 +172,7 @@ fn text(level: Level, micros: u128, caller: &str, fields: &Fields) -> String {
         std::process::id(),
         fields.message
     );
+
     for (name, value) in &fields.others {
         let _ = match value {
             Value::String(text) if text.contains('\n') => write!(line, " {name}=<\n{} >", indented(text)),

@@ -26,7 +26,8 @@ pub(crate) fn start(task: &str, total: u64) -> Box<dyn Progress> {
 
 /// Runs a job that reports its total, with a bar.
 pub(crate) fn of_job<R>(task: &str, run: impl FnOnce(&JobHandle) -> R) -> R {
-    let (shown, job) = (Bar::start(task, 100, PERCENT), JobHandle::default());
+    let shown = Bar::start(task, 100, PERCENT);
+    let job = JobHandle::default();
     let bar = shown.bar.clone();
     job.on_progress(move |progress| {
         bar.set_position(progress.and_then(|it| it.percent()).unwrap_or(100).into())
@@ -54,6 +55,7 @@ impl Bar {
         if total == 0 || !std::io::stderr().is_terminal() {
             return Self { bar, drawing: None };
         }
+
         let (stop, stopped) = mpsc::channel();
         let drawn = bar.clone();
         let draw = move || {
@@ -66,6 +68,7 @@ impl Bar {
                 }
             }
         };
+
         // If no thread can be started, the work proceeds without a bar.
         let thread = std::thread::Builder::new().name("progress".to_owned()).spawn(draw).ok();
         Self { bar, drawing: thread.map(|thread| (stop, thread)) }

@@ -192,6 +192,7 @@ pub(crate) fn json_document(
         #[serde(flatten)]
         warnings: WarningsDocument<'a>,
     }
+
     let warnings = &for_source(warnings, provenance);
     let report = serde_json::to_value(report)?;
     Ok(serde_json::to_value(Json { report, provenance, warnings: warnings::json(warnings) })?)
@@ -207,6 +208,7 @@ pub(crate) fn print_not_evaluated(
 ) -> anyhow::Result<u8> {
     let key = pod.key().to_string();
     let warnings = Answer::for_pod(sandbox, pod, StatedOutcome::Counted).warnings();
+
     match output {
         TextOrJson::Text => Printer::new(&warnings, provenance, TextFormat::Text, false)
             .print(|out| out.answer(format!("Pod {key} is not evaluated."), Tone::Doubtful))?,
@@ -216,5 +218,6 @@ pub(crate) fn print_not_evaluated(
             provenance,
         )?,
     }
+
     Ok(exit_code::from_answer(false, &warnings))
 }

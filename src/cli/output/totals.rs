@@ -32,6 +32,7 @@ fn rows(totals: &Totals) -> Vec<(String, String)> {
         ("preempted pods".to_owned(), totals.preempted.to_string()),
         ("nodes (total, empty)".to_owned(), format!("{}, {}", measures.nodes, measures.empty_nodes)),
     ];
+
     for name in ["cpu", "memory"] {
         if let Some(resource) = measures.resource(name) {
             rows.push((format!("{name} in use, mean"), percent(resource.mean)));
@@ -44,6 +45,7 @@ fn rows(totals: &Totals) -> Vec<(String, String)> {
             format!("{}/{}", resource.requested, resource.allocatable),
         ));
     }
+
     rows.push(("largest free capacity".to_owned(), largest_free_text(totals)));
     rows.push((
         "stranded cpu, memory".to_owned(),
@@ -93,6 +95,7 @@ pub(crate) fn totals_document(totals: &Totals) -> Value {
     });
     let largest_free =
         measures.largest_free.map(|(cpu, memory)| json!({"milliCpu": cpu, "memoryBytes": memory}));
+
     json!({
         "placed": totals.placed,
         "pending": totals.pending,

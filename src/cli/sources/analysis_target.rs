@@ -90,6 +90,7 @@ impl AnalysisArgs {
         for file in &self.input.filenames {
             command = command.flag("-f", &file.to_string_lossy());
         }
+
         let InputArgs { profiles, controllers, .. } = &self.input;
         let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.to_string_lossy().into_owned());
         let sample = controllers.sample.filter(|sample| *sample != Sample::default());
@@ -108,14 +109,18 @@ impl AnalysisArgs {
                 Some(self.input.seed).filter(|seed| *seed != InputArgs::SEED).map(|seed| seed.to_string()),
             ),
         ];
-        let substitutes = profiles.substitutes.iter();
-        command = (values.into_iter().filter_map(|(flag, value)| Some((flag, value?))))
-            .chain(
-                substitutes
-                    .map(|(scheduler, profile)| ("--scheduler-profile", format!("{scheduler}={profile}"))),
-            )
-            .chain(kubectl.0.iter().cloned())
-            .fold(command, |command, (flag, value)| command.flag(flag, &value));
+        for (flag, value) in values {
+            if let Some(value) = value {
+                command = command.flag(flag, &value);
+            }
+        }
+        for (scheduler, profile) in &profiles.substitutes {
+            command = command.flag("--scheduler-profile", &format!("{scheduler}={profile}"));
+        }
+        for (flag, value) in &kubectl.0 {
+            command = command.flag(flag, value);
+        }
+
         for (switch, is_set) in [
             ("--live", self.live),
             ("--sample", controllers.sample == Some(Sample::default())),
@@ -128,6 +133,7 @@ impl AnalysisArgs {
                 command = command.switch(switch);
             }
         }
+
         command.line(&ConnectionFlags::default()).ok()
     }
 }
@@ -210,7 +216,9 @@ impl AnalysisTarget {
         recording: Option<&mut RecordedPosition>,
         program: &Program,
     ) -> anyhow::Result<&'static mut Self> {
-        let mut target = if let Some((location, recording)) = args.rec.as_ref().zip(recording) {
+        let mut target = if let Some(location) = &args.rec
+            && let Some(recording) = recording
+        {
             // Like the target, the replay is never freed.
             let replay = Box::leak(Box::new(recording.skipping_damage(|it| it.replay(program))?));
             let cluster =
@@ -233,6 +241,7 @@ impl AnalysisTarget {
             let setup = setup::build(&args.input, &RecordArgs::default(), RunMode::Headless, program)?;
             Self::from_setup(setup, args.namespace.as_deref(), ConnectionFlags::default())
         };
+
         target.cluster.scheduler_mut().set_tracing(true);
         target.cluster.set_object_limit(args.input.limit.max_objects);
         if args.run {
@@ -241,6 +250,7 @@ impl AnalysisTarget {
         if let Some(sandbox) = target.cluster.sandbox() {
             sandbox.api().quota.check()?;
         }
+
         Ok(Box::leak(Box::new(target)))
     }
 
@@ -325,6 +335,7 @@ pub(crate) fn assemble_live(
         prepare: None,
     };
     drop(dump);
+
     let record = RecordArgs::default();
     setup::assemble(configuration, inputs, &args.input, &record, RunMode::Headless, program)
 }

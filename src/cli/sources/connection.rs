@@ -57,7 +57,9 @@ pub(crate) fn kubectl_flags(args: &Connection, target: &ConnectionInfo) -> Conne
     let server = args.server.as_deref().map(|server| Url::from(server).without_credentials());
     let shown = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
     let path = shown(&args.kubeconfig);
-    let (certificate, key) = (shown(&args.client_certificate), shown(&args.client_key));
+    let certificate = shown(&args.client_certificate);
+    let key = shown(&args.client_key);
+
     let flags = [
         ("--kubeconfig", path.as_ref()),
         // The kubeconfig's current context may change before the user runs the command.

@@ -59,7 +59,9 @@ pub(crate) fn files(dump: &ClusterDump) -> impl Iterator<Item = Source> {
 
 /// Returns notices about the resources that the user may not list, or only in one namespace.
 pub(crate) fn permission_notes(metadata: &DumpMetadata) -> Vec<String> {
-    let (mut forbidden, mut partial, mut scope) = (Vec::new(), Vec::new(), "");
+    let mut forbidden = Vec::new();
+    let mut partial = Vec::new();
+    let mut scope = "";
     for entry in &metadata.resources {
         match &entry.outcome {
             ListOutcome::Forbidden => forbidden.push(entry.resource.qualified_name()),
@@ -70,6 +72,7 @@ pub(crate) fn permission_notes(metadata: &DumpMetadata) -> Vec<String> {
             ListOutcome::Listed | ListOutcome::NotServed | ListOutcome::Failed { .. } => {}
         }
     }
+
     let notes = [("forbidden".to_owned(), forbidden), (format!("listed only in namespace {scope}"), partial)];
     let notes = notes.into_iter().filter(|(_, resources)| !resources.is_empty());
     notes
@@ -89,8 +92,11 @@ pub(crate) fn failure_notes(metadata: &DumpMetadata) -> impl Iterator<Item = Str
 
 /// Returns the notices for loading dumps: the causes of failed lists, and configurations that could not be read.
 pub(crate) fn load_notes(loaded: &Loaded, args: &InputArgs) -> Vec<String> {
-    let unread = unread_configuration_notes(&loaded.schedulers).filter(|_| args.config.is_none());
-    loaded.dumps.iter().flat_map(failure_notes).chain(unread).collect()
+    let mut notes: Vec<String> = loaded.dumps.iter().flat_map(failure_notes).collect();
+    if args.config.is_none() {
+        notes.extend(unread_configuration_notes(&loaded.schedulers));
+    }
+    notes
 }
 
 /// Returns the flags of `schedulers` that a simulation of `release` with the feature gates in `list` does not use.
@@ -118,6 +124,7 @@ pub(crate) fn unused_settings(
         if !gates.is_empty() {
             settings.push(UnusedSetting::FeatureGates { pod: pod.clone(), gates });
         }
+
         let is_other = |version: &&String| {
             version.trim_start_matches("kube=").parse() != Ok(release.version().without_patch())
         };
@@ -126,6 +133,7 @@ pub(crate) fn unused_settings(
                 .push(UnusedSetting::EmulatedVersion { pod: Some(pod.clone()), version: version.clone() });
         }
     }
+
     settings
 }
 

@@ -41,6 +41,7 @@ impl RecordedPosition {
             }
             _ => (location, PositionSpec::End),
         };
+
         let source = RecordingSource::find(Path::new(file))?;
         let mut found = Self { name: source.name(), index: source.index()?, position, time: None };
         for damage in found.index.damage() {
@@ -49,6 +50,7 @@ impl RecordedPosition {
                 _ => print_notice(&format!("{damage}; the rest is ignored")),
             }
         }
+
         found.locate()?;
         Ok(found)
     }
@@ -60,6 +62,7 @@ impl RecordedPosition {
                 Ok(answer) => return Ok(answer),
                 Err(error) => error,
             };
+
             let damaged = match error.downcast_ref() {
                 Some(HistoryError::Log(LogError(cause))) => cause.downcast_ref::<DamagedSegment>(),
                 _ => error.downcast_ref(),
@@ -125,7 +128,8 @@ impl RecordedPosition {
 
     /// Replays the recording up to the position. Reads only one segment if the position has a time.
     pub fn replay(&self, program: &Program) -> anyhow::Result<Debugger> {
-        let (first, last) = (if self.time.is_some() { self.segment() } else { 0 }, self.segment());
+        let first = if self.time.is_some() { self.segment() } else { 0 };
+        let last = self.segment();
         let position = match (self.time, self.index.segments().get(first)) {
             // The time may be after the last input of its segment, which an offset allows.
             (Some(time), Some(segment)) if self.position != PositionSpec::End => {
@@ -158,6 +162,7 @@ impl RecordedPosition {
             };
             segments.into_iter().find_map(damage).map_or(Ok(()), Err)?;
         }
+
         let session = session.with_context(|| name.clone())?;
         let is_damaged = match &session.ending {
             Ending::Complete(_) => !self.index.damage().is_empty(),
@@ -166,11 +171,13 @@ impl RecordedPosition {
                 true
             }
         };
+
         let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
             .with_context(|| name.clone())?;
         if debugger.seek(&SeekTo::At(position)) == SeekResult::NotFound {
             return Err(self.not_found(debugger.time_span()));
         }
+
         if let Some(error @ (Divergence::Invalid { .. } | Divergence::Snapshot { .. })) =
             debugger.divergence().map(AsRef::as_ref)
         {
@@ -179,6 +186,7 @@ impl RecordedPosition {
         if is_damaged && debugger.target().scheduler().objects().nodes.is_empty() {
             bail!("{name}: the readable part of the recording has no Nodes");
         }
+
         Ok(debugger)
     }
 

@@ -42,6 +42,7 @@ pub(crate) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenari
             available.join("\n")
         );
     };
+
     let reader = ConfinedReader::new(BaseDirectory::containing(path));
     let file = |name: &str| reader.read(name).map_err(Into::into);
     let recording = |name: &str| -> Result<Vec<(Duration, Object)>, ReadFileError> {
@@ -53,6 +54,7 @@ pub(crate) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenari
         recorded_arrivals(&mut || recorded.open())
             .map_err(|error| InputError::Recording { name: name.to_owned(), error }.into())
     };
+
     let object_limit = args.limit.max_objects;
     let file = read(&source, &text, ExternalSources { file: &file, recording: &recording, object_limit })?;
     Ok(LoadedScenario { file, directory: reader.directory })
@@ -85,6 +87,7 @@ pub(crate) fn build(
 ) -> anyhow::Result<Setup> {
     let configuration = configuration(scenario, args)?;
     let file = &scenario.file;
+
     // A seed on the command line overrides the scenario's seed everywhere.
     let mut args = args.clone();
     let mut plan = (*file.plan).clone();
@@ -93,6 +96,7 @@ pub(crate) fn build(
     } else {
         plan.seed = args.seed;
     }
+
     let source = ClusterSource::Scenario(plan.name.to_string());
     let manifests = file.manifests.clone();
     // `--controllers` takes precedence; without it, the simulated controllers run only if the scenario enables
@@ -109,6 +113,7 @@ pub(crate) fn build(
         is_grouping: true,
         prepare: None,
     };
+
     let mut setup = setup::assemble(&configuration, inputs, &args, record, mode, program)?;
     setup.sandbox = setup.sandbox.with_scenario(plan.into());
     setup.sandbox.api().quota.check()?;
@@ -125,11 +130,13 @@ pub(crate) fn report(name: &Str, scenario: &Scenario) -> (String, usize) {
     for entry in scenario.log().filter(|entry| entry.is_error) {
         text.push_str(&format!("  at {}: {}\n", human_duration(entry.at), clean(&entry.text)));
     }
-    let (n, n_failed) = (scenario.results().len(), scenario.n_failed());
-    let verdict = match (n, n_failed) {
+
+    let n_results = scenario.results().len();
+    let n_failed = scenario.n_failed();
+    let verdict = match (n_results, n_failed) {
         (0, _) => "no expectations are defined".to_owned(),
-        (n, 0) => format!("all {n} expectations are met"),
-        (n, failed) => format!("{failed} of {n} expectations are not met"),
+        (_, 0) => format!("all {n_results} expectations are met"),
+        _ => format!("{n_failed} of {n_results} expectations are not met"),
     };
     text.push_str(&format!("{}: {verdict}\n", clean(name)));
     (text, n_failed)

@@ -148,6 +148,7 @@ pub(crate) fn build_prepared(
             ClusterSource::Files(source_name(&args.filenames).to_string()),
         )
     };
+
     let inputs = SandboxInputs {
         input,
         source,
@@ -196,6 +197,7 @@ pub(crate) fn assemble(
         let skipped = files.map(|files| files.first_skipped(args.verbose)).unwrap_or_default();
         bail!([vec![error], skipped].concat().join("\n"));
     }
+
     let selection = request.select_supported(&mut loaded.inventory, program)?;
     let ResolvedConfig {
         config: mut configuration,
@@ -205,10 +207,12 @@ pub(crate) fn assemble(
         notes: configuration_notes,
         ..
     } = selection.resolve(&ClusterSchedulers::of(&loaded), &mut loaded.inventory, program)?;
+
     let dump_notes = dump::load_notes(&loaded, args);
     let schedulers = std::mem::take(&mut loaded.schedulers);
     let unused = dump::unused_settings(&schedulers, configuration.gates.release(), &args.gates.list);
     loaded.inventory.unused_settings.extend(unused);
+
     let limit = args.limit.max_objects;
     // Otherwise a workload of a dump is only data, and may have any size.
     if settings.is_some() {
@@ -219,13 +223,16 @@ pub(crate) fn assemble(
         .is_some_and(|settings| settings.is_enabled(ControllerKind::Autoscaler))
         && loaded.controller_objects.iter().any(|object| matches!(object, ControllerObject::NodeGroup(_)));
     let (cluster_input, input_notes) = take_input(&mut loaded, settings.is_some())?;
+
     let mut api = match released {
         Some(released) => {
             SandboxApi::from_loaded_with(&mut loaded, || released.read(progress::start), start)?
         }
         None => SandboxApi::from_loaded(&mut loaded, &sources, start)?,
     };
-    let (inventory, mut report) = (loaded.inventory, loaded.report);
+    let inventory = loaded.inventory;
+    let mut report = loaded.report;
+
     // Without nodes, there is still an answer if a dump records why it has none, or pods have the cluster's verdict
     // or a node.
     let is_explained = !loaded.dumps.is_empty()
@@ -242,10 +249,12 @@ pub(crate) fn assemble(
     if files.is_some() && mode == RunMode::Headless && lacks_nodes {
         bail!(with_hints(no_nodes_error(&name, &inventory), files.as_ref(), &report));
     }
+
     let mut summary = LoadSummary::new(name.clone(), api.objects(), &inventory);
     let mut notes = Vec::new();
     if let Some(files) = &files {
-        (summary.files, summary.skipped_files) = (files.files, files.skipped.len());
+        summary.files = files.files;
+        summary.skipped_files = files.skipped.len();
         notes.extend(files.notes(args.verbose));
     }
     if !args.verbose && inventory.is_snapshot {
@@ -255,12 +264,14 @@ pub(crate) fn assemble(
     } else if !args.verbose {
         notes.extend(summarize_unused_kinds(&mut report));
     }
+
     api.quota.limit = limit;
     if let Some(prepare) = prepare {
         prepare(&mut configuration, &mut api, &sources);
     }
     // The text is larger than the scheduler's state, and only errors in the manifests refer to it.
     drop((sources, loaded.origins));
+
     notes.extend(report.notes());
     notes.extend(input_notes);
     notes.extend(orphaned_pods_note(&api));
@@ -273,6 +284,7 @@ pub(crate) fn assemble(
             "gang scheduling is not simulated for {release}, so the sample's PodGroup is ignored"
         ));
     }
+
     let options = SchedulerOptions { is_grouping, ..options(&configuration, args.seed, mode) };
     let header = Header::new(&configuration, &options, start, &name)
         .map(|it| it.with_version(inventory.version).with_coverage(&inventory));
@@ -285,6 +297,7 @@ pub(crate) fn assemble(
         }
         (RunMode::Console | RunMode::Headless, _) => (input_log, None),
     };
+
     let mut controllers = controllers(args)?.with_input(cluster_input);
     if let Some(settings) = settings {
         controllers = controllers.with_manager(settings);
@@ -294,6 +307,7 @@ pub(crate) fn assemble(
         .with_controllers(controllers);
     notes.extend(workload_notes(&sandbox));
     sandbox.api().quota.check().with_context(|| name.to_string())?;
+
     Ok(Setup {
         sandbox,
         provenance: Provenance { source, kubernetes, scheduler_configuration },
@@ -332,7 +346,8 @@ fn summarize_unused_kinds(report: &mut LoadReport) -> Option<String> {
         return None;
     }
     let unused = std::mem::take(&mut report.unknown);
-    let (objects, kinds) = (counted(unused.values().sum(), "object"), counted(unused.len(), "kind"));
+    let objects = counted(unused.values().sum(), "object");
+    let kinds = counted(unused.len(), "kind");
     Some(format!("skipped {objects} of {kinds} that no plugin uses (-v lists them)"))
 }
 
@@ -397,6 +412,7 @@ fn start_recording(
 ) -> anyhow::Result<Option<(Recording, InputLog)>> {
     let Some(file) = &args.file else { return Ok(None) };
     let header = header.as_ref().map_err(|error| anyhow::anyhow!("recording: {error}"))?;
+
     let recorder_options = RecorderOptions {
         compression: Compression::from_file_name(&file.to_string_lossy()),
         masking: masking(args, program),
@@ -404,6 +420,7 @@ fn start_recording(
         redact_with: args.redact.then(|| program.registry.clone()),
         ..RecorderOptions::default()
     };
+
     let (recorder, input_log) = Recorder::create(file, header, recorder_options)?;
     Ok(Some((Recording { recorder, file: file.clone() }, input_log)))
 }

@@ -86,7 +86,6 @@ fn check_admitted(sandbox: &Sandbox, namespace: Option<&str>, name: &str) -> Res
 /// Resolves `[NAMESPACE/]POD` or `[NAMESPACE/]KIND/NAME`. `flag` is the value of `--namespace`.
 pub(crate) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) -> anyhow::Result<ResolvedPod> {
     let objects = cluster.scheduler().objects();
-    let existing = |key| ResolvedPod { key, is_hypothetical: false, missing: None };
     let parts: Vec<&str> = text.split('/').collect();
     let (prefix, kind, name) = match parts[..] {
         [name] => (None, "pod", name),
@@ -109,24 +108,49 @@ pub(crate) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) ->
         [namespace, kind, name] => (Some(namespace), kind, name),
         _ => bail!("{text:?} is neither [NAMESPACE/]POD nor [NAMESPACE/]KIND/NAME"),
     };
-    if let Some(flag) = flag.filter(|flag| prefix.is_some_and(|prefix| prefix != *flag)) {
+
+    if let Some(flag) = flag
+        && prefix.is_some_and(|prefix| prefix != flag)
+    {
         bail!("{text:?} and --namespace {flag} specify different namespaces");
     }
     let namespace = prefix.or(flag);
-    if is_pod_kind(kind) {
-        let found = find_pod(objects, namespace, name);
-        if let (Err(_), Some(sandbox)) = (&found, cluster.sandbox()) {
-            check_admitted(sandbox, namespace, name)?;
-            let warnings = cluster_warnings(objects, sandbox.inventory());
-            let missing = warnings
-                .iter()
-                .find(|warning| warning.kinds() == [Kind::Pod.as_str()] && warning.severity < Severity::Note);
-            if let Some(warning) = missing.filter(|_| objects.pods.keys().all(|key| *key.name != *name)) {
-                bail!("pod {text} is not in the input. {}", warning.message());
-            }
-        }
-        return found.or_else(|error| find_by_prefix(cluster, namespace, name)?.ok_or(error)).map(existing);
+    if !is_pod_kind(kind) {
+        return from_workload(cluster, namespace, kind, name);
     }
+
+    let found = find_pod(objects, namespace, name);
+    if found.is_err()
+        && let Some(sandbox) = cluster.sandbox()
+    {
+        check_admitted(sandbox, namespace, name)?;
+
+        let warnings = cluster_warnings(objects, sandbox.inventory());
+        let missing = warnings
+            .iter()
+            .find(|warning| warning.kinds() == [Kind::Pod.as_str()] && warning.severity < Severity::Note);
+        if let Some(warning) = missing
+            && objects.pods.keys().all(|key| *key.name != *name)
+        {
+            bail!("pod {text} is not in the input. {}", warning.message());
+        }
+    }
+
+    found.or_else(|error| find_by_prefix(cluster, namespace, name)?.ok_or(error)).map(existing)
+}
+
+/// A pod that is part of the cluster.
+fn existing(key: NamespacedName) -> ResolvedPod {
+    ResolvedPod { key, is_hypothetical: false, missing: None }
+}
+
+/// Selects the pod that represents a workload, or creates one if there is none.
+fn from_workload(
+    cluster: &mut Target,
+    namespace: Option<&str>,
+    kind: &str,
+    name: &str,
+) -> anyhow::Result<ResolvedPod> {
     // A recording has no workloads, but a fork of it infers them from the pods.
     let fork = cluster.sandbox().is_none().then(|| cluster.to_sandbox());
     let sandbox = fork.as_ref().or_else(|| cluster.sandbox()).context("the cluster has no workloads")?;
@@ -136,21 +160,25 @@ pub(crate) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) ->
     {
         print_notice(&rejection.to_string());
     }
+
     let pods = sandbox.workloads().pods(&workload);
     let active: Vec<&Arc<Pod>> = pods.iter().filter(|pod| !pod.is_terminating()).collect();
     let n_pending = active.iter().filter(|pod| !pod.is_assigned() || pod.status.phase == "Pending").count();
     let observed = ClusterState::of(sandbox);
     let awaited = pods.iter().find(|pod| delays_replacement(observed, pod));
-    let Some(pod) = awaited.filter(|_| n_pending == 0).or_else(|| representative(observed, &active)) else {
+    let awaited = if n_pending == 0 { awaited } else { None };
+    let Some(pod) = awaited.or_else(|| representative(observed, &active)) else {
         let name = top_controller(sandbox, &workload);
         let missing =
             missing_pods(sandbox, Some(&name.key.namespace)).into_iter().find(|it| it.workload == name);
         return create_pod(cluster.fork(), workload, missing);
     };
+
     let is_healthy = n_pending == 0 && !pod.is_terminating() && !is_stuck_running(observed, pod);
     if is_healthy && let Some(missing) = unexplained_missing_pods(sandbox, &workload) {
         return Ok(ResolvedPod { missing: Some(Box::new(missing)), ..existing(pod.key()) });
     }
+
     let state = if pod.is_terminating() {
         "terminating".to_owned()
     } else {
@@ -202,6 +230,7 @@ fn find_by_prefix(
             matches.entry(state.workload_of(pod)).or_default().push(pod);
         }
     }
+
     // Pods with exactly this name in several namespaces are reported as such.
     if prefix.is_empty() || matches.values().flatten().any(|pod| *pod.metadata.name == *prefix) {
         return Ok(None);
@@ -209,6 +238,7 @@ fn find_by_prefix(
     if matches.keys().any(|workload| *workload.key.name == *prefix) {
         matches.retain(|workload, _| *workload.key.name == *prefix);
     }
+
     if matches.len() > 1 {
         let names = matches.keys().map(|workload| format!("{}/{workload}", workload.key.namespace));
         bail!(
@@ -216,6 +246,7 @@ fn find_by_prefix(
             first_and_more(names, MAX_LISTED)
         );
     }
+
     let found = matches.values().next().and_then(|pods| representative(state, pods)).map(|pod| pod.key());
     if let Some(key) = &found {
         print_notice(&format!("{prefix}: using pod {key}"));
@@ -245,6 +276,7 @@ pub(crate) fn find_pod(
     if objects.pods.contains_key(&key) {
         return Ok(key);
     }
+
     let namesakes: Vec<&NamespacedName> =
         objects.pods.keys().filter(|other| other.name == key.name).collect();
     match namesakes.as_slice() {
@@ -271,6 +303,7 @@ fn find_workload<'a>(
     if let Some(found) = namesakes.iter().find(|it| *it.workload.metadata.namespace == *wanted) {
         return Ok(found.workload);
     }
+
     match namesakes.as_slice() {
         [only] if namespace.is_none() => Ok(only.workload),
         [] => bail!("{kind}/{name} not found: the input has neither this workload nor pods that it controls"),
@@ -310,6 +343,7 @@ pub(crate) fn from_file(sandbox: &mut Sandbox, path: &Path) -> anyhow::Result<Re
     if loaded.controller_object_errors.total > 0 {
         return Err(loaded.controller_object_errors.into());
     }
+
     let pods = loaded.objects.iter().filter(|object| object.kind() == Kind::Pod);
     let pods: Vec<NamespacedName> = pods.map(Object::key).collect();
     let workloads = loaded.controller_objects.iter().filter_map(|object| match object {
@@ -317,6 +351,7 @@ pub(crate) fn from_file(sandbox: &mut Sandbox, path: &Path) -> anyhow::Result<Re
         ControllerObject::NodeGroup(_) => None,
     });
     let mut workloads: Vec<Workload> = workloads.collect();
+
     match (pods.as_slice(), workloads.as_slice()) {
         ([key], _) if sandbox.api().objects().pods.contains_key(key) => {
             bail!("{file}: pod {key} already exists; omit --pod and specify its name");
@@ -343,10 +378,12 @@ pub(crate) fn from_file(sandbox: &mut Sandbox, path: &Path) -> anyhow::Result<Re
             );
         }
     }
+
     *sandbox = sandbox.clone().with_prediction(Variation::default());
     for line in sandbox.apply_manifest(loaded)?.omissions() {
         print_notice(&line);
     }
+
     match (workloads.pop(), pods.into_iter().next()) {
         (Some(workload), _) => create_pod(sandbox, workload, None),
         (None, key) => {

@@ -15,24 +15,26 @@ pub(super) fn run(args: &AttachArgs) -> anyhow::Result<u8> {
     let options = console::options(&args.console)?;
     let path = console::socket::path(args.socket.as_ref())?;
     terminal::check().map_err(|error| anyhow::anyhow!("{error}"))?;
+
+    let depth = match options.appearance.depth {
+        ColorDepth::None => "none",
+        ColorDepth::Ansi16 => "16",
+        ColorDepth::Ansi256 => "256",
+        ColorDepth::TrueColor => "truecolor",
+    };
     let hello = Hello {
         protocol: PROTOCOL,
         name: format!("{} (process {})", operator_name(), std::process::id()),
         size: (0, 0),
         theme: options.appearance.theme.name().to_owned(),
-        depth: match options.appearance.depth {
-            ColorDepth::None => "none",
-            ColorDepth::Ansi16 => "16",
-            ColorDepth::Ansi256 => "256",
-            ColorDepth::TrueColor => "truecolor",
-        }
-        .to_owned(),
+        depth: depth.to_owned(),
         is_ascii: options.appearance.is_ascii,
         is_motion_reduced: options.appearance.is_motion_reduced,
         themes: options.appearance.themes,
         keymap: options.appearance.keymap_source,
         requests_control: args.operate,
     };
+
     let detached = attach(&path, hello, options.has_mouse).map_err(|error| match error {
         TuiError::Io(error) => anyhow::anyhow!(
             "{}: {error}; `schedscope serve --console-socket` opens the socket",
@@ -40,6 +42,7 @@ pub(super) fn run(args: &AttachArgs) -> anyhow::Result<u8> {
         ),
         other => anyhow::anyhow!("{other}"),
     })?;
+
     Ok(match detached {
         Detached::ByClient(reason) => exit_code::from_console(reason),
         Detached::ByServer(reason) => {

@@ -25,14 +25,17 @@ pub(super) fn find(
     if recording.time.is_none() && !is_end && !recording.is_observed() {
         return Ok(None);
     }
-    let replay = recording.time.is_none().then(|| recording.replay(program)).transpose()?;
-    let at = recording.time.or_else(|| Some(replay.as_ref()?.target().now())).filter(|_| !is_end);
+
+    let replay = if recording.time.is_none() { Some(recording.replay(program)?) } else { None };
+    let at = if is_end { None } else { recording.time.or_else(|| Some(replay.as_ref()?.target().now())) };
+
     let branch = replay.as_ref().map(|replay| HistoryLog::new(replay.history()));
     let indexed = RecordingLog::new(&recording.index, &program.registry);
-    let mut history = match branch.as_ref().filter(|_| recording.index.has_rewinds()) {
-        Some(branch) => ClusterHistory::new(branch),
-        None => ClusterHistory::new(&indexed),
+    let mut history = match &branch {
+        Some(branch) if recording.index.has_rewinds() => ClusterHistory::new(branch),
+        _ => ClusterHistory::new(&indexed),
     };
+
     let flag = query.namespace.as_deref();
     let query_for = |namespace: Option<&str>, name: &str| HistoryQuery {
         namespace: namespace.map(str::to_owned),
@@ -41,22 +44,27 @@ pub(super) fn find(
         ..query.clone()
     };
     let in_recording = || recording.name.clone();
+
     let workload = workload_name(text, flag);
     // `A/B` can be a pod with its namespace, or a workload of a custom kind.
     let is_known_kind = workload.is_some_and(|(_, kind, _)| workload_kind(kind).is_some());
-    if let Some((namespace, name)) = subject::pod_name(text, flag).filter(|_| !is_known_kind)
+    if !is_known_kind
+        && let Some((namespace, name)) = subject::pod_name(text, flag)
         && let Some(pod) = FoundPod::find(&query_for(namespace, name), &history).with_context(in_recording)?
     {
-        let asked = at.unwrap_or(history.time_span().1);
+        let query_time = at.unwrap_or(history.time_span().1);
         let is_observed = |decision: &PodEvent| recording.index.is_observed_at(decision.at);
-        if recording.index.has_only_observed() || pod.history.decision_at(asked).is_some_and(is_observed) {
+        if recording.index.has_only_observed() || pod.history.decision_at(query_time).is_some_and(is_observed)
+        {
             return pod.explain(&mut history, None).with_context(in_recording);
         }
+
         // A pod that is Pending at the position is evaluated there.
         let settled = pod.history.events.iter().find(|event| event.is_end() || event.pod.is_assigned());
         if at.is_some_and(|at| settled.is_none_or(|event| event.at > at)) {
             return Ok(None);
         }
+
         let report = match &replay {
             Some(replay) => explain_in_replay(&pod, replay, &mut history),
             None => {
@@ -66,6 +74,7 @@ pub(super) fn find(
         };
         return Ok(report?);
     }
+
     let Some((namespace, kind, name)) = workload else { return Ok(None) };
     let kind = workload_kind(kind).map_or(kind, |known| known.as_str());
     explain_workload(kind, &query_for(namespace, name), &mut history).with_context(in_recording)

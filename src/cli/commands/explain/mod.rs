@@ -67,10 +67,12 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let name = args.subject.name()?;
     let against = args.against.as_deref().map(node_name);
     let format = args.output.text();
+
     let mut recording = args.target.recording()?;
     let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
-    if let (Some((location, recording)), Some(name)) =
-        (args.target.rec.as_ref().zip(recording.as_mut()), &name)
+    if let Some(location) = &args.target.rec
+        && let Some(recording) = &mut recording
+        && let Some(name) = &name
         && is_as_recorded
     {
         let query = HistoryQuery {
@@ -86,11 +88,13 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
             print_notice(&format!("the recording has no decision for {name}: using the state at its end"));
         }
     }
+
     ensure!(
         args.since.is_none(),
         "--since requires a recorded decision or the events of a workload, but this query evaluates one state of the \
          cluster. Omit it, or see docs/explain.md#recorded-decisions"
     );
+
     let target = AnalysisTarget::load_with(&args.target, recording.as_mut(), program)?;
     // Resolving a workload may create a pod for it.
     let loaded = target.cluster.sandbox().cloned();
@@ -103,6 +107,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
             }
         };
     let against = against.map(|node| target.node(node)).transpose()?;
+
     let sandbox = target.cluster.to_sandbox_without_controllers();
     // A replay has no workloads, but its fork infers them.
     let cluster = ClusterState { scheduler: target.cluster.scheduler(), ..ClusterState::of(&sandbox) };
@@ -152,21 +157,29 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         explanation.diagnosis.extend_to_workload(cluster, pod);
         explanation.diagnosis.add_competition_of_workload(&cluster.workload_of(pod), &competition);
     }
+
     if recording.is_some_and(|it| it.is_observed()) && !pod.is_assigned() {
         explanation
             .diagnosis
             .remarks
             .push("This is a prediction, not a decision of the cluster's scheduler.".to_owned());
         // The text labels it as the scheduler's message. The real one is printed with the warnings.
-        explanation.diagnosis.message.take_if(|_| format.is_some());
+        if format.is_some() {
+            explanation.diagnosis.message = None;
+        }
     }
-    if let Some(loaded) = loaded.filter(|_| name.is_some() && !is_pod_named) {
+
+    if let Some(loaded) = loaded
+        && name.is_some()
+        && !is_pod_named
+    {
         let workload = cluster.workload_of(pod);
         let mut missing = missing_pods(&loaded, Some(&key.namespace)).into_iter();
         if let Some(missing) = missing.find(|it| it.workload == workload) {
             explanation.diagnosis.add_missing_pods(cluster, missing);
         }
     }
+
     let code = exit_code::from_answer(explanation.diagnosis.is_placed, &warnings);
     let Some(format) = format else {
         report::print_json(&explanation, &warnings, &target.provenance)?;

@@ -43,12 +43,16 @@ const SCHEMA: &str = "schedscope.dev/diff/v1";
 
 /// Runs the comparison, prints it and returns the exit code.
 pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
-    let (a, b) = (RecordingSource::find(&args.a)?, RecordingSource::find(&args.b)?);
+    let a = RecordingSource::find(&args.a)?;
+    let b = RecordingSource::find(&args.b)?;
     let comparison = compare(&mut || a.open(), &mut || b.open(), &program.registry)
         .with_context(|| format!("comparing {} with {}", args.a.display(), args.b.display()))?;
+
     let headers = [a.header()?, b.header()?];
     let releases = [headers[0].release()?, headers[1].release()?];
-    let (a, b) = (a.provenance()?, b.provenance()?);
+    let a = a.provenance()?;
+    let b = b.provenance()?;
+
     let text = match args.output {
         OutputFormat::Table => {
             let sources = format!("\nA: {}\nB: {}\n", clean(&a.to_string()), clean(&b.to_string()));
@@ -61,6 +65,7 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
         }
     };
     print(&text)?;
+
     Ok(if comparison.pods.is_empty() { exit_code::OK } else { exit_code::DIFFERENT })
 }
 
@@ -69,6 +74,7 @@ fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) -> St
     if release_a != release_b {
         text.push_str(&format!("A is Kubernetes {release_a}, and B is {release_b}\n\n"));
     }
+
     for moved in &comparison.pods {
         text.push_str(&format!("{}\n", clean(&moved.pod.to_string())));
         for (side, name) in ["A", "B"].into_iter().enumerate() {
@@ -86,12 +92,14 @@ fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) -> St
             text.push_str(&format!("  {title}: {}\n", clean(&causes.join(", "))));
         }
     }
+
     if !comparison.nodes.is_empty() {
         text.push_str("\nnode: pods, cpu and memory requests, A then B\n");
         for (node, [a, b]) in &comparison.nodes {
             text.push_str(&format!("  {}: {} | {}\n", clean(node), load_text(a), load_text(b)));
         }
     }
+
     let [a, b] = &comparison.waits;
     text.push_str(&format!("\nwaits A: {}\nwaits B: {}\n", waits_text(a), waits_text(b)));
     let n = comparison.pods.len();
@@ -122,6 +130,7 @@ fn reason_lines(reason: &CycleDecision, other: Option<&Str>) -> Vec<String> {
     if let Some(selection) = reason.selection {
         lines.push(format!("cycle {}: {}", reason.cycle, selection_text(selection)));
     }
+
     let Some(other) = other else { return lines };
     let result = match (&reason.own_node, &reason.other_node) {
         (_, None) => return lines,
@@ -140,9 +149,10 @@ fn reason_lines(reason: &CycleDecision, other: Option<&Str>) -> Vec<String> {
 
 /// Formats the total scores of two nodes and the per-plugin differences, largest first.
 fn score_diff_text(own: &NodeScoreSummary, other: &NodeScoreSummary) -> String {
-    let (Some(own_score), Some(other_score)) = (own.total, other.total) else {
+    let Some((own_score, other_score)) = own.total.zip(other.total) else {
         return "feasible, but nodes were not scored".to_owned();
     };
+
     let mut differences: Vec<(&str, i64)> = own
         .plugins
         .iter()
@@ -151,6 +161,7 @@ fn score_diff_text(own: &NodeScoreSummary, other: &NodeScoreSummary) -> String {
         .filter(|(_, difference)| *difference != 0)
         .collect();
     differences.sort_by_key(|(plugin, difference)| (-difference.abs(), *plugin));
+
     let differences: Vec<String> =
         differences.iter().map(|(plugin, difference)| format!("{plugin} {difference:+}")).collect();
     let why = if differences.is_empty() { String::new() } else { format!(" ({})", differences.join(", ")) };
@@ -246,6 +257,7 @@ fn reason_document(reason: &CycleDecision) -> Value {
         NodeResult::Excluded => json!({"result": "excluded"}),
         NodeResult::NodeAbsent => json!({"result": "node-absent"}),
     };
+
     json!({
         "attempt": reason.cycle,
         "selection": reason.selection.map(selection_text),

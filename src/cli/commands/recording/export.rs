@@ -107,6 +107,7 @@ enum Export {
 /// Exports the recording and returns the exit code.
 pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     let export = parse_export(args)?;
+
     let file = args.file.display();
     let source = RecordingSource::find(&args.file)?;
     let open = || source.open();
@@ -118,6 +119,7 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
             return Ok(exit_code::from_replay(&error));
         }
     };
+
     let mut sink: Box<dyn Write> = match &args.output {
         None => Box::new(BufWriter::new(stdout().lock())),
         Some(path) => Box::new(BufWriter::new(new_file(path).with_context(|| path.display().to_string())?)),
@@ -137,6 +139,7 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
         Ok(sink.flush()?)
     });
     drop(sink);
+
     let error = match outcome {
         Ok(()) => None,
         // A closed pipe is not an error.
@@ -150,6 +153,7 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
         }
         return Ok(exit_code::OK);
     };
+
     if let Some(path) = &args.output {
         // Remove the incomplete output file.
         std::fs::remove_file(path).with_context(|| path.display().to_string())?;
@@ -169,10 +173,12 @@ fn parse_export(args: &ExportArgs) -> anyhow::Result<Export> {
     if args.markdown {
         return Ok(Export::Markdown(MarkdownOptions { range, nodes_max: args.nodes.max(1) }));
     }
+
     let render = render_options(args)?;
     if args.svg {
         return Ok(Export::Svg(args.at.clone(), render));
     }
+
     let duration =
         |flag: &str, text: &str| parse_duration(text).map_err(|error| anyhow::anyhow!("{flag}: {error}"));
     let pacing = Pacing {
@@ -183,6 +189,7 @@ fn parse_export(args: &ExportArgs) -> anyhow::Result<Export> {
     if args.animated_svg {
         return Ok(Export::Animation(AnimationOptions { render, range, pacing }));
     }
+
     let version = if args.cast_version == 2 { CastVersion::V2 } else { CastVersion::V3 };
     Ok(Export::Cast(CastOptions { render, range, version, pacing }))
 }
@@ -201,6 +208,7 @@ fn render_options(args: &ExportArgs) -> anyhow::Result<RenderOptions> {
             args.size
         );
     };
+
     let Some(theme) = Theme::built_in(&args.theme, ColorDepth::TrueColor) else {
         bail!("--theme: unknown theme {:?}; available themes: {}", args.theme, BUILT_IN.join(", "));
     };
@@ -209,5 +217,6 @@ fn render_options(args: &ExportArgs) -> anyhow::Result<RenderOptions> {
     } else {
         parse_keys(&args.keys).map_err(|error| anyhow::anyhow!("--keys: {error}"))?
     };
+
     Ok(RenderOptions { columns, rows, theme, is_ascii: args.ascii, keys })
 }

@@ -29,7 +29,9 @@ pub struct RedactArgs {
 
 /// Redacts the recording, prints which information remains and returns the exit code.
 pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
-    let (input, output) = (args.input.display(), args.output.display());
+    let input = args.input.display();
+    let output = args.output.display();
+
     let source = RecordingSource::find(&args.input)?;
     let mut open = || source.open();
     let file = new_file(&args.output).with_context(|| output.to_string())?;
@@ -38,6 +40,7 @@ pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
         Ok(BufWriter::new(&file))
     };
     let compression = Compression::from_file_name(&args.output.to_string_lossy());
+
     let outcome = redact(&mut open, &mut restart_output, compression, &program.registry);
     let report = match outcome {
         Ok(report) => report,
@@ -47,6 +50,7 @@ pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
             return Err(anyhow::Error::new(error).context(input.to_string()));
         }
     };
+
     let mut text = format!(
         "{output}: {} words and {} uids replaced; for all {} inputs, the decisions are unchanged\nwhat remains:\n",
         report.words, report.uids, report.inputs
@@ -55,6 +59,7 @@ pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
         text.push_str(&format!("- {notice}\n"));
     }
     print(&text)?;
+
     Ok(match report.truncation {
         None => exit_code::OK,
         Some(truncation) => {

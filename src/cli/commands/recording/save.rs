@@ -68,6 +68,7 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
         !is_stdout || !io::stdout().is_terminal(),
         "standard output is a terminal: redirect it to a file, and use kubectl exec without -t"
     );
+
     let name = if is_stdout { "standard output".into() } else { args.output.to_string_lossy() };
     let report = if is_stdout {
         save(args, io::stdout().lock(), Compression::Zstd)?
@@ -76,6 +77,7 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
         save(args, file, Compression::from_file_name(&name))
             .inspect_err(|_| remove_partial_file(&args.output))?
     };
+
     for damage in &report.damage {
         print_notice(&format!("{damage}; the rest of this file is omitted"));
     }
@@ -87,6 +89,7 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
         human_duration(report.last.saturating_since(report.start)),
         report.last.to_rfc3339(),
     ));
+
     let n_later = args.previous.unwrap_or(0) + 1;
     if let Some(directory) = args.from.as_ref().filter(|path| path.is_dir())
         && args.since.is_none_or(|since| since > report.last.saturating_since(report.start))
@@ -96,6 +99,7 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
             "the history before a restart is not included: save it with --previous {n_later}"
         ));
     }
+
     Ok(if report.damage.is_empty() { exit_code::OK } else { exit_code::TRUNCATED })
 }
 
@@ -109,9 +113,11 @@ fn save(args: &SaveArgs, sink: impl Write, compression: Compression) -> anyhow::
         (None, Some(_)) => ("--server".to_owned(), request_over_https(args)),
         (None, None) => request_over_socket(args)?,
     };
+
     let mut transfer = BufReader::new(transfer.with_context(|| source.clone())?);
     let part = Part { name: source.clone(), source: Ok(&mut transfer) };
     let mut report = join_parts([part], &source, sink, compression)?;
+
     // Files can be damaged, or have no end if their process is running or was killed. A transfer can be repeated.
     if let Some(damage) = report.damage.pop() {
         return Err(damage.into());
@@ -120,6 +126,7 @@ fn save(args: &SaveArgs, sink: impl Write, compression: Compression) -> anyhow::
         !report.is_truncated,
         "{source}: the recording ended early; the log of the instance has the reason"
     );
+
     // The instance logs a transfer as complete only if it is read to its end.
     if let Err(error) = io::copy(&mut transfer.take(MAX_TRAILER_BYTES), &mut io::sink()) {
         print_notice(&format!("{source}: the connection failed after the end of the recording: {error}"));

@@ -35,6 +35,7 @@ const IDLE_SUFFIX: &str = "/off";
 /// Serves until the console exits or a stop signal arrives, and returns the exit code.
 pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     let Some(address) = args.api.serve_api else { bail!("--serve-api is not set") };
+
     // Validate everything before the terminal is initialized.
     let options = if args.api.no_console { None } else { Some(console::options(&args.console)?) };
     let file = match &args.api.kubeconfig_out {
@@ -42,6 +43,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
         None => state_file().context("--kubeconfig-out: HOME is not set; specify a path")?,
     };
     let listener = BoundListener::bind(address).context("--serve-api")?;
+
     let now = now();
     let has_scheduler = !args.api.no_scheduler;
     let mode = RunMode::Console;
@@ -61,14 +63,16 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
             }
         })),
     )?;
+
     if let Some(options) = &options {
         schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
         console::start_log(&args.console, &options.log)?;
     }
+
     // Resource versions start from the clock, so that they increase across runs and clients cannot confuse
     // two runs.
     let watch_cache = WatchCache::new(now.as_nanos() / 1_000, now);
-    let speed = Some(Speed::Times(args.api.speed)).filter(|_| !args.api.paused);
+    let speed = if args.api.paused { None } else { Some(Speed::Times(args.api.speed)) };
     let banner = format!("serving at {}; for kubectl: {}", listener.url(), export_kubeconfig(&file)?);
     let session_cache = Arc::clone(&watch_cache);
     let loaded = setup.load_messages();
@@ -82,8 +86,10 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
         &banner,
     )
     .context("starting the session")?;
+
     let server = listener.serve(watch_cache, writer);
     write_kubeconfig(&file, &server.kubeconfig)?;
+
     let code = match options {
         None => {
             print_summary(&setup.summary);
@@ -101,6 +107,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
             exit_code::from_console(reason)
         }
     };
+
     // The kubeconfig is now stale. Remove it, unless it was replaced in the meantime.
     if files::read_regular_text(&file).is_ok_and(|text| text == server.kubeconfig) {
         let _ = fs::remove_file(&file);
@@ -123,11 +130,13 @@ fn prepare(configuration: &mut SchedulerConfig, api: &mut SandboxApi, has_schedu
             profile.scheduler_name = format!("{}{IDLE_SUFFIX}", profile.scheduler_name).into();
         }
     }
+
     let mut namespaces: Vec<Str> = NAMESPACES.map(Str::from).to_vec();
     let in_use = api.objects().iter().map(|object| object.key().namespace);
     namespaces.extend(in_use.filter(|namespace| !namespace.is_empty()));
     namespaces.sort_unstable();
     namespaces.dedup();
+
     let named = |name: Str| ObjectMeta { name, ..ObjectMeta::default() };
     let namespaces = namespaces.into_iter().map(|name| Object::from(Namespace { metadata: named(name) }));
     let classes = PRIORITY_CLASSES.into_iter().map(|(name, value)| {
@@ -154,6 +163,7 @@ fn write_kubeconfig(file: &Path, text: &str) -> anyhow::Result<()> {
             file.display()
         );
     }
+
     let write = || {
         if let Some(directory) = file.parent().filter(|directory| !directory.as_os_str().is_empty()) {
             fs::create_dir_all(directory)?;
@@ -184,6 +194,7 @@ fn export_kubeconfig(file: &Path) -> anyhow::Result<String> {
 
 fn serve_until_signal(server: &Server, file: &Path, mut session: SessionHandle) -> anyhow::Result<u8> {
     print(&format!("{}\n{}\n", server.url, export_kubeconfig(file)?))?;
+
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting")?;
     runtime.block_on(async {
         let mut signals = StopSignals::new().context("waiting for signals")?;

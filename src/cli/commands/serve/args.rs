@@ -104,6 +104,7 @@ impl ServeArgs {
             );
             return Ok(());
         }
+
         let election = &self.election;
         let write_flags = [
             ("--leader-elect", election.leader_elect == Some(true)),
@@ -126,7 +127,9 @@ impl ServeArgs {
     pub(super) fn without_effect(&self) -> Vec<(&'static str, &'static str)> {
         const NO_PROFILER: &str = "/debug/pprof is never served";
         const UNBUFFERED: &str = "log lines are written as soon as possible";
-        let (client, log) = (&self.client, &self.log);
+
+        let client = &self.client;
+        let log = &self.log;
         let content_type = client.kube_api_content_type.as_deref();
         #[rustfmt::skip]
         let flags = [
@@ -142,16 +145,22 @@ impl ServeArgs {
             (log.log_text_info_buffer_size != "0", "--log-text-info-buffer-size", UNBUFFERED),
             (log.log_json_info_buffer_size != "0", "--log-json-info-buffer-size", UNBUFFERED),
         ];
-        let mut found: Vec<_> =
-            flags.into_iter().filter(|it| it.0).map(|(_, flag, reason)| (flag, reason)).collect();
+        let mut found: Vec<_> = flags
+            .into_iter()
+            .filter(|(is_set, ..)| *is_set)
+            .map(|(_, flag, reason)| (flag, reason))
+            .collect();
+
         if self.config.is_some() {
             let fields = [
                 ("--kube-api-qps", client.kube_api_qps.is_some()),
                 ("--kube-api-burst", client.kube_api_burst.is_some()),
             ];
-            found.extend(
-                fields.into_iter().filter(|it| it.1).map(|(flag, _)| (flag, "--config takes precedence")),
-            );
+            for (flag, is_set) in fields {
+                if is_set {
+                    found.push((flag, "--config takes precedence"));
+                }
+            }
         }
         found
     }

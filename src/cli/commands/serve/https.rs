@@ -41,6 +41,7 @@ pub(super) async fn listen(args: &ServerArgs, endpoints: &Arc<Endpoints>) -> any
         tracing::info!("HTTPS serving is disabled: --secure-port is 0");
         return Ok(());
     }
+
     let options = CertOptions {
         cert_file: args.tls_cert_file.clone(),
         key_file: args.tls_private_key_file.clone(),
@@ -54,6 +55,7 @@ pub(super) async fn listen(args: &ServerArgs, endpoints: &Arc<Endpoints>) -> any
         disables_http2: args.disable_http2_serving,
     };
     let tls = server_config(Arc::<ServingCerts>::clone(&certs), &policy)?;
+
     let proxy = &args.proxy;
     let proxy_ca = proxy.requestheader_client_ca_file.clone().map(|path| {
         let headers = ProxyHeaders {
@@ -71,6 +73,7 @@ pub(super) async fn listen(args: &ServerArgs, endpoints: &Arc<Endpoints>) -> any
         lookup_in_cluster: !args.authentication_skip_lookup,
     });
     let authorities = Arc::new(authorities?);
+
     let authentication = args.authentication_kubeconfig.as_deref();
     let authorization = args.authorization_kubeconfig.as_deref();
     let token_review_client = review_client(authentication, "authentication-kubeconfig").await?;
@@ -83,10 +86,14 @@ pub(super) async fn listen(args: &ServerArgs, endpoints: &Arc<Endpoints>) -> any
             "No authorization-kubeconfig provided, so SubjectAccessReview of authorization tokens won't work"
         );
     }
+
     let client = token_review_client.clone();
-    if let Some(client) = client.as_ref().filter(|_| !args.authentication_tolerate_lookup_failure) {
+    if !args.authentication_tolerate_lookup_failure
+        && let Some(client) = &client
+    {
         authorities.check_lookup(client).await.context("--authentication-tolerate-lookup-failure=false")?;
     }
+
     let guard = Arc::new(Guard::new(GuardOptions {
         token_review_client,
         access_review_client,
@@ -98,16 +105,19 @@ pub(super) async fn listen(args: &ServerArgs, endpoints: &Arc<Endpoints>) -> any
             unauthorized: args.authorization_webhook_cache_unauthorized_ttl,
         },
     }));
+
     let address = SocketAddr::new(args.bind_address, args.secure_port);
     let bind = if args.permit_port_sharing { listener::bind_shared } else { listener::bind };
     let listener = bind(address).with_context(|| format!("--secure-port: listening on {address}"))?;
     tracing::info!(address = %address, "Serving securely");
+
     let registry = Arc::clone(&endpoints.registry);
     tokio::spawn(async move { authorities.run(client, &registry).await });
     let named = certs.named_certs().map(|cert| ("DynamicCABundle-sni-serving-cert", cert));
     for (queue_name, cert) in named.chain([("DynamicCABundle-serving-cert", certs.default_cert())]) {
         tokio::spawn(reload_certificate(queue_name, Arc::clone(cert), Arc::clone(&endpoints.registry)));
     }
+
     let mut limits = Limits::default();
     if args.http2_max_streams_per_connection > 0 {
         limits.streams = args.http2_max_streams_per_connection;

@@ -36,11 +36,14 @@ impl MetricArgs {
             })?;
             mapping.insert(key.to_owned(), values.to_owned());
         }
-        if let Some(path) = self.allow_metric_labels_manifest.as_ref().filter(|_| mapping.is_empty()) {
+        if mapping.is_empty()
+            && let Some(path) = &self.allow_metric_labels_manifest
+        {
             let context = || format!("--allow-metric-labels-manifest: {}", path.display());
             let text = files::read_regular_text(path).with_context(context)?;
             mapping = serde_saphyr::from_str(&text).with_context(context)?;
         }
+
         let disabled = self.disabled_metrics.iter().filter(|name| !name.is_empty()).cloned().collect();
         let mut filter = MetricFilter { disabled, ..MetricFilter::default() };
         for (key, values) in mapping {

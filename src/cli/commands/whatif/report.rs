@@ -86,6 +86,7 @@ fn drain_document(drain: &DrainReport, kubectl: &ConnectionFlags) -> Value {
     let notes = drain.notes.iter().map(
         |(note, pods)| json!({"code": note.code(), "message": text::note_message(note, pods), "pods": names(pods)}),
     );
+
     json!({
         "nodes": drain.nodes.iter().map(|node| &**node).collect::<Vec<_>>(),
         "command": drain.command().and_then(|command| command.line(kubectl).ok()),

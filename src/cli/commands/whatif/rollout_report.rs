@@ -17,6 +17,7 @@ pub(super) fn document(rollouts: &[Rollout]) -> Value {
             "schedulerMessage": diagnosis.message,
         })
     };
+
     let document = |rollout: &Rollout| {
         let Replicas { desired, updated, available, updated_available, old } = rollout.replicas;
         json!({
@@ -34,5 +35,6 @@ pub(super) fn document(rollouts: &[Rollout]) -> Value {
             "exceededDeadlineSeconds": rollout.exceeded_deadline.map(|deadline| deadline.as_secs()),
         })
     };
+
     rollouts.iter().map(document).collect()
 }

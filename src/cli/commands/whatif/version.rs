@@ -35,9 +35,9 @@ pub(super) fn run(
     program: &Program,
 ) -> anyhow::Result<u8> {
     let target = Release::select(Some(ClusterVersion { version, source: VersionSource::Flag }));
-    let (report, provenance) = match args.whole_recording().filter(|_| !args.run) {
-        Some(file) => for_recording(file, target, args, program)?,
-        None => for_cluster(target, args, program)?,
+    let (report, provenance) = match args.whole_recording() {
+        Some(file) if !args.run => for_recording(file, target, args, program)?,
+        _ => for_cluster(target, args, program)?,
     };
 
     match output.text() {
@@ -55,19 +55,19 @@ fn for_cluster(
 ) -> anyhow::Result<(VersionReport, Provenance)> {
     let loaded = AnalysisTarget::load(args, program)?;
     let base = loaded.cluster.fork();
+
     // The gates that only the sample requires are not the user's settings.
     let is_recorded = args.rec.is_some() && args.input.gates.list.is_empty();
+    let feature_gates =
+        if is_recorded { base.scheduler().gates().to_list() } else { args.input.gates.list.clone() };
     let query = VersionQuery {
         current: Release::select(base.inventory().version.map(|version| version.cluster)),
         target,
-        feature_gates: if is_recorded {
-            base.scheduler().gates().to_list()
-        } else {
-            args.input.gates.list.clone()
-        },
+        feature_gates,
         configuration: loaded.configuration_source.take(),
         schedulers: std::mem::take(&mut loaded.schedulers),
     };
+
     Ok((query.for_cluster(base)?, loaded.provenance.clone()))
 }
 
@@ -79,11 +79,14 @@ fn for_recording(
 ) -> anyhow::Result<(VersionReport, Provenance)> {
     args.check_recording_flags()?;
     let recorded = RecordingSource::find(file)?;
-    let (header, flags) = (recorded.header()?, &args.input.gates);
+    let header = recorded.header()?;
+
+    let flags = &args.input.gates;
     let current = flags.select(header.version().map(|version| version.cluster));
     let gates =
         recorded_release::gates(&header.feature_gates().with_context(|| recorded.name())?, current, flags)?;
     let feature_gates = if flags.list.is_empty() { gates.to_list() } else { flags.list.clone() };
+
     let query = VersionQuery { current, target, feature_gates, configuration: None, schedulers: Vec::new() };
     let report =
         query.for_recording(&|| recorded.open(), &program.registry).with_context(|| recorded.name())?;
@@ -95,18 +98,27 @@ fn summary(report: &VersionReport) -> String {
     let count = |is_counted: fn(DecisionChange) -> bool| {
         report.findings.iter().filter(|it| is_counted(it.change)).count()
     };
-    let (release, total) = (report.target.release, counted(report.n_compared, "pod"));
+
+    let release = report.target.release;
+    let total = counted(report.n_compared, "pod");
     let n_pending = count(|change| change == DecisionChange::BecomesPending);
     let n_preempting = count(DecisionChange::is_harmful) - n_pending;
     let verb = |n: usize, singular: &str, plural: &str| {
         format!("{} {}", counted(n, "pod"), if n == 1 { singular } else { plural })
     };
+
     let mut harm = Vec::new();
-    harm.extend((n_pending > 0).then(|| verb(n_pending, "becomes Pending", "become Pending")));
-    harm.extend((n_preempting > 0).then(|| verb(n_preempting, "preempts other pods", "preempt other pods")));
+    if n_pending > 0 {
+        harm.push(verb(n_pending, "becomes Pending", "become Pending"));
+    }
+    if n_preempting > 0 {
+        harm.push(verb(n_preempting, "preempts other pods", "preempt other pods"));
+    }
     let harm = if harm.is_empty() { "no pod becomes Pending".to_owned() } else { harm.join(" and ") };
+
     let n_moved = count(|change| !change.is_harmful() && change <= DecisionChange::Moves);
     let pods = format!("{harm} with {release}. {n_moved} of {total} placed differently.");
+
     match report.verdict() {
         VersionVerdict::Rejected => {
             let settings = counted(report.rejected.len(), "setting");
@@ -231,6 +243,7 @@ fn pod_line(finding: &VersionFinding) -> String {
         PodRole::Recreated => ", when recreated",
         PodRole::Indirect => ", after other pods are placed differently",
     };
+
     let pod = finding.pod.key();
     match (&finding.before, &finding.after, finding.change) {
         (
@@ -273,6 +286,7 @@ fn document(report: &VersionReport) -> Value {
         }
         ReleaseDecision::Pending(message) => json!({"outcome": "pending", "nodes": [], "message": message}),
     };
+
     let pods = report.findings.iter().map(|finding| {
         json!({
             "pod": finding.pod.key().to_string(),
@@ -283,11 +297,13 @@ fn document(report: &VersionReport) -> Value {
             "causes": finding.causes.iter().copied().map(name).collect::<Vec<_>>(),
         })
     });
+
     let causes = causes(report).into_iter().map(|(cause, n_pods)| {
         let kind = if matches!(cause, GateDifference::Gate(..)) { "feature-gate" } else { "behavior" };
         json!({"name": name(cause), "kind": kind, "description": description(cause), "pods": n_pods})
     });
     let rejected = report.rejected.iter().map(|it| json!({"source": it.source, "message": it.message}));
+
     json!({
         "schema": SCHEMA,
         "verdict": report.verdict().code(),
