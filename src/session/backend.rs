@@ -144,12 +144,13 @@ impl<B: Backend> SessionLoop<B> {
         let mut last_poll = Instant::now();
         let mut throttle =
             ViewThrottle { refresh: Refresh::Never, last_view: last_poll, cost: Duration::ZERO };
+
         loop {
             let timeout = backend.next_poll().into_iter().chain(throttle.remaining()).min();
             let first = self.receive(backend, timeout);
             let queued = std::iter::from_fn(|| self.inbox.try_recv().ok());
             for message in first.into_iter().chain(queued).take(B::BATCH_SIZE) {
-                throttle.request(match message {
+                let refresh = match message {
                     Message::Command(command) => {
                         n_processed += 1;
                         backend.command(command);
@@ -157,20 +158,25 @@ impl<B: Backend> SessionLoop<B> {
                     }
                     Message::Event(event) => backend.handle_event(event),
                     Message::Quit => return,
-                });
+                };
+                throttle.request(refresh);
             }
+
+            // If a full view is slow to build, a preview is published first.
             if throttle.cost > SLOW_VIEW_THRESHOLD {
                 let last = Arc::clone(&self.views.borrow());
                 if let Some(preview) = backend.preview(&last) {
                     self.views.send_replace(Arc::new(preview));
                 }
             }
+
             let previous_poll = std::mem::replace(&mut last_poll, Instant::now());
             let mut is_interrupted = false;
             throttle.request(backend.poll(last_poll - previous_poll, || {
                 is_interrupted = !self.inbox.is_empty();
                 is_interrupted
             }));
+
             if !backend.update_viewers(self.views.receiver_count()) {
                 throttle.refresh = Refresh::Never;
             }
@@ -219,6 +225,7 @@ impl<B: Backend> SessionLoop<B> {
                 None => std::future::pending().await,
             }
         };
+
         self.timer.block_on(async {
             tokio::select! {
                 biased;

@@ -272,7 +272,8 @@ mod tests {
     #[test]
     fn pause_grows_with_the_work_up_to_a_limit() {
         // Real time: only an origin, because an `Instant` cannot be constructed otherwise.
-        let (budget, origin) = (Budget::default(), Instant::now());
+        let budget = Budget::default();
+        let origin = Instant::now();
         let at = |millis| origin + Duration::from_millis(millis);
         assert_eq!(budget.pause_after(origin), Duration::ZERO);
         budget.charge(at(0), at(100));

@@ -141,25 +141,31 @@ impl Fetcher {
             slot.reading.iter().for_each(AbortHandle::abort);
             *slot = Slot { namespace: namespace.cloned(), ..Slot::default() };
         }
+
         if slot.reading.is_none() && slot.not_before <= Some(Instant::now()) {
             let namespace = namespace.cloned();
             let read = read(self.client.as_client().clone(), namespace.clone());
-            let (shared, finished) = (Arc::clone(shared), Arc::clone(&self.finished));
+            let shared = Arc::clone(shared);
+            let finished = Arc::clone(&self.finished);
             let task = self.runtime.spawn(async move {
-                let (start, at) = (Instant::now(), now());
+                let start = Instant::now();
+                let at = now();
                 let result =
                     tokio::time::timeout(TIMEOUT, read).await.unwrap_or_else(|error| Err(error.into()));
                 let pause = pause.max(start.elapsed() * PAUSE_FACTOR);
+
                 let mut slot = lock(&shared);
                 if slot.namespace != namespace {
                     return;
                 }
                 slot.latest = Some(Arc::new(Fetched { at, result: result.map(Arc::new) }));
-                (slot.reading, slot.not_before) = (None, Some(Instant::now() + pause));
+                slot.reading = None;
+                slot.not_before = Some(Instant::now() + pause);
                 finished.notify_one();
             });
             slot.reading = Some(task.abort_handle());
         }
+
         slot.latest.clone()
     }
 }

@@ -53,9 +53,11 @@ impl InputView {
         let Some(snapshot) = sandbox.as_loaded() else {
             return Self::of_objects(sandbox.api().objects(), inventory);
         };
+
         let objects = snapshot.scheduler.objects();
         let n_compared = MAX_EVALUATIONS / objects.nodes.len().max(1);
-        let (mut pods, mut verdicts) = (Vec::new(), BTreeMap::new());
+        let mut pods = Vec::new();
+        let mut verdicts = BTreeMap::new();
         for pod in objects.pods.values().filter(|pod| !pod.is_assigned() && !pod.is_terminal()) {
             let mut outcome = StatedOutcome::Counted;
             if let Some(recorded) = RecordedVerdict::of(pod, &inventory) {
@@ -68,12 +70,14 @@ impl InputView {
             }
             pods.push((Arc::clone(pod), outcome));
         }
+
         let pod_warnings = Answer { sandbox, pods, aspects: vec![Aspect::RecordedVerdicts] }.warnings();
         for compared in pod_warnings.verdicts() {
             if let Some((_, verdict)) = verdicts.get_mut(&compared.pod) {
                 verdict.agreement = compared.agreement;
             }
         }
+
         Self { pod_warnings, verdicts, ..Self::of_objects(objects, inventory) }
     }
 

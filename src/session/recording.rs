@@ -95,10 +95,13 @@ impl RecordingControl {
         to: &RecordTo,
         job: &JobHandle,
     ) -> Result<Reply, CommandError> {
-        let (path, history) = (self.path(to)?, SavedHistory::new(debugger).ok_or(CommandError::NoHistory)?);
+        let path = self.path(to)?;
+        let history = SavedHistory::new(debugger).ok_or(CommandError::NoHistory)?;
+
         let (recorder, log) = self.create(&path, history.start())?;
         let written = history.write(log);
         let stats = recorder.finish_while(|| written != Err(Canceled) && job.check().is_ok());
+
         let file = file_name(&path);
         match stats.inspect_err(|_| remove_partial_file(&path)) {
             Ok(stats) => Ok(Reply::Saved { file, n_inputs: stats.inputs }),

@@ -182,7 +182,8 @@ impl fmt::Display for Reply {
             }
             Self::AtMarks(marks) => f.write_str(marks_text(marks).trim_end_matches(':')),
             Self::AtChange { kind, key, cause, cycle, elapsed } => {
-                let (kind, cause) = (kind.as_str().to_lowercase(), cause_text(cause, *cycle));
+                let kind = kind.as_str().to_lowercase();
+                let cause = cause_text(cause, *cycle);
                 write!(f, "{kind} {key} was changed {cause}, {} after the start", human_duration(*elapsed))
             }
             Self::NoEarlierChange(kind, key) => {
@@ -360,6 +361,7 @@ fn analysis_text(result: &AnalysisResult) -> String {
         }
         AnalysisResult::Fix(report) => report,
     };
+
     let pod = &report.pod;
     match report.fixes.as_slice() {
         [] if report.cause().is_none() => document::headline(report),
@@ -369,8 +371,8 @@ fn analysis_text(result: &AnalysisResult) -> String {
         [] => format!("no safe fix for {pod} was found"),
         [only] => format!("1 fix for {pod}: {} (:fix apply 1 applies it)", only.title()),
         fixes @ [first, ..] => {
-            let (n, title) = (fixes.len(), first.title());
-            format!("{n} fixes for {pod}, the best: {title} (:fix apply 1 applies it)")
+            let title = first.title();
+            format!("{} fixes for {pod}, the best: {title} (:fix apply 1 applies it)", fixes.len())
         }
     }
 }

@@ -58,11 +58,13 @@ pub fn spawn_served(
     let mut backend = SandboxBackend::with_latencies(sandbox);
     backend.set_load_messages(loaded);
     backend.serve_api(cache);
+
     if let Some(speed) = speed {
         backend.command(RunCommand::SetSpeed(speed));
         backend.command(RunCommand::Continue);
     }
     backend.notices().push(NoticeLevel::Info, greeting.to_owned());
+
     let (handle, sender) = spawn(backend, source, recording)?;
     Ok((handle, SessionWriter::new(move |ticket| sender.send(Message::Event(ticket)).is_ok())))
 }
@@ -94,11 +96,13 @@ fn spawn(
     backend.set_job(&job);
     backend.set_source(source);
     backend.set_recording_control(recording.unwrap_or_default());
+
     let (mut session, sender) = SessionLoop::new(&mut backend)?;
     let handle = SessionHandle::new(sender.clone(), session.views.subscribe(), job);
     std::thread::Builder::new().name("session".to_owned()).spawn(move || {
         let close = |backend: &mut SandboxBackend| backend.finish_recording(SESSION_CLOSED);
         let Some(message) = session.run_catching_panic(&mut backend, close) else { return };
+
         tracing::error!(target: "session", "the session has ended with a panic: {message}");
         session.views.send_modify(|view| {
             let view = Arc::make_mut(view);
@@ -108,5 +112,6 @@ fn spawn(
         // The UI keeps showing the last view until the user quits.
         session.wait_for_quit();
     })?;
+
     Ok((handle, sender))
 }

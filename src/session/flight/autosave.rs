@@ -100,17 +100,21 @@ impl TriggerSink {
         let first =
             matches.first().and_then(|found| triggers.iter().find_map(|it| Some((it, found.hit_of(it)?))));
         let Some((condition, hit)) = first else { return };
+
         if self.last_save.is_some_and(|last| at.saturating_since(last) < *interval)
             || self.saving.as_ref().is_some_and(|thread| !thread.is_finished())
         {
             self.autosave.counts.rate_limited.fetch_add(1, Ordering::Relaxed);
             return;
         }
+
         self.last_save = Some(at);
         self.ring.mark(at, MarkKind::Marker, &format!("trigger at {hit}"), scheduler);
+
         let cause = SaveCause::Trigger(condition.text().to_owned());
         let save = {
-            let (autosave, cause) = (Arc::clone(&self.autosave), cause.clone());
+            let autosave = Arc::clone(&self.autosave);
+            let cause = cause.clone();
             move || autosave.save(cause, at)
         };
         match std::thread::Builder::new().name("autosave".to_owned()).spawn(save) {

@@ -75,7 +75,8 @@ fn segment_files(directory: &Path) -> io::Result<Vec<SegmentFile>> {
         let Some(&[process, number, start]) = numbers.as_deref() else { continue };
         let Some(metadata) = if_present(fs::metadata(&path))? else { continue };
         let modified = metadata.modified()?.duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-        let (start, end) = (Time::from_nanos(start), Time::ZERO.saturating_add(modified));
+        let start = Time::from_nanos(start);
+        let end = Time::ZERO.saturating_add(modified);
         files.push(SegmentFile { process, number, start, end, bytes: metadata.len(), path });
     }
     files.sort_by_key(|file| (file.process, file.number));

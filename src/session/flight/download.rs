@@ -54,7 +54,9 @@ impl Download {
 
 impl Drop for Download {
     fn drop(&mut self) {
-        let (user, address, since) = (self.user.as_str(), self.address.as_str(), self.since.as_str());
+        let user = self.user.as_str();
+        let address = self.address.as_str();
+        let since = self.since.as_str();
         let result = self.result.as_deref().unwrap_or("disconnected");
         tracing::info!(user, address, since, bytes = self.bytes, result, "Sent a recording");
     }

@@ -105,9 +105,13 @@ impl FlightRecorder {
     /// Returns an error if the directory cannot be created or a thread cannot be spawned.
     pub fn start(settings: FlightSettings, engine: &Engine) -> Result<Self, FlightError> {
         let FlightSettings { format, memory, duration, disk, autosave } = settings;
-        let (start, inventory) = (format.header.start, Arc::new(engine.informers().inventory()));
+
+        let start = format.header.start;
+        let inventory = Arc::new(engine.informers().inventory());
         let ring = Ring::new(start, engine.scheduler(), inventory, memory / 16 * RING_SHARE, duration);
-        let (format, events) = (Arc::new(format), Events::new(ring.clone()));
+
+        let format = Arc::new(format);
+        let events = Events::new(ring.clone());
         let autosave = Arc::new(Autosave {
             settings: autosave,
             ring: ring.clone(),
@@ -115,9 +119,11 @@ impl FlightRecorder {
             events: events.clone(),
             counts: AutosaveCounts::default(),
         });
-        let (outputs, streams) = (Arc::default(), Arc::new(Semaphore::new(STREAMS_MAX)));
+        let outputs = Arc::default();
+        let streams = Arc::new(Semaphore::new(STREAMS_MAX));
         let disk_ring = disk.map(|settings| DiskRing { settings, age_max: duration, process: start });
         let recorder = Self { ring, memory, format, events, autosave, outputs, streams, disk_ring };
+
         if let Some(disk) = &recorder.disk_ring {
             let path = disk.settings.directory.clone();
             let name = path.to_string_lossy().as_ref().into();
@@ -125,6 +131,7 @@ impl FlightRecorder {
             let output = recorder.start_output(name, Destination::Disk(disk.clone()))?;
             lock(&recorder.outputs).disk = Some(output);
         }
+
         Ok(recorder)
     }
 
@@ -258,10 +265,13 @@ impl FlightRecorder {
     /// Returns an error if too many streams are open or a thread cannot be spawned.
     pub fn stream(&self, since: Duration) -> Result<RecordingStream, FlightError> {
         let permit = Arc::clone(&self.streams).try_acquire_owned().map_err(|_| FlightError::Busy)?;
+
         let now = now();
-        let (reader, format) = (Reader::since(&self.ring, now, since), Arc::clone(&self.format));
+        let reader = Reader::since(&self.ring, now, since);
+        let format = Arc::clone(&self.format);
         let is_covered = now.saturating_since(self.oldest_checkpoint().at) >= since;
-        let disk = self.disk_ring.clone().filter(|_| !is_covered);
+        let disk = if is_covered { None } else { self.disk_ring.clone() };
+
         let (sender, stream) = mpsc::channel(CHUNKS_MAX);
         let spawned = std::thread::Builder::new().name("save".to_owned()).spawn(move || {
             let sink = BufWriter::with_capacity(CHUNK_BYTES, ChunkSink(sender.clone()));
@@ -271,6 +281,7 @@ impl FlightRecorder {
                 Err(error) => Err(FlightError::ListDirectory(error)),
             };
             drop(permit);
+
             if let Err(error) = result {
                 tracing::warn!(target: "live", "cannot send a recording: {error}");
                 // The client may be gone.

@@ -82,6 +82,7 @@ impl Shared {
                 Err(error) if lock(&self.progress).ending.is_none() => error,
                 result => return result,
             };
+
             if !std::mem::replace(&mut has_failed, true) {
                 lock(&self.progress).failure = Some(error.to_string().into());
                 self.events.report(FlightEvent::WriteFailing { output: self.name.clone(), error });
@@ -153,9 +154,11 @@ impl Output {
             format,
             shared: Arc::clone(&shared),
         };
+
         let spawned = std::thread::Builder::new().name("recorder".to_owned()).spawn(move || {
             let result = thread.run();
             let Shared { name, events, progress, changed } = &*thread.shared;
+
             if let Err(error) = &result {
                 let error = Str::from(error.to_string());
                 lock(progress).failure = Some(error.clone());
@@ -165,6 +168,7 @@ impl Output {
             changed.notify_all();
         });
         spawned.map_err(FlightError::Thread)?;
+
         Ok(Self { reader, shared, n_gaps: 0 })
     }
 
@@ -211,16 +215,20 @@ struct OutputThread {
 impl OutputThread {
     fn run(&mut self) -> Result<(), FlightError> {
         let ring = self.reader.ring().clone();
-        let (mut next_digest, mut digested) = (Instant::now(), ring.end());
+        let mut next_digest = Instant::now();
+        let mut digested = ring.end();
         let mut ending = None;
+
         // The header stores what the lists cover.
         while ending.is_none() && ring.awaits_lists() {
             ending = self.shared.wait();
         }
+
         loop {
             let is_due = ending.is_some() || (Instant::now() >= next_digest && ring.end() != digested);
-            let state = is_due.then(|| ring.state(STATE_TIMEOUT)).flatten();
+            let state = if is_due { ring.state(STATE_TIMEOUT) } else { None };
             let end = state.as_ref().map_or_else(|| ring.end(), |state| state.position);
+
             let mut is_dirty = false;
             while let Some(batch) = self.reader.read(end) {
                 if let Some(start) = &batch.start {
@@ -231,23 +239,29 @@ impl OutputThread {
                 }
                 is_dirty = true;
             }
+
             if let Some(writer) = &mut self.writer {
                 if let Some(state) = state.filter(|state| state.position == self.reader.position()) {
                     writer.digest(&state.checkpoint)?;
                     let n_objects = u32::try_from(state.checkpoint.n_objects()).unwrap_or(u32::MAX);
                     next_digest =
                         Instant::now() + DIGEST_INTERVAL.max(DIGEST_INTERVAL_PER_OBJECT * n_objects);
-                    (digested, is_dirty) = (state.position, true);
+                    digested = state.position;
+                    is_dirty = true;
                 }
+
                 match ending {
                     Some(reason) => writer.encoder.end(reason)?,
                     None if is_dirty => writer.encoder.flush()?,
                     None => {}
                 }
-                let (inputs, bytes) = (writer.encoder.inputs(), writer.encoder.bytes());
+
+                let inputs = writer.encoder.inputs();
+                let bytes = writer.encoder.bytes();
                 lock(&self.shared.progress).stats =
                     RecorderStats { inputs, bytes, ..RecorderStats::default() };
             }
+
             if ending.is_some() {
                 return Ok(());
             }
@@ -266,12 +280,14 @@ impl OutputThread {
                 Some((Box::new(SegmentSink { file, disk: disk.clone() }), Compression::Zstd))
             }
         };
+
         if let Some((sink, compression)) = opened {
             let sink = BufWriter::with_capacity(1 << 16, Retrying { sink, shared: Arc::clone(&self.shared) });
             self.writer = Some(SegmentWriter::new(sink, compression, &self.format, start)?);
         } else if let Some(writer) = &mut self.writer {
             writer.segment(start)?;
         }
+
         if start.n_lost > 0 {
             let output = self.shared.name.clone();
             self.shared.events.report(FlightEvent::GapEnded { output, n_lost: start.n_lost });

@@ -123,14 +123,17 @@ impl Reader {
         let mut cursor = lock(&self.cursor);
         let segments = self.ring.lock();
         cursor.skip_evicted(&segments);
+
         let first = cursor.position.segment;
         for segment in segments.iter().filter(|segment| (first..=end.segment).contains(&segment.number)) {
             if segment.number > cursor.position.segment {
                 cursor.move_to(segment);
             }
+
             let to = if segment.number == end.segment { end.n_entries } else { segment.entries.len() };
             let entries = segment.entries.get(cursor.position.n_entries..to).unwrap_or_default().to_vec();
-            let start = (!std::mem::replace(&mut cursor.has_started, true)).then(|| SegmentStart {
+            let has_started = std::mem::replace(&mut cursor.has_started, true);
+            let start = (!has_started).then(|| SegmentStart {
                 number: segment.number,
                 checkpoint: Arc::clone(&segment.start),
                 inventory: Arc::clone(segments.inventory()),
@@ -139,6 +142,7 @@ impl Reader {
             if start.is_none() && entries.is_empty() {
                 continue;
             }
+
             cursor.position.n_entries += entries.len();
             let last_input = entries.iter().rev().find_map(|entry| match &**entry {
                 LiveEntry::Inputs { group, .. } => Some(group.number + group.records.len() as u64 - 1),

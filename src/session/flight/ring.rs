@@ -152,7 +152,9 @@ impl Ring {
         let open = Segment::new(0, &capture, start, scheduler);
         let segments =
             Segments { capture, sealed: VecDeque::new(), open, n_waiting: 0, state: None, is_closed: false };
-        let (segments, state_stored, poll_requested) = (Mutex::new(segments), Condvar::new(), Notify::new());
+        let segments = Mutex::new(segments);
+        let state_stored = Condvar::new();
+        let poll_requested = Notify::new();
         Self(Arc::new(Shared { segments, bytes_max, age_max, state_stored, poll_requested }))
     }
 
@@ -187,15 +189,18 @@ impl Ring {
         let Shared { bytes_max, age_max, .. } = *self.0;
         let mut segments = self.lock();
         segments.close_entry(scheduler);
+
         let Segment { start, size, .. } = &segments.open;
         if now.saturating_since(start.at) >= age_max / SEGMENTS || size.is_full(bytes_max / SEGMENTS as usize)
         {
             segments.start_segment(now, scheduler);
         }
+
         if segments.n_waiting > 0 && segments.state.is_none() {
             segments.store_state(now, scheduler);
             self.0.state_stored.notify_all();
         }
+
         let mut evicted = Vec::new();
         while let Some(age) = segments.end_of_oldest().map(|ended| now.saturating_since(ended)) {
             let may_be_unread = segments.sealed.len() == 1 && age < READ_GRACE;
@@ -205,6 +210,7 @@ impl Ring {
             evicted.extend(segments.sealed.pop_front());
         }
         drop(segments);
+
         if evicted.is_empty() {
             return false;
         }
@@ -239,13 +245,16 @@ impl Ring {
         if segments.is_closed {
             return segments.state.clone();
         }
+
         segments.n_waiting += 1;
         segments.state = None;
         self.request_poll();
+
         let is_pending = |segments: &mut Segments| segments.state.is_none() && !segments.is_closed;
         let waited = self.0.state_stored.wait_timeout_while(segments, timeout, is_pending);
         let (mut segments, _) = waited.unwrap_or_else(PoisonError::into_inner);
         segments.n_waiting -= 1;
+
         // While a clone exists, the scheduler copies whatever it changes.
         if segments.n_waiting == 0 && !segments.is_closed {
             segments.state.take()

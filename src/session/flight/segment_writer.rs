@@ -60,6 +60,7 @@ impl<W: Write> SegmentWriter<W> {
             original: redact_with.is_some().then(|| start.checkpoint.scheduler()),
             snapshot_at: 0,
         };
+
         // The first segment starts with the scheduler that the header describes.
         if start.number > 0 {
             writer.resume(start)?;
@@ -132,11 +133,13 @@ pub(super) fn save(
     let end = state.as_ref().map_or_else(|| reader.ring().end(), |state| state.position);
     let total = state.as_ref().map_or(0, |state| state.checkpoint.n_inputs.saturating_sub(reader.n_inputs()));
     let count = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
+
     let mut batches = std::iter::from_fn(|| reader.read(end));
     let Some(Batch { start: Some(start), entries }) = batches.next() else {
         return Err(FlightError::Evicted);
     };
     let mut writer = SegmentWriter::new(sink, compression, format, &start)?;
+
     for batch in std::iter::once(Batch { start: None, entries }).chain(batches) {
         if let Some(start) = &batch.start {
             writer.segment(start)?;
@@ -146,6 +149,7 @@ pub(super) fn save(
             writer.entry(entry)?;
         }
     }
+
     if reader.position() != end {
         return Err(FlightError::Evicted);
     }
@@ -167,11 +171,13 @@ pub(super) fn save_after(
     if older.is_empty() {
         return save(reader, format, sink, Compression::Zstd, &job);
     }
+
     // The ring is saved first, because it would be evicted while the files are sent.
     let mut recent = Vec::new();
     save(reader, format, &mut recent, Compression::Zstd, &job)?;
     let recent: Box<dyn BufRead> = Box::new(Cursor::new(recent));
     let recent = Part { name: "the history in memory".to_owned(), source: Ok(recent) };
+
     let report = join(open_parts(older).chain([recent]), sink, Compression::Zstd, SAVED)?;
     for damage in &report.damage {
         tracing::warn!(target: "live", "a saved recording has a gap: {damage}");

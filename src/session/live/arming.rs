@@ -83,6 +83,7 @@ impl Arming {
     ) -> Self {
         let WriteAccess { client, election, watchdog, .. } = access;
         let (check_sender, checks) = unbounded_channel();
+
         Self {
             client,
             runtime,
@@ -108,7 +109,8 @@ impl Arming {
     pub(crate) fn start_preflight(&self, engine: &Engine, purpose: Purpose) {
         let names = profile_names(engine);
         let lease = self.election.as_ref().map(|(lease, _)| lease.clone());
-        let (client, sender) = (self.client.clone(), self.check_sender.clone());
+        let client = self.client.clone();
+        let sender = self.check_sender.clone();
         self.runtime.spawn(async move {
             let check = run_preflight(&client, &names, lease.as_ref()).await;
             // The receiver is gone if the session has ended.
@@ -184,9 +186,11 @@ impl Arming {
                         "cannot determine whether another scheduler serves the same pods: lease {lease}: {error}"
                     );
                 }
-                let conflict = check.conflict_message().filter(|_| !is_forced);
+
+                let conflict = if is_forced { None } else { check.conflict_message() };
                 effects.log.record_preflight(check);
                 let Some(reason) = conflict else { return self.acquire_leadership(engine, effects) };
+
                 tracing::warn!(target: "live", "not armed: {reason}");
                 effects.log.record_session_event("arm", "refused", &reason, now());
                 self.enter(Leadership::Refused { reason: reason.clone() }, engine, effects);

@@ -122,14 +122,17 @@ impl LiveBackend {
         let LiveSetup {
             mut engine, client, writes, target, kinds, fallback_namespace, flight, headless, ..
         } = setup;
+
         let started = flight.as_ref().map_or_else(now, |flight| flight.format().header.start);
         if let Some(flight) = &flight {
             engine = engine.with_capture(flight.sink());
         }
+
         let latencies = (!engine.scheduler().has_metrics()).then(Latencies::new);
         if let Some(latencies) = &latencies {
             attach_meter(engine.scheduler_mut(), latencies);
         }
+
         let access = writes.as_ref().ok();
         let writer = access.map(|access| {
             let _context = runtime.enter();
@@ -140,6 +143,7 @@ impl LiveBackend {
                 None => writer,
             }
         });
+
         let is_armed = access.is_some_and(|access| access.is_armed);
         let election = access.and_then(|access| access.election.as_ref());
         let gate =
@@ -147,17 +151,21 @@ impl LiveBackend {
         // A standby instance may delay its caches if configured to; an observing session always needs them.
         let delays_caches = is_armed && election.is_some() && setup.operator.delays_caches;
         let monitor = headless.as_ref().map(|headless| headless.events.clone());
+
         let log = MutationLog::new(setup.operator, &target);
         if log.logs_withheld() {
             engine.retain_withheld();
         }
+
         let may_be_partial = fallback_namespace.is_some();
         let fetcher = headless
             .is_none()
             .then(|| Arc::new(Fetcher::new(client.clone(), runtime.clone(), fallback_namespace.clone())));
+
         let (report_sender, reports) = mpsc::channel(REPORT_CHANNEL_CAPACITY);
-        let mut start_reflectors: Option<Box<dyn FnOnce() + Send>> = Some(Box::new({
-            let (client, runtime) = (client.as_client().clone(), runtime.clone());
+        let start = {
+            let client = client.as_client().clone();
+            let runtime = runtime.clone();
             move || {
                 for kind in kinds {
                     runtime.spawn(reflect(
@@ -168,10 +176,14 @@ impl LiveBackend {
                     ));
                 }
             }
-        }));
-        if let Some(start) = start_reflectors.take_if(|_| !delays_caches) {
+        };
+        let start_reflectors: Option<Box<dyn FnOnce() + Send>> = if delays_caches {
+            Some(Box::new(start))
+        } else {
             start();
-        }
+            None
+        };
+
         engine.set_paused(!setup.is_running);
         let review = Review::new(&engine);
         let mut backend = Self {
@@ -199,6 +211,7 @@ impl LiveBackend {
             latencies,
             headless,
         };
+
         if backend.has_viewers() {
             backend.start_history()?;
         } else {
@@ -208,6 +221,7 @@ impl LiveBackend {
             let result = backend.arm(false);
             backend.notices.report(result);
         }
+
         Ok(backend)
     }
 
@@ -250,7 +264,8 @@ impl LiveBackend {
 
     fn start_history(&mut self) -> std::io::Result<()> {
         let Some(flight) = &self.flight else { return Ok(()) };
-        let (source, breakpoints) = (self.target.context.as_str().into(), self.stepping.breakpoints.clone());
+        let source = self.target.context.as_str().into();
+        let breakpoints = self.stepping.breakpoints.clone();
         self.history =
             Some(HistoryHandle::start(flight, source, breakpoints, self.fetcher.clone(), &self.job)?);
         (self.last_history_notice, self.n_history_replies) = (0, 0);
@@ -519,6 +534,7 @@ impl LiveBackend {
             }
             _ => {}
         }
+
         let before = self.stepping.begin_move(&mut self.engine);
         self.engine.report(kind, report, now());
         if let Some(headless) = &mut self.headless {
@@ -607,6 +623,7 @@ impl Backend for LiveBackend {
             SessionCommand::Analyze(AnalysisCommand::StopInspecting) => self.inspector.clear(),
             _ => {}
         }
+
         match (command, self.displayed()) {
             (SessionCommand::Live(command), _) => self.control(command),
             (SessionCommand::LoadPreset(_) | SessionCommand::CancelJob(_) | SessionCommand::Quit, _) => {
@@ -653,9 +670,10 @@ impl Backend for LiveBackend {
                 let scheduler = self.engine.scheduler();
                 let is_queued =
                     scheduler.objects().pods.get(&pod).is_some_and(|it| scheduler.is_queued(it.uid()));
-                let is_predicted = !self.engine.control().is_armed() && !is_queued;
-                let trace =
-                    self.predicted_node(&pod).filter(|_| is_predicted).and_then(|_| scheduler.trace_of(&pod));
+                let is_predicted =
+                    !self.engine.control().is_armed() && !is_queued && self.predicted_node(&pod).is_some();
+                let trace = if is_predicted { scheduler.trace_of(&pod) } else { None };
+
                 let command = match trace {
                     Some(trace) => NavigateCommand::Back(BackTo::Pop(trace.number)).into(),
                     None => SessionCommand::StepPod(pod, step),
@@ -682,6 +700,7 @@ impl Backend for LiveBackend {
         if self.engine.heartbeat().has_stalled() {
             return None;
         }
+
         // A source that is absent or closed yields `None`, which disables its branch.
         tokio::select! {
             biased;
@@ -713,7 +732,9 @@ impl Backend for LiveBackend {
                 if let Ok(arming) = &mut self.arming {
                     self.notices.reply(&arming.handle_event(event, &mut self.engine, &mut self.effects));
                 }
-                if let Some(start) = self.start_reflectors.take_if(|_| self.engine.control().is_armed()) {
+                if self.engine.control().is_armed()
+                    && let Some(start) = self.start_reflectors.take()
+                {
                     start();
                 }
                 Refresh::Now
@@ -759,6 +780,7 @@ impl Backend for LiveBackend {
     fn poll(&mut self, _elapsed: Duration, _has_message: impl FnMut() -> bool) -> Refresh {
         self.engine.heartbeat().beat();
         let mut refresh = if self.has_viewers() { Refresh::After(TICK) } else { Refresh::Never };
+
         if self.engine.next_timeout().is_some_and(|at| at <= now()) {
             self.engine.input(Input::Timeout, now());
             refresh = CHANGED;
@@ -771,6 +793,7 @@ impl Backend for LiveBackend {
             self.notices.reply(&self.stepping.run(&mut self.engine));
             refresh = CHANGED;
         }
+
         self.poll_absence();
         let has_console = self.has_viewers();
         let is_reviewed = self.is_observing()
@@ -781,6 +804,7 @@ impl Backend for LiveBackend {
         if self.diagnosers.expire() {
             refresh = CHANGED;
         }
+
         self.dispatch();
         if let Some(event) =
             self.flight.as_ref().and_then(|flight| flight.poll(now(), self.engine.scheduler()))
@@ -793,6 +817,7 @@ impl Backend for LiveBackend {
             self.notices.push(level, event.to_string());
             refresh = refresh.min(CHANGED);
         }
+
         log_internal_errors(self.engine.scheduler_mut());
         if let Some(headless) = &mut self.headless {
             headless.send_changes(
@@ -801,6 +826,7 @@ impl Backend for LiveBackend {
                 self.notices.latest(),
             );
         }
+
         refresh
     }
 
@@ -808,8 +834,9 @@ impl Backend for LiveBackend {
         if self.can_run() {
             return Some(Duration::ZERO);
         }
+
         let timers = self.engine.next_timeout().into_iter().chain(self.engine.next_analysis_at());
-        let review = self.review.due_in().filter(|_| self.is_observing());
+        let review = if self.is_observing() { self.review.due_in() } else { None };
         timers
             .map(|at| at.saturating_since(now()))
             .chain(review)
@@ -824,41 +851,49 @@ impl Backend for LiveBackend {
 
     fn update_viewers(&mut self, n_receivers: usize) -> bool {
         let Some(headless) = &mut self.headless else { return true };
+
         // The session handle holds one receiver.
         let has_console = n_receivers > 1;
         if std::mem::replace(&mut headless.has_console, has_console) == has_console {
             return has_console;
         }
+
         self.update_tracing();
         // The last review may lack the verdicts.
         self.review.invalidate(&self.engine);
         // Dropping the handle ends the thread and frees its forks.
         self.history = None;
+
         if !has_console {
             self.resume_unattended("The last console detached");
         } else if let Err(error) = self.start_history() {
             tracing::error!(target: "live", "the console has no history: starting a thread: {error}");
         }
+
         has_console
     }
 
     fn view(&mut self, n_processed: u64) -> SessionView {
         let scheduler = self.engine.scheduler();
         self.stepping.breakpoints.update_watches(scheduler);
+
         let history_view = self.history_view();
         let is_shown = history_view.as_ref().is_none_or(|history| history.shown.is_none());
         let reported = if self.engine.control().is_armed() { scheduler } else { self.engine.verifier() };
-        let inspected = is_shown.then(|| self.inspector.view(reported, None, None, &self.job)).flatten();
+        let inspected = if is_shown { self.inspector.view(reported, None, None, &self.job) } else { None };
         // An attached console without control can open the inspector, but cannot send a query.
         let needs_internals = is_shown && (self.inspector.needs_internals() || self.headless.is_some());
+
         let now = now();
         let supplement = self.supplement();
         let diagnoser =
             Some(self.diagnosers.of_live(self.engine.verifier(), &self.review.inventory, supplement, now));
+
         // A forwarded command is complete when the history thread has replied.
         let history = self.history.as_ref().filter(|history| history.view().is_some());
         let n_waiting = history.map_or(0, |history| history.n_sent().saturating_sub(self.n_history_replies));
         let absence = self.absence_timer.absence(Instant::now());
+
         let view = SessionView {
             input: Arc::clone(&self.review.input),
             loaded: self.review.loaded.clone(),
@@ -885,6 +920,7 @@ impl Backend for LiveBackend {
             notice: self.notices.latest().cloned(),
             ..SessionView::new(self.target.context.as_str().into(), Arc::new(self.scheduler_view()))
         };
+
         match history_view {
             Some(history) => history.merge_into(view),
             None => view,

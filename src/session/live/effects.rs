@@ -53,17 +53,16 @@ impl EffectExecutor {
         runtime: Handle,
     ) -> Self {
         let (result_sender, results) = unbounded_channel();
-        let (write_order, last_event_refresh) = (PodWriteOrder::default(), Instant::now());
         Self {
             log,
             writer,
             gate,
-            write_order,
+            write_order: PodWriteOrder::default(),
             transport,
             runtime,
             result_sender,
             results,
-            last_event_refresh,
+            last_event_refresh: Instant::now(),
         }
     }
 
@@ -142,6 +141,7 @@ impl EffectExecutor {
     /// Changes the leadership, and starts or stops writing accordingly. Writes that are already queued stop too.
     pub fn set_leadership(&mut self, engine: &mut Engine, leadership: Leadership) {
         self.gate.set_armed(leadership.allows_writes());
+
         if leadership.allows_writes() {
             if let Some(warning) = self.log.open_audit() {
                 tracing::warn!(target: "live", "{warning}");
@@ -157,6 +157,7 @@ impl EffectExecutor {
             tracing::warn!(target: "live", "Writes are disabled: {reason}");
             self.log.record_session_event("disarm", "done", &reason, now());
         }
+
         engine.set_leadership(leadership, now());
     }
 

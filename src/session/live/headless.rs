@@ -137,15 +137,21 @@ impl Headless {
         if !self.is_observing {
             return;
         }
+
         self.send_comparisons(engine);
+
         // Until the start, the log reports the kinds that fail.
-        if let Some(input) = reviewed.filter(|_| self.has_started) {
+        if self.has_started
+            && let Some(input) = reviewed
+        {
             self.send(HeadlessEvent::Reviewed(InformerRow::all(engine.informers()), Arc::clone(input)));
         }
+
         if let Some(notice) = notice.filter(|notice| notice.number > self.last_notice) {
             self.last_notice = notice.number;
             self.send(HeadlessEvent::Notice(notice.text.clone()));
         }
+
         if let Some(best) = engine.best_match()
             && engine.informers().partial_view().is_none()
             && self.last_match != Some(best.arguments())

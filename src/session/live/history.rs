@@ -102,15 +102,15 @@ impl HistoryView {
             }
             None => live,
         };
+
         if let Some(live_tail) = self.live_tail.clone() {
             (view.timeline, view.position) = live_tail;
         }
-        let (comparison, analysis) = (self.comparison.clone(), self.analysis.clone());
         view.explained.clone_from(&self.explained);
         SessionView {
             branches: Arc::clone(&self.branches),
-            comparison,
-            analysis,
+            comparison: self.comparison.clone(),
+            analysis: self.analysis.clone(),
             what_if: self.what_if.clone(),
             ..view
         }
@@ -146,6 +146,7 @@ impl HistoryHandle {
             RecordingControl::new(format.header.clone(), format.masking.clone(), None)
                 .with_redaction(format.redact_with.is_some())
         };
+
         let mut debugger =
             Debugger::of_live(&flight.oldest_checkpoint(), &format.header, flight.history_limits());
         *debugger.breakpoints_mut() = breakpoints;
@@ -153,6 +154,7 @@ impl HistoryHandle {
         sandbox.set_source(source);
         sandbox.set_job(job);
         sandbox.set_recording_control(recording());
+
         let mut backend = HistoryBackend {
             sandbox,
             reads: ClusterReads::new(fetcher),
@@ -165,6 +167,7 @@ impl HistoryHandle {
             recording: recording(),
             job: job.clone(),
         };
+
         let (mut session, sender) = SessionLoop::new(&mut backend)?;
         let views = session.views.subscribe();
         let thread = std::thread::Builder::new().name("history".to_owned()).spawn(move || {
@@ -263,15 +266,18 @@ impl HistoryBackend {
 
     /// Brings the live branch up to date with the ring. Returns whether it has changed.
     fn read_ring(&mut self, adds_checkpoint: bool) -> bool {
-        let (ring, debugger) = (self.reader.ring(), &mut self.sandbox.debugger);
+        let ring = self.reader.ring();
+        let debugger = &mut self.sandbox.debugger;
         let is_due = adds_checkpoint && self.checkpoint_at != Some(ring.end());
-        let state = is_due.then(|| ring.state(CHECKPOINT_TIMEOUT)).flatten();
+        let state = if is_due { ring.state(CHECKPOINT_TIMEOUT) } else { None };
         let end = state.as_ref().map_or_else(|| ring.end(), |state| state.position);
+
         let before = debugger.position();
         let mut is_discarded = false;
         while let Some(batch) = self.reader.read(end) {
             if let Some(start) = &batch.start {
-                let (number, is_after_gap) = (start.number, start.n_lost > 0);
+                let number = start.number;
+                let is_after_gap = start.n_lost > 0;
                 is_discarded |= debugger.update_live(LiveUpdate::Segment {
                     number,
                     checkpoint: &start.checkpoint,
@@ -283,11 +289,13 @@ impl HistoryBackend {
             }
             self.checkpoint_at = None;
         }
+
         let has_read = self.checkpoint_at.is_none();
         if let Some(state) = state.filter(|state| state.position == self.reader.position()) {
             debugger.update_live(LiveUpdate::Checkpoint(&state.checkpoint));
             self.checkpoint_at = Some(state.position);
         }
+
         is_discarded |= debugger.update_live(LiveUpdate::Trim(ring.oldest_segment()));
         let has_changed = has_read || debugger.position() != before;
         if is_discarded && !self.is_at_live {
@@ -306,6 +314,7 @@ impl Backend for HistoryBackend {
     fn execute(&mut self, command: HistoryCommand) -> Result<Reply, CommandError> {
         self.shown = None;
         self.read_ring(false);
+
         match command {
             HistoryCommand::Session(command) if self.is_at_live => self.execute_at_live(command),
             // Reaching the end of the history does not leave it: the next step would be a real one.
@@ -327,7 +336,8 @@ impl Backend for HistoryBackend {
                 Ok(Reply::RecordingStopped { file: status.name, n_inputs: Some(status.stats.inputs) })
             }
             HistoryCommand::Save(to) => {
-                let (path, _job) = (self.recording.path(&to)?, self.job.begin("saving"));
+                let path = self.recording.path(&to)?;
+                let _job = self.job.begin("saving");
                 let n_inputs = self.flight.save(&path, &self.job)?;
                 Ok(Reply::Saved { file: path.to_string_lossy().as_ref().into(), n_inputs })
             }
@@ -360,17 +370,23 @@ impl Backend for HistoryBackend {
 
     fn next_poll(&self) -> Option<Duration> {
         let read = self.next_read.saturating_duration_since(Instant::now());
-        Some(self.sandbox.next_poll().filter(|_| self.is_sandbox_shown()).map_or(read, |poll| poll.min(read)))
+        let poll = if self.is_sandbox_shown() { self.sandbox.next_poll() } else { None };
+        Some(poll.map_or(read, |poll| poll.min(read)))
     }
 
     fn view(&mut self, n_processed: u64) -> HistoryView {
-        let shown = self.shown.take().filter(|_| !self.is_at_live);
-        self.shown = shown.or_else(|| (!self.is_at_live).then(|| Arc::new(self.sandbox.view(0))));
+        if self.is_at_live {
+            self.shown = None;
+        } else if self.shown.is_none() {
+            self.shown = Some(Arc::new(self.sandbox.view(0)));
+        }
+
         let position = self.sandbox.position();
         let live_tail =
             self.is_at_live.then(|| (self.sandbox.timeline(), Position { index: position.end, ..position }));
         let what_if = self.sandbox.what_if();
         let debugger = &self.sandbox.debugger;
+
         HistoryView {
             what_if,
             n_processed,

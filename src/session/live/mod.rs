@@ -78,11 +78,13 @@ pub fn spawn(setup: LiveSetup, runtime: Runtime) -> io::Result<(SessionHandle, S
     let mut backend = LiveBackend::start(setup, runtime.handle(), job.clone())?;
     let (mut session, sender) = SessionLoop::new(&mut backend)?;
     let handle = SessionHandle::new(sender, session.views.subscribe(), job).with_link(backend.link());
+
     // Sending fails only if nothing waits for the thread.
     let (failure_sender, failures) = mpsc::channel();
     runtime.spawn({
-        let (heartbeat, election, failure_sender) =
-            (heartbeat.clone(), backend.election_tasks(), failure_sender.clone());
+        let heartbeat = heartbeat.clone();
+        let election = backend.election_tasks();
+        let failure_sender = failure_sender.clone();
         async move {
             heartbeat.monitor().await;
             tracing::error!(target: "live", "The scheduler's thread has stalled; writes are disabled");
@@ -90,6 +92,7 @@ pub fn spawn(setup: LiveSetup, runtime: Runtime) -> io::Result<(SessionHandle, S
             let _ = failure_sender.send(Failure::Stalled);
         }
     });
+
     let thread = std::thread::Builder::new().name("live".to_owned()).spawn(move || {
         let result = catch_unwind(AssertUnwindSafe(|| session.run(&mut backend)));
         session.close();
@@ -98,9 +101,11 @@ pub fn spawn(setup: LiveSetup, runtime: Runtime) -> io::Result<(SessionHandle, S
             backend.shut_down_after_panic(runtime.handle());
             resume_unwind(panic);
         }
+
         backend.shut_down(runtime.handle());
         // Do not wait for requests in flight: the ones that matter have already been awaited.
         runtime.shutdown_background();
     })?;
+
     Ok((handle, SessionThread { thread, heartbeat, failures }))
 }

@@ -63,7 +63,10 @@ impl Review {
         if self.due_in() != Some(Duration::ZERO) {
             return false;
         }
-        let (start, now, objects) = (Instant::now(), now(), engine.informers().objects());
+
+        let start = Instant::now();
+        let now = now();
+        let objects = engine.informers().objects();
         // While the session is armed, the verdicts in the cluster are its own.
         self.input = Arc::new(if has_console && !engine.control().is_armed() {
             let snapshot = ClusterSnapshot::new(engine.verifier(), Arc::clone(&self.inventory), now);
@@ -71,10 +74,12 @@ impl Review {
         } else {
             InputView::of_objects(objects, Arc::clone(&self.inventory))
         });
+
         if self.loaded.is_none() && !self.input.is_unknown(Kind::Pod) && !self.input.is_unknown(Kind::Node) {
             let summary = LoadSummary::new(Str::from(source), objects, &self.inventory);
             self.loaded = Some(Arc::new(LoadMessages { summary, notes: Vec::new() }));
         }
+
         self.is_outdated = false;
         self.not_before = Instant::now() + MIN_INTERVAL.max(start.elapsed() * IDLE_RATIO);
         true

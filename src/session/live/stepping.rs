@@ -91,6 +91,7 @@ impl Stepping {
             if !engine.step(command, now()) {
                 break;
             }
+
             reply = self.check_breakpoints(engine, before);
             if self.stops_at_outcome && engine.scheduler().n_outcomes() > n_outcomes {
                 engine.set_paused(true);

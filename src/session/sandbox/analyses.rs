@@ -130,11 +130,13 @@ pub(super) fn run_until_bound(debugger: &mut Debugger, workload: &WorkloadName) 
             pending.all(|pod| ClusterState::of(sandbox).workload_of(pod) != *workload)
         })
     };
+
     let deadline = debugger.target().now() + FIX_BIND_TIMEOUT;
     for _ in 0..MAX_FIX_CYCLES {
         if is_bound(debugger) {
             break;
         }
+
         let has_timer = debugger.target().next_timeout().is_some_and(|(at, _)| at <= deadline);
         if !debugger.step_unchecked(StepSize::Cycle) {
             if !has_timer {
@@ -143,5 +145,6 @@ pub(super) fn run_until_bound(debugger: &mut Debugger, workload: &WorkloadName) 
             debugger.apply(Operation::NextTimeout);
         }
     }
+
     is_bound(debugger)
 }

@@ -36,7 +36,8 @@ pub struct Explained {
 
 impl Explained {
     pub(super) fn new(debugger: &Debugger, subject: HistorySubject) -> Self {
-        let (at, log) = (debugger.target().now(), HistoryLog::new(debugger.history()));
+        let at = debugger.target().now();
+        let log = HistoryLog::new(debugger.history());
         let result = report(&subject, debugger, &mut ClusterHistory::new(&log));
         Self { subject, at, result }
     }
@@ -54,18 +55,21 @@ fn report(
     history: &mut ClusterHistory<'_>,
 ) -> Result<Option<HistoryReport>, HistoryError> {
     let (HistorySubject::Pod(key, _) | HistorySubject::Workload(_, key)) = subject;
-    let (at, periods) = (debugger.target().now(), debugger.target().scheduler().observed_periods());
+    let at = debugger.target().now();
+    let periods = debugger.target().scheduler().observed_periods();
     let query = HistoryQuery {
         namespace: (!key.namespace.is_empty()).then(|| key.namespace.to_string()),
         name: key.name.to_string(),
         at: Some(at),
         ..HistoryQuery::default()
     };
+
     match subject {
         HistorySubject::Workload(kind, _) => explain_workload(kind.as_str(), &query, history),
         HistorySubject::Pod(_, node) => {
             let found = FoundPod::find(&HistoryQuery { against: node.clone(), ..query }, history)?;
             let Some(pod) = found else { return Ok(None) };
+
             let decision = pod.history.decision_at(at);
             if periods.has_only_observed() || decision.is_some_and(|it| periods.contains_time(it.at)) {
                 return pod.explain(history, None);
@@ -93,6 +97,7 @@ pub fn explain_in_replay(
     let Some(decision) = find_decision(replay, &pod.history.pod).filter(|it| is_applied(&it.trace)) else {
         return pod.explain(history, None);
     };
+
     // A replay has no workloads, but its fork infers them.
     let sandbox = decision.before.to_sandbox_without_controllers();
     let cycle = RecordedCycle {

@@ -105,6 +105,7 @@ impl SandboxBackend {
             notices.reply(&Reply::IncompleteRecording { reason: reason.clone() });
         }
         notices.reply(&navigation::report_position(&mut debugger).unwrap_or(Reply::Done));
+
         Self {
             source: Str::default(),
             loaded: None,
@@ -264,6 +265,7 @@ impl SandboxBackend {
             }
             has_results = true;
         };
+
         // Retry a seek that found nothing in the part scanned so far.
         if has_results
             && let Some(to) = self.debugger.take_pending_seek()
@@ -275,6 +277,7 @@ impl SandboxBackend {
                 reply => self.notices.reply(&reply),
             }
         }
+
         state
     }
 
@@ -305,17 +308,20 @@ impl SandboxBackend {
                 "the sandbox is rewound; writes are rejected until the console returns to the latest position",
             );
         }
+
         let request = ticket.request();
         if ticket.is_dry_run() {
             return ticket
                 .respond_dry_run(self.target().to_sandbox_without_controllers().execute_request(request));
         }
+
         let start = self.debugger.begin_move();
         let result = self.debugger.apply(Operation::Request(Arc::clone(request)));
         self.publish();
         let (OperationResult::Responded(result), Some(publisher)) = (result, &self.publisher) else {
             return ticket.reject("unexpected response from the sandbox");
         };
+
         let response = publisher.reply(request, result);
         if self.debugger.check_breakpoints(start) {
             self.notices.reply(&self.playback.pause_at_breakpoint(&self.debugger));
@@ -351,7 +357,9 @@ impl SandboxBackend {
 
     fn edit(&mut self, edit: Edit) -> Result<Reply, CommandError> {
         let n_branches = self.position().n_branches;
-        let start = self.debugger.begin_move().filter(|_| self.playback.is_running());
+        let start = self.debugger.begin_move();
+        let start = if self.playback.is_running() { start } else { None };
+
         if matches!(edit, Edit::Rule(_)) {
             // A valid rule always starts a branch, so that it can be compared with the branch without it.
             self.debugger.target().to_sandbox().edit(&edit)?;
@@ -359,12 +367,14 @@ impl SandboxBackend {
         } else {
             self.debugger.validate_edit(&edit)?;
         }
+
         let OperationResult::Edited(result) = self.debugger.apply(Operation::Edit(edit)) else {
             return Ok(Reply::Done);
         };
         if self.debugger.check_breakpoints(start) {
             return Ok(self.playback.pause_at_breakpoint(&self.debugger));
         }
+
         let position = self.position();
         let new_branch = (position.n_branches > n_branches).then_some(position.branch);
         Ok(Reply::Edited { outcome: result?, new_branch })
@@ -395,6 +405,7 @@ impl SandboxBackend {
                 if self.debugger.is_past() {
                     self.debugger.fork();
                 }
+
                 let sandbox = self.debugger.sandbox().ok_or(CommandError::ReplayNotRecordable)?;
                 let mut log = sandbox.input_log().ok_or(CommandError::NotRecordable)?;
                 self.recording.start(&mut log, self.debugger.history().machine(), &to)
@@ -569,15 +580,20 @@ impl Backend for SandboxBackend {
 
     fn view(&mut self, n_processed: u64) -> SessionView {
         self.update_watches();
-        let (timeline, inspected, what_if) = (self.timeline(), self.inspected(), self.what_if());
+        let timeline = self.timeline();
+        let inspected = self.inspected();
+        let what_if = self.what_if();
+
         if !Arc::ptr_eq(&self.input.inventory, self.target().inventory()) {
             self.input = Arc::new(InputView::of_target(self.target()));
         }
+
         let position = (!self.playback.is_running()).then(|| self.position());
         let target = self.debugger.target();
         let mut scheduler = target.scheduler().view();
         let (reconstructed, certainty) = self.reconstruction.clone().unzip();
         scheduler.cycle = reconstructed.or(scheduler.cycle);
+
         SessionView {
             diagnoser: Some(self.diagnosers.of_target(target, position)),
             now: target.now(),

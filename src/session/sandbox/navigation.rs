@@ -11,13 +11,17 @@ use crate::reply::Reply;
 
 pub(super) fn execute(debugger: &mut Debugger, command: NavigateCommand) -> Result<Reply, CommandError> {
     let last_search = |debugger: &Debugger| debugger.last_search().cloned().ok_or(CommandError::NoSearch);
+
     match command {
         NavigateCommand::Back(to) => Ok(back(debugger, to)),
         NavigateCommand::ToEnd => Ok(if debugger.go_to_end() { Reply::Done } else { Reply::AtEnd }),
         NavigateCommand::ToBranch(branch) => {
             let last = debugger.position().n_branches.saturating_sub(1);
-            let has_moved = debugger.go_to_branch(branch);
-            has_moved.then_some(Reply::Done).ok_or(CommandError::BranchNotFound { branch, last })
+            if debugger.go_to_branch(branch) {
+                Ok(Reply::Done)
+            } else {
+                Err(CommandError::BranchNotFound { branch, last })
+            }
         }
         NavigateCommand::Seek(to) => Ok(seek(debugger, to)),
         NavigateCommand::SearchNext => last_search(debugger).map(|query| seek(debugger, SeekTo::Next(query))),
@@ -37,8 +41,8 @@ fn back(debugger: &mut Debugger, to: BackTo) -> Reply {
             let Some(cause) = debugger.back_to_change(kind, &key) else {
                 return Reply::NoEarlierChange(kind, key);
             };
-            let (cycle, elapsed) =
-                (debugger.target().scheduler().counts().cycles, debugger.target().elapsed());
+            let cycle = debugger.target().scheduler().counts().cycles;
+            let elapsed = debugger.target().elapsed();
             return Reply::AtChange { kind, key, cause, cycle, elapsed };
         }
     };

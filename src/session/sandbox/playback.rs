@@ -83,9 +83,11 @@ impl Playback {
         pod: &NamespacedName,
         step: StepSize,
     ) -> Result<Reply, CommandError> {
-        let (before, is_from_live) = (debugger.position(), debugger.is_on_live_branch());
+        let before = debugger.position();
+        let is_from_live = debugger.is_on_live_branch();
         let outcome = debugger.step_pod(pod, step)?;
         self.pause();
+
         let branch = debugger.position().branch;
         Ok(match self.report(debugger, outcome) {
             Reply::Done if is_from_live => Reply::ForkedLive { branch },
@@ -117,18 +119,21 @@ impl Playback {
         if debugger.is_at_end_of_recording() {
             return navigation::end_of_recording(debugger);
         }
+
         let from = debugger.target().now();
         let to = match (advance, debugger.target().next_timeout()) {
             (Advance::By(by), _) => from + by,
             (Advance::ToNextTimeout, Some((at, _))) => at,
             (Advance::ToNextTimeout, None) => return Reply::NoTimers,
         };
+
         debugger.clear_stop();
         if debugger.is_past() {
             debugger.go_to_time(to);
         } else if debugger.advance_to(to, |_| true) {
             return self.pause_at_breakpoint(debugger);
         }
+
         Reply::TimeAdvanced { by: debugger.target().now() - from, is_interrupted: job.has_stopped() }
     }
 
@@ -157,6 +162,7 @@ impl Playback {
         if !self.is_running() {
             return Reply::Done;
         }
+
         let budget = self.rate(debugger).map(|rate| elapsed.saturating_mul(rate));
         if debugger.is_past() || debugger.is_at_end_of_recording() {
             return self.play_history(debugger, budget, should_yield);
@@ -189,6 +195,7 @@ impl Playback {
                 return self.pause_at_breakpoint(debugger);
             }
         }
+
         Reply::Done
     }
 
@@ -208,11 +215,13 @@ impl Playback {
                 StepOutcome::Idle if debugger.target().next_timeout().is_none() => break,
                 StepOutcome::Idle => debugger.apply_checked(Operation::NextTimeout),
             };
+
             if is_stopped {
                 return self.pause_at_breakpoint(debugger);
             }
             self.pause_at_outcome(debugger);
         }
+
         Reply::Done
     }
 
@@ -233,6 +242,7 @@ impl Playback {
         mut should_yield: impl FnMut() -> bool,
     ) -> Reply {
         self.credit = self.credit.saturating_add(budget.unwrap_or_default());
+
         let mut reply = Reply::Done;
         while self.is_running() && !should_yield() {
             let Some(entry) = debugger.next_entry() else { break };
@@ -243,6 +253,7 @@ impl Playback {
                 let Some(credit) = self.credit.checked_sub(duration) else { break };
                 self.credit = credit;
             }
+
             match debugger.step(StepSize::Operation) {
                 StepOutcome::Idle => break,
                 StepOutcome::Stopped => reply = self.pause_at_breakpoint(debugger),
@@ -250,6 +261,7 @@ impl Playback {
             }
             self.pause_at_outcome(debugger);
         }
+
         self.next_cycle_at = debugger.target().now();
         if self.is_running() && debugger.is_at_end_of_recording() {
             self.pause();

@@ -42,11 +42,13 @@ fn apply(
     if outcome == EditOutcome::Unchanged {
         return Ok((Reply::Edited { outcome, new_branch: None }, None));
     }
+
     debugger.clear_stop();
     debugger.begin_branch();
     if let OperationResult::Edited(result) = debugger.apply(Operation::Edit(edit)) {
         outcome = result?;
     }
+
     let pod = candidates.affected_pod(debugger.target().scheduler());
     let retried = pod.clone().map(|pod| {
         let result = retry(debugger, &pod);
@@ -60,12 +62,14 @@ fn retry(debugger: &mut Debugger, key: &NamespacedName) -> RetryResult {
     if debugger.target().scheduler().is_in_cycle() {
         debugger.apply(Operation::StepCycle);
     }
+
     let n_overtaken = n_queued_before(debugger.target().scheduler(), key);
     match debugger.step_pod(key, StepSize::Cycle) {
         Ok(StepOutcome::Stopped) => return RetryResult::AtBreakpoint,
         Ok(StepOutcome::Idle | StepOutcome::Moved) | Err(CannotStep::Scheduled { .. }) => {}
         Err(error) => return RetryResult::NotAttempted(error),
     }
+
     let scheduler = debugger.target().scheduler();
     let Some(pod) = scheduler.objects().pods.get(key) else {
         return RetryResult::NotAttempted(CannotStep::NotFound(key.clone()));

@@ -187,11 +187,13 @@ impl Guard {
             );
             return Err(Denial::Unauthorized);
         };
+
         if (self.is_always_allowed(path) && path != RECORDING_PATH)
             || user.groups.iter().any(|group| group == "system:masters")
         {
             return Ok(user.name);
         }
+
         let verb = method.to_ascii_lowercase();
         match self.authorize(&user, &verb, path).await {
             Ok((true, _)) => Ok(user.name),
@@ -230,11 +232,13 @@ impl Guard {
                 }
             }
         }
+
         let anonymous = || Ok((!is_rejected).then(User::anonymous));
         let authorization = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
         let Some(token) = authorization.and_then(bearer_token) else { return anonymous() };
         // Without a TokenReview client, the token is ignored.
         let Some(client) = self.options.token_review_client.clone() else { return anonymous() };
+
         if let Some(user) = cached(&self.users, token) {
             return Ok(user);
         }
@@ -248,10 +252,12 @@ impl Guard {
         let Some(client) = self.options.access_review_client.clone() else {
             return Ok((false, String::new()));
         };
+
         let key = format!("{user:?} {verb} {path}");
         if let Some(verdict) = cached(&self.verdicts, &key) {
             return Ok(verdict);
         }
+
         let review = SubjectAccessReview {
             spec: SubjectAccessReviewSpec {
                 user: Some(user.name.clone()),
@@ -266,10 +272,12 @@ impl Guard {
             },
             ..SubjectAccessReview::default()
         };
+
         let reviews: Api<SubjectAccessReview> = Api::all(client);
         let params = PostParams::default();
         let status = self.reviews.run(reviews.create(&params, &review)).await?.status.unwrap_or_default();
         let verdict = (status.allowed, status.reason.unwrap_or_default());
+
         let CacheTtls { authorized, unauthorized, .. } = self.options.cache_ttls;
         store(&self.verdicts, key, verdict.clone(), if status.allowed { authorized } else { unauthorized });
         Ok(verdict)

@@ -177,7 +177,8 @@ impl Authorities {
     /// # Errors
     /// Returns an error if a file cannot be read or contains no CA certificate.
     pub fn new(options: AuthorityOptions) -> Result<Self, AuthorityError> {
-        let (clients, proxies) = (CurrentBundle(RwLock::default()), CurrentBundle(RwLock::default()));
+        let clients = CurrentBundle(RwLock::default());
+        let proxies = CurrentBundle(RwLock::default());
         let in_flag = |flag| move |error| AuthorityError::Flag(flag, Box::new(error));
         if let Some(path) = &options.client_ca {
             clients.load(path, ()).map_err(in_flag("--client-ca-file"))?;
@@ -212,12 +213,14 @@ impl Authorities {
         if proxies.verifier.verify_client_cert(leaf, intermediates, UnixTime::now()).is_err() {
             return AuthResult::Rejected;
         }
+
         let allowed = &proxies.settings.allowed_names;
         if !allowed.is_empty()
             && !User::from_certificate(leaf).is_some_and(|proxy| allowed.contains(&proxy.name))
         {
             return AuthResult::Rejected;
         }
+
         user_from_headers(&proxies.settings, headers).map_or(AuthResult::NoOpinion, AuthResult::Authenticated)
     }
 
@@ -256,25 +259,30 @@ impl Authorities {
         };
         let needs_config_map = self.needs_config_map();
         let cluster = async {
-            match client.filter(|_| needs_config_map) {
+            if !needs_config_map {
+                return;
+            }
+            match client {
                 Some(client) => self.watch_config_map(client, registry).await,
-                None if needs_config_map => tracing::warn!(
+                None => tracing::warn!(
                     "No authentication-kubeconfig provided in order to lookup {CONFIG_MAP} in kube-system, so its client CA configuration is not used"
                 ),
-                None => {}
             }
         };
+
         tokio::join!(client_ca, proxy_ca, cluster);
     }
 
     async fn watch_config_map(&self, client: Client, registry: &Arc<Registry>) {
         let bundles = WorkQueue::new(registry, "DynamicConfigMapCABundle-client-ca");
         let headers = WorkQueue::new(registry, "RequestHeaderAuthRequestController");
+
         let maps: Api<ConfigMap> = Api::namespaced(client, "kube-system");
         let config = watcher::Config::default().fields(&format!("metadata.name={CONFIG_MAP}"));
         let mut events = std::pin::pin!(watcher::watcher(maps, config).default_backoff());
         let mut resync = tokio::time::interval(RESYNC_INTERVAL);
         resync.reset();
+
         let mut config_map: Option<ConfigMap> = None;
         let mut logged_errors: Vec<String> = Vec::new();
         loop {
@@ -285,6 +293,7 @@ impl Authorities {
                 },
                 _ = resync.tick() => Ok(Event::InitDone),
             };
+
             match event {
                 Ok(Event::Init) => {
                     config_map = None;
@@ -300,13 +309,7 @@ impl Authorities {
                 Err(error) => {
                     let error = describe_error(&error);
                     if logged_errors != [error.as_str()] {
-                        let fix = ShellCommand::kubectl("create")
-                            .object("rolebinding", "ROLEBINDING_NAME")
-                            .namespace("kube-system")
-                            .flag("--role", "extension-apiserver-authentication-reader")
-                            .flag("--serviceaccount", "YOUR_NS:YOUR_SA")
-                            .line(&ConnectionFlags::default())
-                            .unwrap_or_else(|error| error.to_string());
+                        let fix = role_binding_command();
                         tracing::warn!(
                             err = error,
                             "Unable to get configmap/{CONFIG_MAP} in kube-system. Usually fixed by '{fix}'"
@@ -316,6 +319,7 @@ impl Authorities {
                     continue;
                 }
             }
+
             let data = config_map.as_ref().and_then(|map| map.data.as_ref());
             let mut errors = Vec::new();
             for result in self.load_config_map(data, &bundles, &headers) {
@@ -325,6 +329,7 @@ impl Authorities {
                     Err(error) => errors.push(error.to_string()),
                 }
             }
+
             for error in errors.iter().filter(|error| !logged_errors.contains(error)) {
                 tracing::warn!(err = error, "Some client certificates are not accepted");
             }
@@ -346,6 +351,7 @@ impl Authorities {
             None => Ok(Vec::new()),
             Some(text) => serde_json::from_str(text).map_err(|error| AuthorityError::InvalidList(key, error)),
         };
+
         let mut results = Vec::new();
         if self.options.client_ca.is_none() {
             results.push(bundles.run(|| Ok(self.clients.set(pem("client-ca-file")?, ())?)));
@@ -364,6 +370,7 @@ impl Authorities {
                 bundles.run(|| Ok(self.proxies.set(pem("requestheader-client-ca-file")?, headers)?))
             }));
         }
+
         results
     }
 }
@@ -381,8 +388,10 @@ fn user_from_headers(names: &ProxyHeaders, headers: &HeaderMap) -> Option<User> 
             (!value.is_empty()).then(|| value.to_owned())
         })
     };
+
     let name = first(&names.user)?;
     let groups = names.group.iter().flat_map(|name| values(name)).map(ToOwned::to_owned).collect();
+
     let mut extra: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for prefix in names.extra_prefix.iter().map(|prefix| prefix.to_ascii_lowercase()) {
         for header in headers.keys() {
@@ -391,7 +400,19 @@ fn user_from_headers(names: &ProxyHeaders, headers: &HeaderMap) -> Option<User> 
             extra.entry(unescaped(key)).or_default().extend(values.map(ToOwned::to_owned));
         }
     }
+
     Some(User { name, uid: first(&names.uid).unwrap_or_default(), groups, extra })
+}
+
+/// The command that grants read access to the ConfigMap, with placeholders for the names.
+fn role_binding_command() -> String {
+    ShellCommand::kubectl("create")
+        .object("rolebinding", "ROLEBINDING_NAME")
+        .namespace("kube-system")
+        .flag("--role", "extension-apiserver-authentication-reader")
+        .flag("--serviceaccount", "YOUR_NS:YOUR_SA")
+        .line(&ConnectionFlags::default())
+        .unwrap_or_else(|error| error.to_string())
 }
 
 /// Percent-decodes the key of a user extra. A key that is not validly encoded is returned unchanged.

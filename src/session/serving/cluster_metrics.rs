@@ -118,8 +118,12 @@ impl ClusterMetrics {
         }
         write(&mut text, filter, &PARTIAL, [(vec![], f64::from(sample.is_partial))], sum);
         write(&mut text, filter, &STALE, [(vec![], f64::from(sample.is_stale))], sum);
-        let is_needed = !filter.is_disabled(&PENDING) || !filter.is_disabled(&OLDEST);
-        let Some((scheduler, inventory)) = sample.cluster.filter(|_| is_needed) else { return text };
+
+        if filter.is_disabled(&PENDING) && filter.is_disabled(&OLDEST) {
+            return text;
+        }
+        let Some((scheduler, inventory)) = sample.cluster else { return text };
+
         let mut pending = self.pending.subscribe();
         if self.start_diagnosis(scheduler, inventory, sample.at) {
             // After the timeout, the previous diagnosis is served with its age.
@@ -130,6 +134,7 @@ impl ClusterMetrics {
             write(&mut text, filter, &DIAGNOSIS_AGE, [(vec![], age)], sum);
             text.push_str(series);
         }
+
         text
     }
 
@@ -137,7 +142,8 @@ impl ClusterMetrics {
     fn start_diagnosis(&self, scheduler: Scheduler, inventory: Inventory, at: Time) -> bool {
         let idle = Arc::clone(&self.not_before).try_lock_owned().ok();
         let Some(mut not_before) = idle.filter(|it| **it <= Instant::now()) else { return false };
-        let (filter, pending) = (self.filter.clone(), self.pending.clone());
+        let filter = self.filter.clone();
+        let pending = self.pending.clone();
         let spawned = std::thread::Builder::new().name("diagnosis".to_owned()).spawn(move || {
             let start = Instant::now();
             pending.send_replace(Some((at, diagnose(&scheduler, inventory, at, &filter))));
@@ -154,6 +160,7 @@ fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &Metr
     if pods.is_empty() {
         return String::new();
     }
+
     let job = JobHandle::with_time_limit(Some(DIAGNOSIS_TIME_LIMIT));
     let diagnoser = Diagnoser::new(ClusterSnapshot::new(scheduler, inventory, at));
     let report = diagnoser.pending_in(&job).unwrap_or_else(|error| {
@@ -163,6 +170,7 @@ fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &Metr
     let diagnosed = report.groups.iter().flat_map(|group| &group.pods);
     let causes: BTreeMap<&NamespacedName, &str> =
         diagnosed.map(|pod| (&pod.key, pod.reason.code())).collect();
+
     let named = largest_namespaces(&pods);
     let mut counts = Vec::new();
     let mut ages = Vec::new();
@@ -173,6 +181,7 @@ fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &Metr
         counts.push((vec![cause, namespace], 1.0));
         ages.push((vec![cause, namespace], age.as_secs_f64()));
     }
+
     let mut text = String::new();
     write(&mut text, filter, &OLDEST, ages, f64::max);
     write(&mut text, filter, &PENDING, counts, sum);

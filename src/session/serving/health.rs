@@ -116,10 +116,12 @@ impl Health {
         if !["healthz", "livez", "readyz"].contains(&endpoint) {
             return None;
         }
+
         let checks = self.checks(endpoint);
         let Some(name) = check.filter(|name| !name.is_empty()) else {
             return Some(self.run_all(endpoint, &checks, query));
         };
+
         let check = checks.into_iter().find(|check| check.name() == name)?;
         Some(match self.run(endpoint, check) {
             Ok(()) => (200, "ok".to_owned()),
@@ -132,6 +134,7 @@ impl Health {
         let is_verbose = parameters().any(|(name, _)| name == "verbose");
         let mut excluded: Vec<&str> =
             parameters().filter(|(name, _)| *name == "exclude").map(|(_, value)| value).collect();
+
         let mut text = String::new();
         let mut failed = Vec::new();
         for check in checks {
@@ -150,11 +153,13 @@ impl Health {
                 }
             }
         }
+
         if !excluded.is_empty() {
             let names: Vec<String> = excluded.iter().map(|name| format!("{name:?}")).collect();
             let names = names.join(",");
             text.push_str(&format!("warn: some health checks cannot be excluded: no matches for {names}\n"));
         }
+
         if !failed.is_empty() {
             tracing::info!(v = 2, checks = failed.join(","), "{endpoint} check failed");
             return (500, format!("{text}{endpoint} check failed\n"));

@@ -67,7 +67,8 @@ pub async fn serve(
     endpoints: Arc<Endpoints>,
 ) {
     let handler = move |request: Request<RequestBody>, context: RequestContext| {
-        let (guard, endpoints) = (Arc::clone(&guard), Arc::clone(&endpoints));
+        let guard = Arc::clone(&guard);
+        let endpoints = Arc::clone(&endpoints);
         // No endpoint reads a body.
         let request = request.map(drop);
         async move { handle(&context, &guard, &endpoints, &request).await }
@@ -136,10 +137,12 @@ async fn handle(
             return deny(&denial);
         }
     };
+
     let query = request.uri().query().unwrap_or_default();
     if let Some((status, text)) = endpoints.health.respond(path, query) {
         return respond(status, PLAIN, text);
     }
+
     context.mark_authorized();
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
         return respond(405, PLAIN, "Method Not Allowed\n".to_owned());
@@ -210,7 +213,8 @@ impl Endpoints {
             let is_leading = engine.control().is_armed();
             if is_leading { pods.values().cloned().collect() } else { Vec::new() }
         });
-        let (pods, requests) = (pods.await?, self.requests);
+        let pods = pods.await?;
+        let requests = self.requests;
         tokio::task::spawn_blocking(move || scrape::resources_text(&pods, requests)).await.ok()
     }
 

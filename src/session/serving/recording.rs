@@ -50,6 +50,7 @@ pub(super) fn body(
         tracing::warn!(user, %address, err = %RequestError::Query, "Refused a recording");
         return Err(RequestError::Query);
     };
+
     let mut download = Download::start(flight, since, user, address.to_string())?;
     let frames = futures::stream::poll_fn(move |context| {
         download.poll_chunk(context).map(|chunk| Some(Ok(Frame::data(Bytes::from(chunk?.ok()?)))))

@@ -47,6 +47,7 @@ impl ZPages {
             "/flagz" if self.gates.is_enabled(Gate::ComponentFlagz) => ("Flagz", self.flags()),
             _ => return None,
         };
+
         Some(match negotiate(accept, kind) {
             None => Err(PageError::NotAcceptable),
             Some(Format::Text) => Ok(Page {
@@ -60,6 +61,7 @@ impl ZPages {
                 for (name, value) in fields {
                     object[name] = value;
                 }
+
                 let body = match media_type {
                     "application/yaml" => yaml_documents([object]).map_err(|_| PageError::Yaml),
                     _ => Ok(format!("{object:#}")),
@@ -76,8 +78,10 @@ impl ZPages {
             [version, version.without_patch()].map(|it| it.to_string().trim_start_matches('v').to_owned());
         let mut paths = vec!["/configz", "/flagz", "/healthz", "/livez", "/metrics", "/readyz"];
         paths.retain(|path| *path != "/flagz" || self.gates.is_enabled(Gate::ComponentFlagz));
+
         let up = now.saturating_since(self.started).as_secs();
         let started = Timestamp::from_nanosecond(self.started.as_nanos().into()).unwrap_or_default();
+
         let text = format!(
             "\nStarted: {}\nUp: {} hr {:02} min {:02} sec\nBinary version: {binary}\nEmulation version: {emulation}\n\
              Paths: {}\n",
@@ -87,6 +91,7 @@ impl ZPages {
             up % 60,
             paths.join(" "),
         );
+
         let fields = vec![
             ("startTime", self.started.to_rfc3339().into()),
             ("uptimeSeconds", up.into()),
@@ -115,6 +120,7 @@ fn negotiate<'a>(accept: &'a str, kind: &str) -> Option<Format<'a>> {
         let media_type = parts.next()?;
         let parameters: BTreeMap<&str, &str> = parts.filter_map(|part| part.split_once('=')).collect();
         let get = |name| parameters.get(name).copied();
+
         let format = match (media_type, get("v")) {
             ("" | "*/*" | "text/*" | "text/plain", _) => Format::Text,
             ("application/json" | "application/yaml", Some(version @ ("v1alpha1" | "v1beta1")))
@@ -126,5 +132,6 @@ fn negotiate<'a>(accept: &'a str, kind: &str) -> Option<Format<'a>> {
         };
         Some((get("q").and_then(|quality| quality.parse().ok()).unwrap_or(1.0_f32), format))
     };
+
     accept.split(',').filter_map(candidate).min_by(|(a, _), (b, _)| b.total_cmp(a)).map(|(_, format)| format)
 }
