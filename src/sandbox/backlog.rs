@@ -32,6 +32,7 @@ pub fn schedule_ahead(
     let pending = start.api().objects().pods.unassigned().iter();
     let mut pods: Vec<_> = pending.filter(|(_, pod)| is_self_contained(pod) && !is_related(pod)).collect();
     pods.sort_by_key(|(_, pod)| Reverse(pod.priority()));
+
     let mut sandbox = start.clone();
     for (key, pod) in &pods {
         if sandbox.scheduler().unschedulable_plugins(pod.uid()).is_none() && sandbox.pop(key) {
@@ -42,6 +43,7 @@ pub fn schedule_ahead(
             return Ok(None);
         }
     }
+
     let mut dormant = std::mem::take(&mut sandbox.dormant_pods.pods);
     for (key, _) in &pods {
         let Some(pod) = sandbox.api().objects().pods.get(*key).cloned() else { continue };
@@ -51,6 +53,7 @@ pub fn schedule_ahead(
             dormant.insert(pod.key(), pod);
         }
     }
+
     for (key, original) in pods {
         if sandbox.api().objects().pods.get(key).is_some_and(|pod| closed.contains(&pod.spec.node_name)) {
             sandbox.change(|api, _| {
@@ -59,6 +62,7 @@ pub fn schedule_ahead(
             });
         }
     }
+
     sandbox.scheduler_mut().clear_event_logs();
     sandbox.dormant_pods = DormantPods { pods: dormant, closed: Arc::new(closed.clone()) };
     Ok(Some(sandbox))

@@ -22,7 +22,11 @@ pub fn declared_spec(workload: WorkloadRef<'_>) -> PodSpec {
 }
 
 fn is_injected(toleration: &Toleration, is_daemon_set: bool) -> bool {
-    let condition = toleration.key.strip_prefix(CONDITION_TAINTS).filter(|_| toleration.operator == "Exists");
+    if toleration.operator != "Exists" {
+        return false;
+    }
+
+    let condition = toleration.key.strip_prefix(CONDITION_TAINTS);
     match (condition, toleration.effect.as_str(), toleration.toleration_seconds) {
         (Some("not-ready" | "unreachable"), "NoExecute", Some(DEFAULT_TOLERATION_SECONDS)) => true,
         (Some("not-ready" | "unreachable"), "NoExecute", None)
@@ -49,9 +53,11 @@ pub fn unmerge_label_keys(spec: &mut PodSpec) {
             selector.match_expressions.retain(|expression| keys.iter().all(|key| **key != *expression.key));
         }
     };
+
     for constraint in &mut spec.topology_spread_constraints {
         unmerge(&mut constraint.label_selector, &constraint.match_label_keys);
     }
+
     let Some(affinity) = spec.affinity.as_mut() else { return };
     for terms in [&mut affinity.pod_affinity, &mut affinity.pod_anti_affinity].into_iter().flatten() {
         let preferred = terms.preferred.iter_mut().map(|weighted| &mut weighted.pod_affinity_term);

@@ -169,7 +169,8 @@ impl JobHandle {
         state.done = done;
         if let Some(job) = state.current.as_mut().filter(|job| Instant::now() >= job.next_report) {
             (job.next_report, job.is_reported) = (Instant::now() + REPORT_INTERVAL, true);
-            let (done, total) = (done as u64, total as u64);
+            let done = done as u64;
+            let total = total as u64;
             let progress = JobProgress { number: job.number, label: job.label.clone(), done, total };
             state.listeners.iter().for_each(|listener| listener(Some(progress.clone())));
         }

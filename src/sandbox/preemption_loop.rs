@@ -47,8 +47,8 @@ impl PreemptionCounter {
             return Ok(());
         }
         let Some(pod) = scheduler.last_preemptor() else { return Ok(()) };
-        let (preemptions, n_victims) =
-            (self.by_pod.entry(pod.clone()).or_default(), scheduler.counts().preempted);
+        let preemptions = self.by_pod.entry(pod.clone()).or_default();
+        let n_victims = scheduler.counts().preempted;
         preemptions.count += u32::from(n_victims != preemptions.n_victims);
         preemptions.n_victims = n_victims;
         if preemptions.count < MAX_PREEMPTIONS { Ok(()) } else { Err(PreemptionLoop { pod: pod.clone() }) }

@@ -151,6 +151,7 @@ fn run_steps(
     let mut n_idle = 0;
     let mut has_waited_for_faults = false;
     let horizon = sandbox.now() + CRON_JOB_HORIZON;
+
     let mut should_continue = true;
     let mut apply = |sandbox: &mut Sandbox, step: RunStep| {
         let has_moved = sandbox.capture_events(|sandbox| match step {
@@ -164,12 +165,14 @@ fn run_steps(
         should_continue = should_continue && observer(sandbox, step) && sandbox.api().quota.check().is_ok();
         should_continue && has_moved
     };
+
     loop {
         let can_step = sandbox.can_step();
         let has_stepped = can_step && apply(sandbox, RunStep::Cycle);
         if can_step && !has_stepped {
             return false;
         }
+
         let has_scenario_work = sandbox.scenario().is_some_and(Scenario::has_pending_work);
         let progress = ProgressCounters::new(sandbox);
         if progress != last || has_scenario_work {
@@ -179,13 +182,15 @@ fn run_steps(
         } else if has_stepped {
             n_idle += 1;
         }
+
         if n_idle > 2 * sandbox.scheduler().n_pending() + 2 {
             // Further attempts are pointless until a pod is evicted or gone, however long that takes.
             // Delayed calls and events are awaited only once, because every further attempt may add some.
-            let delayed = sandbox.faults.last_timeout().filter(|_| !has_waited_for_faults);
+            let delayed = if has_waited_for_faults { None } else { sandbox.faults.last_timeout() };
             has_waited_for_faults |= delayed.is_some();
             let departures = [sandbox.api().next_timeout(), sandbox.controllers.next_eviction()];
             let Some(at) = delayed.or_else(|| departures.into_iter().flatten().min()) else { return true };
+
             let to = at.max(sandbox.now() + TICK);
             if !apply(sandbox, RunStep::TimeTo(to)) {
                 return false;
@@ -193,6 +198,7 @@ fn run_steps(
             n_idle = 0;
             continue;
         }
+
         let to = if has_stepped {
             if cycle_time.is_zero() && !has_scenario_work {
                 continue;
@@ -207,6 +213,7 @@ fn run_steps(
             let Some((at, _)) = sandbox.next_timeout() else { return true };
             at
         };
+
         while sandbox.next_timeout().is_some_and(|(at, _)| at <= to) {
             if !apply(sandbox, RunStep::Timeout) {
                 return false;
@@ -228,9 +235,10 @@ fn summary(sandbox: &Sandbox, before: &PodTable) -> RunSummary {
     let changes: Vec<_> = sandbox.api().objects().pods.changes_since(before).collect();
     let created = changes.iter().filter(|change| change.old.is_none());
     pending.extend(created.filter_map(|change| Some((change.key, change.new?.uid()))));
+    let results = pending.iter().map(|(key, uid)| pod_result(sandbox, key, uid)).collect();
+
     // With the optional controllers or a scenario, pods are deleted for many reasons.
     let is_dynamic = sandbox.controllers.has_manager() || sandbox.scenario().is_some();
-    let results = pending.iter().map(|(key, uid)| pod_result(sandbox, key, uid)).collect();
     // Otherwise only the scheduler deletes pods, apart from those that were already terminating.
     let evicted = changes
         .iter()
@@ -239,6 +247,7 @@ fn summary(sandbox: &Sandbox, before: &PodTable) -> RunSummary {
         .filter(|(old, new)| new.is_none_or(|new| new.uid() != old.uid()))
         .map(|(old, _)| old.key())
         .collect();
+
     RunSummary {
         pods: results,
         evicted,
@@ -264,6 +273,7 @@ pub fn pod_result(sandbox: &Sandbox, key: &NamespacedName, uid: &Uid) -> PodResu
             owner: None,
         };
     };
+
     let node = Some(&pod.spec.node_name).filter(|name| !name.is_empty()).cloned();
     let gate = scheduler.gating_plugin(uid);
     let (state, message) = if node.is_some() {
@@ -276,6 +286,7 @@ pub fn pod_result(sandbox: &Sandbox, key: &NamespacedName, uid: &Uid) -> PodResu
     } else {
         (PodState::Pending, scheduler.last_message(uid).map(ToString::to_string).unwrap_or_default())
     };
+
     let nominated_node = Some(&pod.status.nominated_node_name).filter(|name| !name.is_empty()).cloned();
     let owner = sandbox.workloads().owners(pod).pop().map(|owner| {
         let (kind, name) = match owner {

@@ -120,7 +120,8 @@ mod tests {
             load.sort();
             load
         };
-        let (one, other) = (node(&api, "b-1"), node(&api, "b-2"));
+        let one = node(&api, "b-1");
+        let other = node(&api, "b-2");
         assert_eq!((one.status, one.spec), (other.status, other.spec));
         assert_eq!(load("b-1"), load("b-2"));
     }

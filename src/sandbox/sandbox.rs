@@ -140,10 +140,12 @@ impl Sandbox {
         let scheduler = Scheduler::new(profiles, options)?;
         api.take_events();
         api.start_pods_after_existing(start);
+
         let mut objects = api.objects().clone();
         let pods = std::mem::take(&mut objects.pods);
         let mut sandbox =
             Self { input_log: log.map(SharedInputLog::new), ..Self::from_parts(scheduler, api, start) };
+
         for object in objects.iter() {
             sandbox.handle(Input::Added(object));
         }
@@ -158,6 +160,7 @@ impl Sandbox {
             sandbox.now += TICK;
             sandbox.handle(Input::Added(Object::Pod(Arc::clone(pod))));
         }
+
         sandbox.settle();
         sandbox.scheduler.prepare_snapshot();
         Ok(sandbox)
@@ -217,7 +220,8 @@ impl Sandbox {
         options: SchedulerOptions,
     ) -> Result<Self, SchedulerError> {
         let started = Self::new(profiles, options, self.api.clone(), self.now)?;
-        let (controllers, manifest_namespace) = (self.controllers.clone(), self.manifest_namespace.clone());
+        let controllers = self.controllers.clone();
+        let manifest_namespace = self.manifest_namespace.clone();
         Ok(Self { start: self.start, controllers, manifest_namespace, ..started }.with_input_of(self))
     }
 
@@ -779,10 +783,12 @@ impl Sandbox {
             {
                 continue;
             }
+
             if let Some(effect) = self.faults.pop_call(self.now) {
                 self.execute_effect(effect);
                 continue;
             }
+
             match self.effects.pop_front() {
                 Some(effect) => {
                     if let Some(effect) = self.faults.pass_call(effect, self.now) {
@@ -810,6 +816,7 @@ impl Sandbox {
         while let Some(event) = self.faults.pop_event(self.now) {
             self.deliver_to_scheduler(event);
         }
+
         let events = self.api.take_events();
         for event in &events {
             self.controllers.observe(event, &mut self.api, self.now);
@@ -818,6 +825,7 @@ impl Sandbox {
             }
             self.change_feed.push(|| FeedEntry::Object(event.clone()));
         }
+
         for event in self.held_pods.hold(events, self.api.variation().order) {
             self.send_to_scheduler(event);
         }
@@ -849,6 +857,7 @@ impl Sandbox {
         {
             return self.handle(result);
         }
+
         let id = effect.id;
         let retries_binds = self.scheduler.gates().has(schedscope_scheduler::config::Behavior::BindRetry);
         if let Some(failed) = self.faults.fail_call(&effect, self.now, retries_binds) {
@@ -858,6 +867,7 @@ impl Sandbox {
                 _ => Input::EffectDone { id, result: Err(failure) },
             });
         }
+
         let result = match effect.kind {
             EffectKind::Event(event) => return self.change_feed.push(|| FeedEntry::Event(event)),
             EffectKind::CallExtender(call) => {
@@ -881,6 +891,7 @@ impl Sandbox {
                 self.api.evict_pod(&pod, &uid, self.now)
             }
         };
+
         // Deliver the watch event before the call's response, as often happens in a real cluster.
         self.deliver_events();
         self.handle(Input::EffectDone { id, result: result.map_err(ApiFailure::from) });

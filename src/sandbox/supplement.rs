@@ -66,6 +66,7 @@ impl Supplement {
             };
             watched.is_none_or(|now| now.uid != it.metadata.uid || now.generation > it.metadata.generation)
         };
+
         let mut outdated: BTreeSet<&str> = BTreeSet::new();
         for object in &self.workloads {
             if let ControllerObject::Workload(workload) = object
@@ -75,6 +76,7 @@ impl Supplement {
                 outdated.extend(workload.metadata.controller().map(|owner| &*owner.uid));
             }
         }
+
         self.workloads.iter().filter(|it| !outdated.contains(&*it.metadata().uid)).cloned().collect()
     }
 

@@ -57,6 +57,7 @@ impl Variation {
             new(3, false, false, true),
             new(3, true, false, true),
         ];
+
         let n_repeats = if n_cycles > MAX_CYCLES_FOR_REPEATS {
             0
         } else if n_cycles > MAX_CYCLES_FOR_ALL_RUNS {
@@ -122,7 +123,9 @@ impl HeldPods {
         if order == Permutation::default() {
             return events;
         }
-        let (mut new, mut due) = (Vec::new(), Vec::new());
+
+        let mut new = Vec::new();
+        let mut due = Vec::new();
         for event in events {
             match event {
                 WatchEvent::Added(Object::Pod(pod)) if !pod.is_assigned() => {
@@ -137,6 +140,7 @@ impl HeldPods {
                 }
             }
         }
+
         // The evictions that caused them were permuted too, and a second reversal would undo the first.
         new.sort();
         order.apply(&mut new);

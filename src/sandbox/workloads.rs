@@ -73,7 +73,9 @@ impl<'a> Workloads<'a> {
     pub fn owners(self, pod: &'a Pod) -> Vec<Owner<'a>> {
         let mut owners = Vec::new();
         let mut metadata = &pod.metadata;
-        while let Some(reference) = metadata.controller().filter(|_| owners.len() < MAX_OWNERS) {
+        while owners.len() < MAX_OWNERS
+            && let Some(reference) = metadata.controller()
+        {
             let Some(managed) = self.store.controller_of(metadata) else {
                 owners.push(Owner::Unknown(reference));
                 break;

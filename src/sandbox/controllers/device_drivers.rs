@@ -117,29 +117,12 @@ impl DeviceDrivers {
     pub fn parse(text: &str, limit: ObjectLimit) -> Result<Self, DeviceDriversError> {
         let configs: Vec<RawDriverConfig> =
             serde_saphyr::from_str(text).map_err(|error| DeviceDriversError::Syntax(error.to_string()))?;
+
         let counts =
             configs.iter().flat_map(|config| &config.devices).map(|it| it.count.unwrap_or(1) as usize);
         limit.check(counts.fold(0, usize::saturating_add), || "devices[].count".to_owned())?;
-        let configs = configs.into_iter().enumerate().map(|(i, config)| {
-            let driver = Str::from(config.driver.as_str());
-            if config.driver.is_empty() {
-                return Err(DeviceDriversError::MissingDriver(i));
-            }
-            let selector = config.node_selector.as_ref();
-            let selector = selector.map(|selector| Selector::from_label_selector(Some(selector))).transpose();
-            let selector =
-                selector.map_err(|error| DeviceDriversError::InvalidSelector(i, driver.clone(), error))?;
-            let devices: Vec<Device> = config.devices.iter().flat_map(expand).collect();
-            let mut names: Vec<&Str> = devices.iter().map(|device| &device.name).collect();
-            names.sort_unstable();
-            if names.first().is_some_and(|name| name.is_empty()) {
-                return Err(DeviceDriversError::UnnamedDevice(i, driver));
-            }
-            if let Some([name, _]) = names.array_windows().find(|[one, other]| one == other) {
-                return Err(DeviceDriversError::DuplicateDevice(i, driver, Str::clone(name)));
-            }
-            Ok(DriverConfig { driver, selector, devices })
-        });
+
+        let configs = configs.iter().enumerate().map(|(index, config)| validated(index, config));
         Ok(Self { configs: configs.collect::<Result<_, _>>()?, published: BTreeMap::new() })
     }
 
@@ -148,6 +131,8 @@ impl DeviceDrivers {
         let node = cx.api.objects().node(name).cloned();
         let mut desired = node.map(|node| self.slices_of(&node)).unwrap_or_default();
         let published = self.published.get(name).map(Vec::as_slice).unwrap_or_default();
+
+        // The generation alone is not a change, so the slices are compared at the published one.
         let generation = published.first().map_or(0, |slice| slice.spec.pool.generation);
         for slice in &mut desired {
             slice.spec.pool.generation = generation;
@@ -155,6 +140,7 @@ impl DeviceDrivers {
         if desired == published {
             return;
         }
+
         let is_desired =
             |slice: &&ResourceSlice| desired.iter().any(|new| new.metadata.name == slice.metadata.name);
         let old: Vec<NamespacedName> =
@@ -165,10 +151,12 @@ impl DeviceDrivers {
                 cx.log_event(NAME, "ResourceSlice", &key, EventMessage::progress("Withdrawn", note));
             }
         }
+
         for slice in &mut desired {
             slice.spec.pool.generation = generation + 1;
             publish(cx, name, slice.clone());
         }
+
         if desired.is_empty() {
             self.published.remove(name);
         } else {
@@ -201,6 +189,7 @@ fn slices(node: &Node, driver: &Str, devices: &[&Device]) -> Vec<ResourceSlice> 
     let size = if devices.iter().any(is_advanced) { ADVANCED_DEVICES_PER_SLICE } else { DEVICES_PER_SLICE };
     let chunks = devices.chunks(size);
     let resource_slice_count = i64::try_from(chunks.len()).unwrap_or(i64::MAX);
+
     chunks
         .enumerate()
         .map(|(number, chunk)| ResourceSlice {
@@ -216,8 +205,35 @@ fn slices(node: &Node, driver: &Str, devices: &[&Device]) -> Vec<ResourceSlice> 
         .collect()
 }
 
+/// Checks the entry at `index` of the file, and expands its devices.
+fn validated(index: usize, config: &RawDriverConfig) -> Result<DriverConfig, DeviceDriversError> {
+    let driver = Str::from(config.driver.as_str());
+    if config.driver.is_empty() {
+        return Err(DeviceDriversError::MissingDriver(index));
+    }
+
+    let selector = config.node_selector.as_ref();
+    let selector = selector.map(|selector| Selector::from_label_selector(Some(selector))).transpose();
+    let selector =
+        selector.map_err(|error| DeviceDriversError::InvalidSelector(index, driver.clone(), error))?;
+
+    let devices: Vec<Device> = config.devices.iter().flat_map(expand).collect();
+    // Sorting puts an empty name first, and duplicates next to each other.
+    let mut names: Vec<&Str> = devices.iter().map(|device| &device.name).collect();
+    names.sort_unstable();
+    if names.first().is_some_and(|name| name.is_empty()) {
+        return Err(DeviceDriversError::UnnamedDevice(index, driver));
+    }
+    if let Some([name, _]) = names.array_windows().find(|[one, other]| one == other) {
+        return Err(DeviceDriversError::DuplicateDevice(index, driver, Str::clone(name)));
+    }
+
+    Ok(DriverConfig { driver, selector, devices })
+}
+
 fn publish(cx: &mut ControllerContext<'_>, node: &Str, slice: ResourceSlice) {
-    let (key, n_devices) = (slice.metadata.key(), slice.spec.devices.len());
+    let key = slice.metadata.key();
+    let n_devices = slice.spec.devices.len();
     let event = match cx.api.apply(slice.into(), cx.now) {
         Ok(_) => EventMessage::progress("Published", format!("publishes {n_devices} devices of node {node}")),
         Err(error) => EventMessage::warning("Failed", error.to_string()),

@@ -63,13 +63,15 @@ impl Controller for Drainer {
                 cx.queue.insert(Item::Drains);
             }
         }
+
         // kubectl goes on to the next node when it notices that the last pod is gone.
         if let WatchEvent::Deleted(Object::Pod(pod)) = event
             && let Some(drain) = self.drains.get(&pod.spec.node_name)
             && !drain.next.is_empty()
             && drain.remaining(cx, &pod.spec.node_name).is_empty()
         {
-            let (node, delay) = (pod.spec.node_name.clone(), cx.api.variation().drain_delay());
+            let node = pod.spec.node_name.clone();
+            let delay = cx.api.variation().drain_delay();
             match drain.retry {
                 Retry::Timer => cx.timers.set(Timer::Drain(node), cx.now + delay),
                 Retry::WatchEvent if delay.is_zero() => {}
@@ -132,6 +134,7 @@ impl Drainer {
         is_forced: bool,
     ) -> Result<EditOutcome, EditError> {
         let retry = if cx.has_manager { Retry::Timer } else { Retry::WatchEvent };
+
         let mut selected = Vec::new();
         for node in nodes {
             let mut pods = pods_on(cx.api, node);
@@ -141,30 +144,36 @@ impl Drainer {
             }
             selected.push((node, pods));
         }
+
         for node in nodes {
             kubectl::cordon(cx.api, node)?;
         }
+
         // A prediction makes all of its edits at the start.
         if self.is_idle() && cx.api.prediction.is_none() {
             self.budgets.forget_edited(cx);
         }
 
         // The drains of a prediction stand for one command.
-        match self.drains.values_mut().next().filter(|_| cx.api.prediction.is_some()) {
-            Some(running) => running.next.extend(nodes.iter().cloned()),
-            None => self.start_in_turn(cx, nodes.iter().cloned().collect(), retry),
+        match self.drains.values_mut().next() {
+            Some(running) if cx.api.prediction.is_some() => running.next.extend(nodes.iter().cloned()),
+            _ => self.start_in_turn(cx, nodes.iter().cloned().collect(), retry),
         }
+
         let outcome = |(node, pods): &(&Str, Vec<Arc<Pod>>)| {
             let is_waiting = self.drains.values().any(|drain| drain.next.contains(node));
             if retry == Retry::Timer || is_waiting {
                 return EditOutcome::DrainStarted((*node).clone(), pods.len());
             }
+
             let mut blocked = self.drains.get(*node).map(|it| it.remaining(cx, node)).unwrap_or_default();
             blocked.retain(|pod| !pod.is_terminating());
             let lost = unmanaged(pods).count() - unmanaged(&blocked).count();
-            let (node, blocked) = ((*node).clone(), blocked.len());
+            let node = (*node).clone();
+            let blocked = blocked.len();
             EditOutcome::Drained { node, recreated: pods.len() - blocked - lost, lost, blocked }
         };
+
         let mut outcomes: Vec<EditOutcome> = selected.iter().map(outcome).collect();
         Ok(match outcomes.len() {
             1 => outcomes.remove(0),
@@ -224,6 +233,7 @@ impl Drain {
         let mut pods = self.remaining(cx, node);
         // kubectl evicts all pods at once, so any of them may get a budget's last disruption.
         cx.api.variation().order.apply(&mut pods);
+
         if !is_cordoned || pods.is_empty() {
             if self.retry == Retry::Timer {
                 let (reason, note) = if is_cordoned {
@@ -235,6 +245,7 @@ impl Drain {
             }
             return false;
         }
+
         self.is_blocked = pods.iter().all(|pod| !pod.is_terminating());
         for pod in pods.iter().filter(|pod| !pod.is_terminating()) {
             let result = evict(cx.api, &pod.key(), None, cx.now);
@@ -242,6 +253,7 @@ impl Drain {
             if result.is_ok() {
                 cx.replace_on_deletion(pod);
             }
+
             let event = match (self.retry, result) {
                 (Retry::Timer, Ok(())) => {
                     EventMessage::progress("Evicted", format!("is evicted from {node}"))
@@ -252,6 +264,7 @@ impl Drain {
             cx.log_event(NAME, "Pod", &pod.key(), event);
             cx.queue.insert(Item::Owner(pod.key()));
         }
+
         if self.retry == Retry::Timer {
             cx.timers.set(Timer::Drain(node.clone()), cx.now + RETRY_INTERVAL);
         }

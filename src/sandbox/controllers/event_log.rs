@@ -111,6 +111,7 @@ impl ControllerEventLog {
         if !is_repeatable && previous.next().is_some_and(|last| last.reason == reason && last.note == note) {
             return;
         }
+
         let event =
             ControllerEvent { at, controller, kind, object: object.clone(), is_warning, reason, note };
         self.n_events += 1;

@@ -225,6 +225,7 @@ impl Controllers {
             api.set_has_controllers();
             observe_existing(&mut self.state.context(api, now), &mut resources.controllers());
         }
+
         let new = match self.input.take() {
             Some(input) => workloads::loading::load(
                 &mut self.state.context(api, now),
@@ -233,12 +234,14 @@ impl Controllers {
             ),
             None => Vec::new(),
         };
+
         if self.has_manager() {
             self.start_manager(api, now);
             workloads::simulate_all(&mut self.state.context(api, now));
         } else if self.is_running() {
             new.iter().for_each(|key| workloads::simulate(&mut self.state.context(api, now), key));
         }
+
         self.reconcile(api, now);
     }
 
@@ -461,7 +464,11 @@ impl Controllers {
     /// Handles the preemption of a pod or its deletion by a user, before it is deleted. A prediction replaces it.
     pub(crate) fn on_deleted(&mut self, pod: &NamespacedName, api: &mut SandboxApi, now: Time) {
         let mut cx = self.state.context(api, now);
-        let Some(pod) = cx.pod(pod).filter(|_| cx.api.prediction.is_some()) else { return };
+        if cx.api.prediction.is_none() {
+            return;
+        }
+        let Some(pod) = cx.pod(pod) else { return };
+
         prediction::resume_owner(&mut cx, &pod, &[WorkloadKind::DaemonSet]);
         cx.replace_on_deletion(&pod);
     }

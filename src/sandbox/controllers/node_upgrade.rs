@@ -75,6 +75,7 @@ impl NodeUpgrade {
                 if !kubectl::get_node(cx.api, node)?.spec.unschedulable {
                     return Err(EditError::DrainInterrupted(node.clone()));
                 }
+
                 // Without a surge, the cordoned node is kept until it has been copied.
                 if self.surge > 0 {
                     cluster::remove_node(cx, node)?;
@@ -89,6 +90,7 @@ impl NodeUpgrade {
                 if self.surge == 0 {
                     cluster::remove_node(cx, node)?;
                 }
+
                 self.nodes.pop_front();
                 cx.timers.set(Timer::Upgrade, cx.now + PAUSE);
                 self.stage = Stage::Pause;

@@ -43,6 +43,7 @@ impl Controller for PodClaimController {
         let rejected = cx.api.rejections.affected_by(event).filter(|it| it.workload != it.object);
         let pods = rejected.filter(|it| &*it.workload.kind == "Pod");
         cx.queue.extend(pods.map(|it| Item::PodClaims(it.workload.key.clone())));
+
         if let WatchEvent::Deleted(Object::Pod(pod)) = event {
             cx.settled.release(Kind::Pod, &pod.key());
             for name in pod.spec.volumes.iter().filter(|volume| has(volume, EPHEMERAL)).map(volume_name) {
@@ -51,6 +52,7 @@ impl Controller for PodClaimController {
                 cx.api.rejections.remove(&ObjectRef::new("PersistentVolumeClaim", key));
             }
         }
+
         match (event.object(), matches!(event, WatchEvent::Deleted(_))) {
             (Object::Pod(pod), false) if needs_claims(pod) => _ = cx.queue.insert(Item::PodClaims(pod.key())),
             (Object::Pod(pod), true)
@@ -131,6 +133,7 @@ fn create_volume_claim(cx: &mut ControllerContext<'_>, pod: &Pod, volume: &Volum
         }
         return;
     }
+
     let template = source(volume, EPHEMERAL).and_then(|source| source.get("volumeClaimTemplate")).cloned();
     let template = template.unwrap_or_else(|| Value::Object(serde_json::Map::new()));
     let mut claim = match PersistentVolumeClaim::deserialize(&template) {
@@ -148,6 +151,7 @@ fn create_volume_claim(cx: &mut ControllerContext<'_>, pod: &Pod, volume: &Volum
         owner_references: vec![owner(pod)].into(),
         ..ObjectMeta::default()
     };
+
     let event = match cx.api.create(claim.into(), cx.now) {
         Ok(_) => EventMessage::progress(
             "Created",
@@ -178,6 +182,7 @@ fn create_resource_claims(cx: &mut ControllerContext<'_>, pod: &Pod) -> bool {
             Some(Some(name)) if claim_exists(cx, pod, name) => continue,
             Some(Some(_)) | None => {}
         }
+
         let Some(name) = find_or_create(cx, pod, pod_claim, template) else {
             is_complete = false;
             continue;
@@ -186,6 +191,7 @@ fn create_resource_claims(cx: &mut ControllerContext<'_>, pod: &Pod) -> bool {
         let resource_claim_name = Some(name);
         statuses.push(PodResourceClaimStatus { name: pod_claim.name.clone(), resource_claim_name });
     }
+
     if statuses != pod.status.resource_claim_statuses {
         let mut pod = pod.clone();
         pod.status.resource_claim_statuses = statuses;
@@ -219,6 +225,7 @@ fn find_or_create(
         return Some(claim.metadata.name.to_string());
     }
     drop(claims);
+
     let key = NamespacedName::new(namespace.clone(), template);
     let Some(template) = cx.api.objects().resource_claim_templates.get(&key).cloned() else {
         let note = format!(
@@ -230,6 +237,7 @@ fn find_or_create(
         cx.log_event(RESOURCE_CLAIM, "Pod", &pod.key(), event);
         return None;
     };
+
     let mut annotations = template.spec.metadata.annotations.clone();
     annotations.insert(Str::from(POD_CLAIM_NAME), Str::from(pod_claim.name.as_str()));
     let claim = ResourceClaim {
@@ -244,6 +252,7 @@ fn find_or_create(
         spec: template.spec.spec.clone(),
         ..ResourceClaim::default()
     };
+
     let write = ApiWrite { verb: WriteVerb::Create, object: claim.into() };
     match writes::execute(cx.api, &write, cx.now) {
         Ok(claim) => {
@@ -282,6 +291,7 @@ fn reserve_claims(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         if claim.status.allocation.is_none() || is_reserved {
             continue;
         }
+
         let mut claim = ResourceClaim::clone(claim);
         claim.status.reserved_for.push(ResourceClaimConsumerReference {
             resource: Str::from("pods"),
@@ -300,6 +310,7 @@ fn collect_orphans(cx: &mut ControllerContext<'_>, namespace: &Str, uid: &Uid) {
     let is_orphan = |metadata: &ObjectMeta| {
         metadata.controller().is_some_and(|owner| owner.kind == "Pod" && owner.uid.as_str() == &**uid)
     };
+
     let objects = cx.api.objects();
     let volumes = objects
         .persistent_volume_claims
@@ -312,6 +323,7 @@ fn collect_orphans(cx: &mut ControllerContext<'_>, namespace: &Str, uid: &Uid) {
         .filter(|claim| is_orphan(&claim.metadata))
         .map(|claim| (Kind::ResourceClaim, claim.metadata.key()));
     let orphans: Vec<(Kind, NamespacedName)> = volumes.chain(devices).collect();
+
     for (kind, key) in orphans {
         // The claim was just listed, so it exists.
         if cx.api.delete_object(kind, &key, cx.now).is_ok() {

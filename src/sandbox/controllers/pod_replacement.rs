@@ -67,6 +67,7 @@ impl Controller for PodReplacement {
                 cx.queue.insert(Item::Replacements);
             }
         }
+
         let pod = match event {
             WatchEvent::Modified { new: Object::Pod(pod), .. }
                 if pod.is_terminating() && !is_stateful(pod) =>
@@ -76,6 +77,7 @@ impl Controller for PodReplacement {
             WatchEvent::Deleted(Object::Pod(pod)) => pod,
             _ => return,
         };
+
         if cx.to_replace.remove(pod.uid()) {
             self.due.push(Pod::clone(pod));
             cx.queue.insert(Item::Replacements);
@@ -86,16 +88,19 @@ impl Controller for PodReplacement {
         if !matches!(item, Item::Replacements) || cx.api.halted.controllers {
             return;
         }
+
         if let Some(variation) = cx.api.prediction {
             // Any controller may be the one that gets the rest of a quota.
             self.due.sort_by_key(Pod::key);
             variation.order.apply(&mut self.due);
         }
+
         for old in self.due.drain(..) {
             let name = if is_stateful(&old) { old.metadata.name.clone() } else { free_name(cx.api, &old) };
             let new = recreated_pod(&old, name);
             let key = new.key();
             let controller = controller_reference(&old);
+
             match cx.api.create(new.into(), cx.now) {
                 Ok(_) => {
                     self.replaced.insert(key, old.key());
@@ -110,6 +115,7 @@ impl Controller for PodReplacement {
                             EventMessage::warning("FailedCreate", format!("is not replaced: {error}"));
                         cx.log_event("pod-replacement", "Pod", &old.key(), event);
                     }
+
                     let pods = self.rejected.entry(controller).or_default();
                     cx.api.rejections.insert(rejected_copies(&old, pods.len() + 1, error));
                     pods.push(old);
@@ -137,8 +143,10 @@ pub fn controller_reference(pod: &Pod) -> ObjectRef {
 /// Returns the rejection of `count` copies of a pod.
 pub(crate) fn rejected_copies(pod: &Pod, count: usize, error: ApiError) -> CreateRejection {
     let object = controller_reference(pod);
+
     // A Deployment's ReplicaSets are named after it, with the hash of their template.
-    let hash = pod.metadata.labels.get("pod-template-hash").filter(|_| is_controlled_by(pod, "ReplicaSet"));
+    let hash =
+        if is_controlled_by(pod, "ReplicaSet") { pod.metadata.labels.get("pod-template-hash") } else { None };
     let deployment = hash.and_then(|hash| object.key.name.strip_suffix(&**hash)?.strip_suffix('-'));
     let workload = deployment.map_or_else(
         || object.clone(),
@@ -173,7 +181,8 @@ pub(super) fn own_claims(pod: &Pod) -> impl Iterator<Item = (Str, NamespacedName
 
 /// Returns a new claim with the same requirements.
 pub(super) fn unbound_copy(claim: &PersistentVolumeClaim, name: Str) -> PersistentVolumeClaim {
-    let (namespace, labels) = (claim.metadata.namespace.clone(), claim.metadata.labels.clone());
+    let namespace = claim.metadata.namespace.clone();
+    let labels = claim.metadata.labels.clone();
     let mut spec = claim.spec.clone();
     spec.volume_name = Str::from("");
     let metadata = ObjectMeta { name, namespace, labels, ..ObjectMeta::default() };
@@ -195,6 +204,7 @@ pub fn copy_own_claims(
         let name = format!("{volume}-{}", copy.metadata.name);
         let claim = unbound_copy(claim, name.as_str().into());
         api.create(claim.into(), now)?;
+
         let sources = copy.spec.volumes.iter_mut().filter_map(|it| it.get_mut("persistentVolumeClaim"));
         for source in sources.filter(|source| source["claimName"] == *key.name) {
             source["claimName"] = name.as_str().into();

@@ -50,7 +50,9 @@ impl Controller for PredictionController {
         if !is_enabled(cx) {
             return;
         }
+
         self.crashes.observe(event);
+
         // A StatefulSet may replace a pod with one of another revision, or only after its other pods are ready.
         if let Object::Pod(pod) = event.object()
             && let Some(set) = idle_owner(cx, pod, &[WorkloadKind::StatefulSet])
@@ -59,6 +61,7 @@ impl Controller for PredictionController {
             self.to_resume.insert(set.clone());
             cx.queue.insert(Item::Workload(set));
         }
+
         match event {
             WatchEvent::Modified { old: Object::Node(old), new: Object::Node(new) } => {
                 if is_unreachable(old) {
@@ -126,6 +129,7 @@ impl PredictionController {
     fn start_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         let waited_for = self.waiting.remove(key);
         let Some(pod) = cx.pod(key).filter(|pod| pod.is_assigned()) else { return };
+
         let waits_for = if has_volume_elsewhere(cx.api.objects(), &pod) {
             Some(MULTI_ATTACH)
         } else if self.crashes.contains(&pod) {
@@ -137,13 +141,17 @@ impl PredictionController {
         } else {
             cx.timers.is_set(&Timer::Start(key.clone())).then_some("ContainersNotReady")
         };
-        self.waiting.extend(waits_for.map(|reason| (key.clone(), reason)));
+        if let Some(reason) = waits_for {
+            self.waiting.insert(key.clone(), reason);
+        }
+
         if waits_for != waited_for {
             let (status, reason) = waits_for.map_or(("True", ""), |reason| ("False", reason));
             let mut updated = Pod::clone(&pod);
             set_condition(&mut updated.status, pod_condition("Ready", status, reason, ""), cx.now);
             cx.update_pod(&pod, updated);
         }
+
         resume_owner(cx, &pod, &[WorkloadKind::StatefulSet, WorkloadKind::Deployment]);
     }
 }
@@ -176,7 +184,11 @@ pub(crate) fn restore_node(cx: &mut ControllerContext<'_>, name: &Str) {
 
 /// Evicts each pod of a node when it no longer tolerates the NoExecute taints, which take effect after `delay`.
 pub(crate) fn evict_intolerant(cx: &mut ControllerContext<'_>, name: &Str, delay: Duration) {
-    let Some(node) = cx.api.objects().node(name).cloned().filter(|_| is_enabled(cx)) else { return };
+    if !is_enabled(cx) {
+        return;
+    }
+    let Some(node) = cx.api.objects().node(name).cloned() else { return };
+
     for pod in pods_on(cx.api, name) {
         let stays = is_unreachable(&node) && eviction_outcome(&pod) == EvictionOutcome::NodeBound;
         match toleration_time(&pod, &node).filter(|time| *time <= MAX_TOLERATION && !stays) {

@@ -55,6 +55,7 @@ fn sync_claim(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
     if claim.metadata.deletion_timestamp.is_none() || !is_protected {
         return;
     }
+
     let user = cx.api.objects().pods_in(&key.namespace).find(|pod| pod.is_assigned() && uses(pod, claim));
     let user = user.map(|pod| pod.metadata.name.clone());
     let mut claim = PersistentVolumeClaim::clone(claim);
@@ -63,6 +64,7 @@ fn sync_claim(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         cx.log_event(NAME, "PersistentVolumeClaim", key, EventMessage::normal("Terminating", note));
         return;
     }
+
     claim.metadata.finalizers.retain(|finalizer| **finalizer != *CLAIM_PROTECTION);
     cx.api.store(claim.into());
     let event = EventMessage::progress("Deleted", "is deleted: no pod on a node uses it");

@@ -79,11 +79,13 @@ impl Provisioner {
 
     /// Starts provisioning a volume. Returns false if the claim has no provisioner.
     pub(super) fn start(&mut self, cx: &mut ControllerContext<'_>, claim: &PersistentVolumeClaim) -> bool {
-        let (uid, key) = (&claim.metadata.uid, claim.key());
+        let uid = &claim.metadata.uid;
+        let key = claim.key();
         let node = claim.metadata.annotations.get(SELECTED_NODE).cloned();
         if self.attempts.get(uid) == Some(&node) {
             return true;
         }
+
         let name = claim.class();
         let Some(class) = cx.api.objects().storage_classes.get(&NamespacedName::cluster(name)).cloned()
         else {
@@ -95,10 +97,12 @@ impl Provisioner {
         if *class.provisioner == *NO_PROVISIONER {
             return false;
         }
+
         set_claim_provisioner(cx, claim, &driver_of(&class));
         let due = cx.now.saturating_add(self.attempt_duration(cx, &class));
         self.attempts.insert(uid.clone(), node);
         cx.timers.set(Timer::Provision(uid.clone(), key.clone()), due);
+
         let note = format!("External provisioner is provisioning volume for claim {:?}", key.to_string());
         let event = EventMessage::normal("Provisioning", note).repeatable();
         cx.log_event(NAME, "PersistentVolumeClaim", &key, event);
@@ -125,6 +129,7 @@ impl Provisioner {
     /// Completes the attempt for a claim, with success or failure.
     pub(super) fn complete(&mut self, cx: &mut ControllerContext<'_>, uid: &Uid, key: &NamespacedName) {
         let Some(node) = self.attempts.remove(uid) else { return };
+
         let objects = cx.api.objects();
         let claim = objects.persistent_volume_claims.get(key).cloned();
         let claim = claim.filter(|claim| {
@@ -136,6 +141,7 @@ impl Provisioner {
         let Some(claim) = claim else { return };
         let class = objects.storage_classes.get(&NamespacedName::cluster(claim.class())).cloned();
         let Some(class) = class else { return };
+
         match self.injected_failure(uid, &class).map_or_else(|| provision(cx, &claim, &class), Err) {
             Ok(()) => _ = self.failures.remove(uid),
             Err(error) => self.fail(cx, node, &claim, &class, &error),
@@ -168,18 +174,21 @@ impl Provisioner {
         let n_failed = self.failures.entry(uid.clone()).or_default();
         let backoff = INITIAL_BACKOFF.saturating_mul(1 << (*n_failed).min(16)).min(MAX_BACKOFF);
         *n_failed = n_failed.saturating_add(1);
+
         let note = format!(
             "failed to provision volume with StorageClass {:?}: rpc error: code = {} desc = {}",
             class.metadata.name, failure.code, failure.description
         );
         let event = EventMessage::warning("ProvisioningFailed", note).repeatable();
         cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), event);
+
         if node.is_some() && failure.code == EXHAUSTED {
             let mut unselected = claim.clone();
             unselected.metadata.annotations.remove(&Str::from(SELECTED_NODE));
             cx.api.store(unselected.into());
             return;
         }
+
         let due = cx.now.saturating_add(backoff).saturating_add(self.attempt_duration(cx, class));
         self.attempts.insert(uid.clone(), node);
         cx.timers.set(Timer::Provision(uid.clone(), claim.key()), due);
@@ -220,6 +229,7 @@ fn provision(
     let node = claim.metadata.annotations.get(SELECTED_NODE);
     let size = claim.request().unwrap_or_default();
     let capacity = consume_capacity(cx, &driver, class, node, size)?;
+
     let name = Str::from(format!("pvc-{:016x}", Digest::new().str(&claim.metadata.uid).finish()));
     let required = volume_node_affinity(cx, &driver, class, node, capacity.as_deref());
     let volume = PersistentVolume {
@@ -242,8 +252,10 @@ fn provision(
         },
         status: PersistentVolumeStatus::default(),
     };
+
     let internal = |error: String| Failure { code: "Internal".to_owned(), description: error };
     cx.api.create(volume.into(), cx.now).map_err(|error| internal(error.to_string()))?;
+
     let note = format!("Successfully provisioned volume {name}");
     let event = EventMessage::progress("ProvisioningSucceeded", note);
     cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), event);
@@ -291,6 +303,7 @@ fn consume_capacity(
         }
         return Ok(None);
     };
+
     let mut reduced = CSIStorageCapacity::clone(&capacity_before);
     reduced.capacity = reduced.capacity.map(|capacity| capacity - size);
     cx.api.store(reduced.into());
@@ -301,6 +314,7 @@ fn consume_capacity(
 pub(super) fn release_capacity(cx: &mut ControllerContext<'_>, volume: &PersistentVolume) {
     let key = NamespacedName::cluster(volume.spec.storage_class_name.clone());
     let Some(class) = cx.api.objects().storage_classes.get(&key).cloned() else { return };
+
     let affinity = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
     let mut nodes = cx.api.objects().nodes.values();
     let matches_affinity = |labels: &Labels| {
@@ -314,8 +328,11 @@ pub(super) fn release_capacity(cx: &mut ControllerContext<'_>, volume: &Persiste
         })
     };
     let node = nodes.find(|node| matches_affinity(&node.metadata.labels)).map(|node| node.name().clone());
+
     let found = capacities(cx, &class, node.as_ref()).find(|capacity| capacity.capacity.is_some()).cloned();
-    let (Some(capacity), Some(size)) = (found, volume.size()) else { return };
+    let Some(capacity) = found else { return };
+    let Some(size) = volume.size() else { return };
+
     let mut increased = CSIStorageCapacity::clone(&capacity);
     increased.capacity = increased.capacity.map(|capacity| capacity + size);
     cx.api.store(increased.into());
@@ -336,6 +353,7 @@ fn volume_node_affinity(
         values,
     };
     let term = |match_expressions| NodeSelectorTerm { match_expressions, match_fields: Vec::new() };
+
     let from_node = || {
         let name = node?;
         let labels = &cx.api.objects().node(name)?.metadata.labels;
@@ -358,6 +376,7 @@ fn volume_node_affinity(
         let found: Vec<_> = labels.map(|(key, value)| requirement(key, vec![value.to_string()])).collect();
         (!found.is_empty()).then(|| vec![term(found)])
     };
+
     let node_selector_terms = from_node().or_else(from_class).or_else(from_capacity)?;
     Some(NodeSelector { node_selector_terms })
 }

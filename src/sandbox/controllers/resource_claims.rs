@@ -56,6 +56,7 @@ pub(super) fn claims_of(pod: &Pod) -> impl Iterator<Item = NamespacedName> {
 fn sync_claim(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
     let Some(old) = cx.api.objects().resource_claims.get(key) else { return };
     let mut claim = ResourceClaim::clone(old);
+
     let pods = &cx.api.objects().pods;
     let exists = |name: &Str, uid: &Str| {
         let pod = pods.get(&NamespacedName::new(key.namespace.clone(), name.clone()));
@@ -66,6 +67,7 @@ fn sync_claim(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
             || *consumer.resource != *"pods"
             || exists(&consumer.name, &consumer.uid)
     });
+
     let n_removed = old.status.reserved_for.len() - claim.status.reserved_for.len();
     let is_unused = claim.status.reserved_for.is_empty();
     let is_protected = claim.metadata.finalizers.iter().any(|finalizer| **finalizer == *FINALIZER);
@@ -73,6 +75,7 @@ fn sync_claim(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
     if n_removed == 0 && !(is_deleting && is_unused && is_protected) {
         return;
     }
+
     let was_allocated = claim.status.allocation.is_some();
     if is_unused && is_protected {
         claim.status.allocation = None;
@@ -80,6 +83,7 @@ fn sync_claim(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
     }
     let is_deallocated = was_allocated && claim.status.allocation.is_none();
     cx.api.store(claim.into());
+
     let event = match (is_deallocated, is_deleting && is_unused) {
         (true, _) => EventMessage::progress(
             "Deallocated",

@@ -44,6 +44,7 @@ fn is_settled(object: &Object) -> bool {
         }
         _ => return false,
     };
+
     // Only the UIDs that a sandbox generates have a slash.
     let metadata = object.metadata();
     !metadata.uid.contains('/') && (has_status || metadata.creation_timestamp.is_some())

@@ -73,6 +73,7 @@ impl Controller for VolumeController {
                 if !matches!(event, WatchEvent::Added(_)) {
                     cx.settled.release(Kind::PersistentVolume, &key);
                 }
+
                 match (&volume.spec.claim_ref, is_deleted) {
                     (Some(claim), true) => wake_claim(cx, claim.key()),
                     (None, false) => self.retry_waiting(cx, volume.class()),
@@ -117,6 +118,7 @@ fn sync_claim(
         release_volumes_of(cx, key);
         return Outcome::Done;
     };
+
     let is_bound = claim.metadata.annotations.contains_key(BIND_COMPLETED);
     if cx.settled.contains(Kind::PersistentVolumeClaim, key) {
         return if is_bound { Outcome::Done } else { Outcome::Pending };
@@ -128,6 +130,7 @@ fn sync_claim(
     if claim.metadata.deletion_timestamp.is_some() {
         return Outcome::Done;
     }
+
     if claim.spec.volume_name.is_empty() {
         sync_unbound(cx, provisioner, &claim)
     } else {
@@ -149,6 +152,7 @@ fn sync_bound(cx: &mut ControllerContext<'_>, claim: &Arc<PersistentVolumeClaim>
         }
         Some(volume) => return bind(cx, &volume, claim),
     };
+
     if claim.status.phase != "Lost" {
         let mut lost = PersistentVolumeClaim::clone(claim);
         lost.status.phase = "Lost".to_owned();
@@ -177,6 +181,7 @@ fn sync_unbound(
             return Outcome::Done;
         }
     }
+
     if let Some(class) = default_class_for(cx.api.objects(), claim) {
         let mut with_class = PersistentVolumeClaim::clone(claim);
         with_class.spec.storage_class_name = Some(class.clone());
@@ -185,6 +190,7 @@ fn sync_unbound(
         cx.log_event(NAME, "PersistentVolumeClaim", &key, EventMessage::progress("Classified", note));
         return Outcome::Done;
     }
+
     let has_node = claim.metadata.annotations.contains_key(SELECTED_NODE);
     if is_delayed && !has_node {
         // Wait for the scheduler to select a node.
@@ -195,6 +201,7 @@ fn sync_unbound(
         cx.log_event(NAME, "PersistentVolumeClaim", &key, EventMessage::normal("FailedBinding", note));
         return Outcome::Pending;
     }
+
     if provisioner.start(cx, claim) { Outcome::Done } else { Outcome::Pending }
 }
 
@@ -205,6 +212,7 @@ fn sync_prebound(cx: &mut ControllerContext<'_>, claim: &Arc<PersistentVolumeCla
     let Some(volume) = cx.api.objects().persistent_volumes.get(&key).cloned() else {
         return Outcome::Pending;
     };
+
     let mismatch = match &volume.spec.claim_ref {
         Some(_) if is_bound_to(&volume, claim) => None,
         Some(_) => Some(("FailedBinding", format!("volume {name:?} already bound to a different claim."))),
@@ -215,14 +223,17 @@ fn sync_prebound(cx: &mut ControllerContext<'_>, claim: &Arc<PersistentVolumeCla
         cx.log_event(NAME, "PersistentVolumeClaim", &claim.key(), EventMessage::warning(reason, note));
         return Outcome::Pending;
     }
+
     bind(cx, &volume, claim);
     Outcome::Done
 }
 
 /// Returns why the named volume does not satisfy the claim (`checkVolumeSatisfyClaim`).
 fn volume_mismatch(volume: &PersistentVolume, claim: &PersistentVolumeClaim) -> Option<String> {
-    let modes = (volume.spec.volume_mode.as_deref(), claim.spec.volume_mode.as_deref());
+    let volume_mode = volume.spec.volume_mode.as_deref().unwrap_or("Filesystem");
+    let claim_mode = claim.spec.volume_mode.as_deref().unwrap_or("Filesystem");
     let has_mode = |mode: &String| volume.spec.access_modes.contains(mode);
+
     if volume.metadata.deletion_timestamp.is_some() {
         Some(format!("the volume is marked for deletion {:?}", volume.metadata.name))
     } else if volume.size().unwrap_or_default() < claim.request().unwrap_or_default() {
@@ -233,7 +244,7 @@ fn volume_mismatch(volume: &PersistentVolume, claim: &PersistentVolumeClaim) -> 
         != claim.spec.volume_attributes_class_name.as_deref().unwrap_or_default()
     {
         Some("volumeAttributesClassName does not match".to_owned())
-    } else if modes.0.unwrap_or("Filesystem") != modes.1.unwrap_or("Filesystem") {
+    } else if volume_mode != claim_mode {
         Some("incompatible volumeMode".to_owned())
     } else if !claim.spec.access_modes.iter().all(has_mode) {
         Some("incompatible accessMode".to_owned())
@@ -263,6 +274,7 @@ fn best_match(
             Ok(Match::Available) | Err(_) => {}
         }
     }
+
     available
         .into_iter()
         .min_by_key(|it| (it.spec.access_modes.len(), it.size().unwrap_or_default()))
@@ -271,7 +283,8 @@ fn best_match(
 
 /// Binds a volume and a claim to each other. Writes only the objects that change.
 fn bind(cx: &mut ControllerContext<'_>, volume: &Arc<PersistentVolume>, claim: &Arc<PersistentVolumeClaim>) {
-    let (mut bound, was_reserved) = (PersistentVolume::clone(volume), is_bound_to(volume, claim));
+    let mut bound = PersistentVolume::clone(volume);
+    let was_reserved = is_bound_to(volume, claim);
     let is_complete =
         volume.spec.claim_ref.as_ref().is_some_and(|reference| reference.uid == claim.metadata.uid);
     if !is_complete {
@@ -281,6 +294,7 @@ fn bind(cx: &mut ControllerContext<'_>, volume: &Arc<PersistentVolume>, claim: &
         annotate(&mut bound.metadata.annotations, BOUND_BY_CONTROLLER, "yes");
     }
     "Bound".clone_into(&mut bound.status.phase);
+
     let mut bound_claim = PersistentVolumeClaim::clone(claim);
     if bound_claim.spec.volume_name != volume.metadata.name {
         bound_claim.spec.volume_name = volume.metadata.name.clone();
@@ -290,6 +304,7 @@ fn bind(cx: &mut ControllerContext<'_>, volume: &Arc<PersistentVolume>, claim: &
     "Bound".clone_into(&mut bound_claim.status.phase);
     bound_claim.status.access_modes.clone_from(&volume.spec.access_modes);
     bound_claim.status.capacity.clone_from(&volume.spec.capacity);
+
     if bound != **volume {
         cx.api.store(bound.into());
     }
@@ -334,6 +349,7 @@ fn sync_volume(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
     let Some(volume) = cx.api.objects().persistent_volumes.get(key).cloned() else { return };
     let Some(reference) = volume.spec.claim_ref.clone() else { return set_phase(cx, &volume, "Available") };
     let claim_key = reference.key();
+
     if reference.uid.is_empty() {
         set_phase(cx, &volume, "Available");
         // A claim that is created later finds the volume in its own sync.
@@ -342,6 +358,7 @@ fn sync_volume(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         }
         return;
     }
+
     let claim = cx.api.objects().persistent_volume_claims.get(&claim_key);
     match claim.filter(|claim| claim.metadata.uid == reference.uid) {
         None => release(cx, &volume),

@@ -42,16 +42,16 @@ pub(crate) fn validate(
     now: Time,
     request: &ClientRequest,
 ) -> Result<(), StatusError> {
-    let Some(kind) = workload_kind(request.resource).filter(|_| controllers.is_running()) else {
-        return Ok(());
-    };
-    if !writes_spec(request) {
+    let Some(kind) = workload_kind(request.resource) else { return Ok(()) };
+    if !controllers.is_running() || !writes_spec(request) {
         return Ok(());
     }
+
     let live = unstructured::get(api, request.resource, &request.key);
     let document = request.written_object(live.as_deref(), now)?;
     let object = read(kind, &document)
         .map_err(|error| StatusError::bad_request(format!("{kind} {:?}: {error}", &*request.key.name)))?;
+
     object.check().map_err(|problem| {
         let name = &*request.key.name;
         let WorkloadValidationError { path, reason } = &problem;
@@ -71,7 +71,10 @@ pub(crate) fn notify(
     let kind = workload_kind(request.resource);
     match &request.verb {
         _ if writes_spec(request) => {
-            let Some(kind) = kind.filter(|_| controllers.is_running()) else { return };
+            if !controllers.is_running() {
+                return;
+            }
+            let Some(kind) = kind else { return };
             let Some(document) = unstructured::get(api, request.resource, &request.key) else { return };
             if let Ok(object) = read(kind, &document) {
                 controllers.apply(api, now, object);
@@ -100,6 +103,7 @@ pub(crate) fn notify(
 pub(crate) fn publish(controllers: &mut Controllers, api: &mut SandboxApi, now: Time) -> bool {
     let touched = controllers.context(api, now).workloads.take_touched();
     let states: Vec<_> = touched.iter().map(|key| status::state(controllers.workloads(), api, key)).collect();
+
     for ((kind, key), state) in touched.iter().zip(states) {
         let Some(id) = resource_of(*kind) else { continue };
         let old = unstructured::get(api, id, key);
@@ -120,12 +124,14 @@ pub(crate) fn publish(controllers: &mut Controllers, api: &mut SandboxApi, now: 
             }
             None => Ok(()),
         };
+
         if let Err(error) = written {
             let event =
                 EventMessage::warning("FailedUpdate", format!("its status is not published: {error}"));
             controllers.context(api, now).log_event("api-server", kind.as_str(), key, event);
         }
     }
+
     !touched.is_empty()
 }
 
@@ -147,6 +153,7 @@ fn document_of(state: &WorkloadState, old: Option<&Value>, template: Option<Valu
             "metadata": omit_empty(serde_json::to_value(&workload.metadata)),
         })
     });
+
     let with_defaults = defaulted(workload);
     if !spec_matches(&document, workload, with_defaults.as_ref()) {
         let spec = spec_of(workload);
@@ -157,6 +164,7 @@ fn document_of(state: &WorkloadState, old: Option<&Value>, template: Option<Valu
                 set_field(&mut scaled, "spec", field, number.clone());
             }
         }
+
         let mut replaced = document;
         if let Some(fields) = replaced.as_object_mut() {
             fields.insert("spec".to_owned(), spec);
@@ -166,9 +174,11 @@ fn document_of(state: &WorkloadState, old: Option<&Value>, template: Option<Valu
         document =
             candidates.find(|it| spec_matches(it, workload, with_defaults.as_ref())).unwrap_or(replaced);
     }
+
     for (name, value) in &workload.metadata.annotations {
         set_field(&mut document["metadata"], "annotations", name, value.to_string().into());
     }
+
     let generation = old.map_or(1, |old| {
         let has_changed = old.get("spec") != document.get("spec");
         old["metadata"]["generation"].as_i64().unwrap_or(1) + i64::from(has_changed)
@@ -241,6 +251,7 @@ fn omit_empty(value: Result<Value, serde_json::Error>) -> Value {
             other => other,
         }
     }
+
     without_empty(value.unwrap_or_default())
 }
 
@@ -249,17 +260,20 @@ fn status_of(state: &WorkloadState, generation: i64) -> Vec<(&'static str, Value
     let row = &state.row;
     let condition = |type_: &str, is_true: bool, reason: &str| json!({"type": type_, "status": if is_true { "True" } else { "False" }, "reason": reason});
     let observed = ("observedGeneration", json!(generation));
+
     let is_complete = [state.updated, row.current, row.ready].iter().all(|count| *count == row.desired);
     let progress = if is_complete { "NewReplicaSetAvailable" } else { "ReplicaSetUpdated" };
     let progressing = condition("Progressing", true, progress);
     let is_available = row.ready >= row.desired;
     let availability = if is_available { "MinimumReplicasAvailable" } else { "MinimumReplicasUnavailable" };
     let available = condition("Available", is_available, availability);
+
     let failure = state.failure.iter().map(|error| {
         let mut failure = condition("ReplicaFailure", true, "FailedCreate");
         failure["message"] = error.to_string().into();
         failure
     });
+
     match row.kind {
         WorkloadKind::Deployment => vec![
             observed,
@@ -303,7 +317,9 @@ fn status_of(state: &WorkloadState, generation: i64) -> Vec<(&'static str, Value
                 ("succeeded", json!(state.job.succeeded)),
                 ("failed", json!(state.job.failed)),
             ];
-            status.extend(state.job.started.map(|at| ("startTime", time(at))));
+            if let Some(at) = state.job.started {
+                status.push(("startTime", time(at)));
+            }
             if let Some(result) = &state.job.finished {
                 let type_ = if result.is_success { "Complete" } else { "Failed" };
                 let mut finished = condition(type_, true, &result.reason);

@@ -24,7 +24,9 @@ pub(crate) fn apply(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, E
 }
 
 fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError> {
-    let (api, controllers, now) = (&mut sandbox.api, &mut sandbox.controllers, sandbox.now);
+    let api = &mut sandbox.api;
+    let controllers = &mut sandbox.controllers;
+    let now = sandbox.now;
     match edit {
         Edit::Apply { source, text } => {
             let loaded = sandbox.load_manifest(&Source { name: source.clone(), text: text.clone() })?;

@@ -28,6 +28,7 @@ pub(super) fn apply(
         name: patch.key.name.clone(),
     };
     let is_update = patch.mode == PatchMode::Update;
+
     match patch.target {
         PatchTarget::Workload(kind) => {
             let key = (kind, patch.key.clone());
@@ -58,6 +59,7 @@ pub(super) fn apply(
             store(api, Kind::PersistentVolumeClaim, new.into(), patch, now)?;
         }
     }
+
     let operation = if is_update { "patched" } else { "replaced" };
     Ok(EditOutcome::Updated(patch.target.as_str(), patch.key.name.clone(), operation))
 }
@@ -94,6 +96,7 @@ fn patched_workload(old: WorkloadRef<'_>, patch: &Patch) -> Result<Workload, Edi
         *spec = decode::<Document<S>>(patch, &json!({"spec": spec}))?.spec;
         Ok(())
     }
+
     let mut new = old.workload.clone();
     new.template_mut().spec = declared_spec(old);
     let declared = json!(new.template());
@@ -105,6 +108,7 @@ fn patched_workload(old: WorkloadRef<'_>, patch: &Patch) -> Result<Workload, Edi
         WorkloadSpec::StatefulSet(it) => spec(it, patch)?,
         WorkloadSpec::DaemonSet(it) => spec(it, patch)?,
     }
+
     // Only a patch of the template starts a new revision.
     if json!(new.template()) == declared {
         new.template_mut().clone_from(old.workload.template());

@@ -85,11 +85,13 @@ pub(super) fn scale_pods(
 ) -> Result<EditOutcome, EditError> {
     let pods = api.objects().pods.values().filter(|pod| !pod.is_terminating() && selects(selector, pod));
     let mut pods: Vec<Arc<Pod>> = pods.cloned().collect();
+
     api.quota.record(api.quota.limit.check(count, || "replicas".to_owned())).map_err(ApiError::from)?;
     let template = pods.first().cloned().ok_or_else(|| EditError::NoTemplatePod(selector.clone()))?;
     if pods.iter().any(|pod| pod.metadata.namespace != template.metadata.namespace) {
         return Err(EditError::AmbiguousWorkload(selector.clone()));
     }
+
     let before = pods.len();
     if count < before {
         // Like the ReplicaSet controller, delete unbound pods first, then the newest.
@@ -101,6 +103,7 @@ pub(super) fn scale_pods(
             api.delete_pod(&pod.key(), now)?;
         }
     }
+
     let mut last = Pod::clone(&template);
     api.rejections.remove(&controller_reference(&template));
     for n_created in before..count {
@@ -115,6 +118,7 @@ pub(super) fn scale_pods(
             Err(error) => return Err(error.into()),
         }
     }
+
     Ok(EditOutcome::PodsScaled(selector.clone(), before, count))
 }
 

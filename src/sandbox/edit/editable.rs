@@ -64,25 +64,31 @@ impl EditableManifest {
             let notes = vec![EditNote::IsExpression, EditNote::RestartsScheduler];
             return Ok(Self { target: target.clone(), yaml: rule::editable(scheduler, name)?, notes });
         }
+
         let (target, document, notes) = match Original::find(target, api, workloads)? {
             Some(Original::Pod(pod)) => {
                 let mut notes = vec![EditNote::RecreatesPod];
-                notes.extend(pod.is_assigned().then(|| EditNote::BoundTo(pod.spec.node_name.clone())));
-                notes.extend(
-                    workload_of(pod, workloads).map(|it| EditNote::CreatedBy(target_of(it.workload))),
-                );
+                if pod.is_assigned() {
+                    notes.push(EditNote::BoundTo(pod.spec.node_name.clone()));
+                }
+                if let Some(owner) = workload_of(pod, workloads) {
+                    notes.push(EditNote::CreatedBy(target_of(owner.workload)));
+                }
                 (EditTarget::Pod(pod.key()), object_document(&editable_pod(pod).into()), notes)
             }
             Some(Original::Node(node)) => {
                 (target.clone(), object_document(&editable_node(node).into()), Vec::new())
             }
             Some(Original::Workload(it)) => {
-                let notes = [
-                    (it.origin == WorkloadOrigin::Inferred).then_some(EditNote::Inferred),
-                    has_immutable_template(it.workload).then_some(EditNote::RecreatesJob),
-                ];
+                let mut notes = Vec::new();
+                if it.origin == WorkloadOrigin::Inferred {
+                    notes.push(EditNote::Inferred);
+                }
+                if has_immutable_template(it.workload) {
+                    notes.push(EditNote::RecreatesJob);
+                }
                 let document = workload_document(&editable_workload(it));
-                (target_of(it.workload), document, notes.into_iter().flatten().collect())
+                (target_of(it.workload), document, notes)
             }
             None => {
                 let configuration = scheduler.configuration();
@@ -93,6 +99,7 @@ impl EditableManifest {
                 (target.clone(), document, vec![EditNote::RestartsScheduler])
             }
         };
+
         let yaml =
             yaml_documents([document]).map_err(|error| EditError::NotSerializable(error.to_string()))?;
         Ok(Self { target, yaml, notes })
@@ -137,7 +144,8 @@ impl<'a> Original<'a> {
                         return Err(ApiError::NotFound { resource, name: name.clone() }.into());
                     }
                     _ => {
-                        let (kind, name) = (kind.as_str().into(), name.clone());
+                        let kind = kind.as_str().into();
+                        let name = name.clone();
                         let selector = WorkloadSelector::Owner { namespace: None, kind, name };
                         return Err(EditError::AmbiguousWorkload(selector));
                     }
@@ -210,6 +218,7 @@ fn workload_document(workload: &Workload) -> Value {
         WorkloadSpec::StatefulSet(spec) => json!(spec),
         WorkloadSpec::DaemonSet(spec) => json!(spec),
     };
+
     let kind = workload.kind();
     let mut document = json!({
         "apiVersion": kind.api_version(), "kind": kind.as_str(), "metadata": workload.metadata, "spec": spec,
@@ -228,12 +237,14 @@ fn prune(document: &mut Value, pointer: &str, is_equivalent: &dyn Fn(&Value) -> 
         Some(Value::Array(items)) => (0..items.len()).map(|index| index.to_string()).collect(),
         _ => return,
     };
+
     for name in names {
         let child = format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"));
         prune(document, &child, is_equivalent);
         if !document.pointer(&child).is_some_and(is_empty) {
             continue;
         }
+
         let mut pruned = document.clone();
         let fields = pruned.pointer_mut(pointer).and_then(Value::as_object_mut);
         if fields.and_then(|fields| fields.shift_remove(&name)).is_some() && is_equivalent(&pruned) {

@@ -63,6 +63,7 @@ pub fn uncordon(api: &mut SandboxApi, name: &Str) -> Result<EditOutcome, EditErr
 pub fn taint(api: &mut SandboxApi, name: &Str, text: &str) -> Result<EditOutcome, EditError> {
     let mut node = get_node(api, name)?;
     let taints = &mut node.spec.taints;
+
     if let Some(text) = text.strip_suffix('-') {
         let (key, _, effect) = parse_taint(text)?;
         let n_before = taints.len();
@@ -72,6 +73,7 @@ pub fn taint(api: &mut SandboxApi, name: &Str, text: &str) -> Result<EditOutcome
         }
         return Ok(write_node(api, node, "untainted"));
     }
+
     let (key, value, Some(effect)) = parse_taint(text)? else {
         return Err(EditError::MissingTaintEffect(text.to_owned()));
     };

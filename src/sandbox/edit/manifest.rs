@@ -32,11 +32,14 @@ pub(crate) fn apply(
         return Err(loaded.controller_object_errors.into());
     }
     api.quota.record(api.quota.limit.check_all(&simulated)).map_err(ApiError::from)?;
+
     let mut assumed = Vec::new();
     for object in &simulated {
         let ControllerObject::Workload(workload) = object else { continue };
         updates::validate(controllers.workloads(), workload)?;
-        assumed.extend(updates::may_hide_change(controllers.workloads(), workload).then(|| workload.label()));
+        if updates::may_hide_change(controllers.workloads(), workload) {
+            assumed.push(workload.label());
+        }
     }
     if !assumed.is_empty() {
         notes.push(format!(
@@ -45,12 +48,14 @@ pub(crate) fn apply(
             assumed.join(", ")
         ));
     }
+
     // Workloads that the scheduler also reads are reported once, by the workload controller.
     let labels: Vec<String> = simulated.iter().map(ControllerObject::label).collect();
     let mut summary = apply_objects(api, loaded.objects, &labels, now)?;
     for (label, object) in labels.iter().zip(simulated) {
         summary.add(label, controllers.apply(api, now, object));
     }
+
     loaded.report.mark_controller_kinds_used();
     notes.extend(loaded.report.notes());
     Ok(summary.with_omissions(not_simulated, notes))
@@ -65,16 +70,19 @@ pub(super) fn apply_objects(
     now: Time,
 ) -> Result<ApplySummary, ApiError> {
     for object in &objects {
-        let (kind, key) = (object.kind(), object.key());
+        let kind = object.kind();
+        let key = object.key();
         let errors =
             if kind == Kind::Namespace { namespace_errors(&key.name) } else { name_errors(&key.name) };
         validate_names(kind.as_str(), &key, errors, kind.is_namespaced())?;
     }
+
     // A single apply is atomic; several need a snapshot to roll back to.
     let snapshot = (objects.len() > 1).then(|| api.clone());
     let mut summary = ApplySummary::default();
     for (_, object) in in_creation_order(objects) {
-        let (kind, key) = (object.kind(), object.key());
+        let kind = object.kind();
+        let key = object.key();
         let label = format!("{}/{}", object.kind().as_str().to_lowercase(), object.key().name);
         match recreate::apply(api, object, now) {
             Ok(result) if !reported_elsewhere.contains(&label) => summary.add(&label, result),
@@ -91,6 +99,7 @@ pub(super) fn apply_objects(
             }
         }
     }
+
     Ok(summary)
 }
 

@@ -241,6 +241,7 @@ impl Edit {
             Self::Batch { description, .. } => return description.clone(),
             _ => self.verb_and_arguments(),
         };
+
         match verb {
             "apply" => format!("applied {arguments}"),
             "preset" => format!("applied preset {arguments}"),

@@ -31,9 +31,11 @@ pub(crate) fn add_copies(
 pub(crate) fn add(cx: &mut ControllerContext<'_>, like: &Node, count: usize) -> Result<Vec<Str>, ApiError> {
     let names = (1_usize..).map(|number| Str::from(format!("{}-new-{number}", like.name())));
     let names: Vec<Str> = names.filter(|name| cx.api.objects().node(name).is_none()).take(count).collect();
+
     let original = cx.api.objects().node(like.name()).cloned();
     let mut static_pods = pods_on(cx.api, like.name());
     static_pods.retain(|pod| pod.metadata.controller().is_some_and(|owner| owner.kind == "Node"));
+
     for name in &names {
         let node = healthy_copy(like, name);
         new_nodes::inherit(cx.workloads, &node, original.as_deref().unwrap_or(like));
@@ -41,6 +43,7 @@ pub(crate) fn add(cx: &mut ControllerContext<'_>, like: &Node, count: usize) -> 
         if let Some(csi_node) = copy_csi_node(cx.api.objects(), like.name(), name) {
             cx.api.create(csi_node, cx.now)?;
         }
+
         for pod in &static_pods {
             let mut copy = copy_static_pod(pod, name);
             // A kubelet runs a static pod whatever admission decides.
@@ -49,6 +52,7 @@ pub(crate) fn add(cx: &mut ControllerContext<'_>, like: &Node, count: usize) -> 
         }
         new_nodes::create_pods(cx, &node);
     }
+
     Ok(names)
 }
 
@@ -56,6 +60,7 @@ pub(crate) fn add(cx: &mut ControllerContext<'_>, like: &Node, count: usize) -> 
 pub fn healthy_copy(like: &Node, name: &Str) -> Node {
     let mut node = like.clone();
     reset_identity(&mut node.metadata, name);
+
     // Local volumes select their node by labels such as `openebs.io/nodename`.
     for (key, value) in node.metadata.labels.iter_mut() {
         let is_identifier = ["node", "nodeid", "nodename", "hostname"].iter().any(|end| key.ends_with(end));
@@ -64,6 +69,7 @@ pub fn healthy_copy(like: &Node, name: &Str) -> Node {
         }
     }
     node.metadata.labels.insert(HOSTNAME.into(), name.clone());
+
     node.spec.unschedulable = false;
     node.spec.taints.retain(|taint| !known_taint(taint).is_some_and(|known| known.class.is_lifecycle()));
     node.status.images.clear();
@@ -92,7 +98,7 @@ fn copy_static_pod(pod: &Pod, node: &Str) -> Pod {
 }
 
 fn reset_identity(metadata: &mut ObjectMeta, name: &Str) {
-    let (labels, annotations) =
-        (std::mem::take(&mut metadata.labels), std::mem::take(&mut metadata.annotations));
+    let labels = std::mem::take(&mut metadata.labels);
+    let annotations = std::mem::take(&mut metadata.annotations);
     *metadata = ObjectMeta { name: name.clone(), labels, annotations, ..ObjectMeta::default() };
 }

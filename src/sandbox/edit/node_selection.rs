@@ -49,6 +49,7 @@ impl NodeSelection {
                 nodes.map(|node| node.name().clone()).collect()
             }
         };
+
         let mut seen = BTreeSet::new();
         names.retain(|name| seen.insert(name.clone()));
         if names.is_empty() { Err(EditError::NoNodeSelected) } else { Ok(names) }

@@ -12,7 +12,8 @@ use crate::store::{ApiError, Applied, SandboxApi};
 
 /// Creates or updates an object. A Pending pod is recreated if the update changes an immutable field.
 pub(super) fn apply(api: &mut SandboxApi, object: Object, now: Time) -> Result<Applied, ApiError> {
-    let (kind, key) = (object.kind(), object.key());
+    let kind = object.kind();
+    let key = object.key();
     let old = api.objects().get(kind, &key);
     // The update adds the defaults, without which the two versions are not comparable.
     let applied = api.apply(object, now)?;

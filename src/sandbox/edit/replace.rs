@@ -34,10 +34,16 @@ pub(super) fn apply(
     now: Time,
 ) -> Result<EditOutcome, EditError> {
     check_fields(loaded)?;
+
     // A failed edit must leave the old object in place.
-    let (mut new_controllers, mut new_api) = (controllers.clone(), api.clone());
+    let mut new_controllers = controllers.clone();
+    let mut new_api = api.clone();
     let workloads = Workloads::new(controllers.workloads(), api);
-    let original = Original::find(target, api, workloads)?.filter(|_| loaded.report.documents == 1);
+    let original = Original::find(target, api, workloads)?;
+    if loaded.report.documents != 1 {
+        return Err(EditError::IdentityChanged(target.clone()));
+    }
+
     let outcome = match (original, loaded.objects.as_slice(), loaded.controller_objects.as_slice()) {
         (Some(Original::Pod(old)), [Object::Pod(new)], []) if new.key() == old.key() => {
             replace_pod(&mut new_api, old, Pod::clone(new), now)?
@@ -57,7 +63,9 @@ pub(super) fn apply(
         }
         _ => return Err(EditError::IdentityChanged(target.clone())),
     };
-    (*controllers, *api) = (new_controllers, new_api);
+
+    *controllers = new_controllers;
+    *api = new_api;
     Ok(outcome)
 }
 
@@ -88,8 +96,11 @@ fn complete_metadata(new: &mut ObjectMeta, old: &ObjectMeta) -> Result<(), EditE
             return Err(EditError::InvalidValue(value.to_string()));
         }
     }
+
     let ObjectMeta { labels, mut annotations, owner_references, finalizers, .. } = std::mem::take(new);
-    annotations.extend(old.annotations.get(LAST_APPLIED).map(|value| (LAST_APPLIED.into(), value.clone())));
+    if let Some(value) = old.annotations.get(LAST_APPLIED) {
+        annotations.insert(LAST_APPLIED.into(), value.clone());
+    }
     *new = ObjectMeta { labels, annotations, ..old.clone() };
     if !owner_references.is_empty() {
         new.owner_references = owner_references;
@@ -101,20 +112,25 @@ fn complete_metadata(new: &mut ObjectMeta, old: &ObjectMeta) -> Result<(), EditE
 }
 
 fn replace_pod(api: &mut SandboxApi, old: &Pod, mut new: Pod, now: Time) -> Result<EditOutcome, EditError> {
-    let (name, shown) = (old.metadata.name.clone(), editable_pod(old));
+    let name = old.metadata.name.clone();
+    let shown = editable_pod(old);
     if new == shown {
         return Ok(EditOutcome::Unchanged);
     }
+
     if new.spec.containers.is_empty() && !old.spec.containers.is_empty() {
-        let (kind, field) = ("Pod".to_owned(), "spec.containers".to_owned());
+        let kind = "Pod".to_owned();
+        let field = "spec.containers".to_owned();
         return Err(ApiError::Invalid { kind, name, field, reason: "Required value".to_owned() }.into());
     }
+
     complete_metadata(&mut new.metadata, &old.metadata)?;
     // Admission derived these values from the previous class.
     if new.spec.priority_class_name != old.spec.priority_class_name {
         new.spec.priority.take_if(|priority| Some(*priority) == old.spec.priority);
         new.spec.preemption_policy.take_if(|policy| Some(&*policy) == old.spec.preemption_policy.as_ref());
     }
+
     let is_spec_unchanged = new.spec == shown.spec;
     default_pod(&mut new);
     let applied = if is_spec_unchanged || is_valid_pod_update(&shown, &new) {
@@ -122,6 +138,7 @@ fn replace_pod(api: &mut SandboxApi, old: &Pod, mut new: Pod, now: Time) -> Resu
     } else {
         recreate::pod(api, &new, now)?
     };
+
     Ok(match applied {
         Applied::Unchanged => EditOutcome::Unchanged,
         Applied::Replaced => EditOutcome::Updated("Pod", name, "recreated"),
@@ -158,7 +175,9 @@ fn replace_workload(
     if (&new.metadata, &new.spec) == (&shown.metadata, &shown.spec) {
         return Ok(EditOutcome::Unchanged);
     }
-    let (old, label) = (old.workload, new.label());
+
+    let old = old.workload;
+    let label = new.label();
     complete_metadata(&mut new.metadata, &old.metadata)?;
     // The text lacks the fields that the digest covers, so they are unchanged.
     new.template_digest = old.template_digest;
@@ -166,20 +185,24 @@ fn replace_workload(
     if !has_new_template {
         new.template_mut().clone_from(old.template());
     }
+
     api.quota.limit.check_workload(&new).map_err(ApiError::from)?;
     let cx = &mut controllers.workload_context(api, now)?;
     if has_new_template && has_immutable_template(old) {
         let spec = &mut new.template_mut().spec;
         if spec.priority_class_name != old.template().spec.priority_class_name {
-            (spec.priority, spec.preemption_policy) = (None, None.into());
+            spec.priority = None;
+            spec.preemption_policy = None.into();
         }
         new.metadata = ObjectMeta { uid: "".into(), creation_timestamp: None, ..new.metadata };
         workloads::remove(cx, &(old.kind(), old.key()));
         workloads::updates::patch(cx, new);
         return Ok(EditOutcome::WorkloadUpdated(label, "recreated"));
     }
+
     workloads::updates::validate(cx.workloads, &new)?;
     workloads::updates::patch(cx, new);
+
     // These controllers may never replace a Pending pod that has the old template.
     let keeps_pods =
         matches!(old.kind(), WorkloadKind::StatefulSet | WorkloadKind::ReplicaSet | WorkloadKind::DaemonSet);

@@ -67,6 +67,7 @@ fn restart(sandbox: &mut Sandbox, mut config: SchedulerConfig) -> Result<(), Edi
     if !config.extenders.is_empty() {
         return Err(ReconfigureError::Extenders.into());
     }
+
     let scheduler = sandbox.scheduler();
     let catalog = scheduler.registry().catalog(scheduler.gates());
     let mut approximations = sandbox.inventory().approximations.clone();
@@ -77,11 +78,13 @@ fn restart(sandbox: &mut Sandbox, mut config: SchedulerConfig) -> Result<(), Edi
         }
     }
     approximations.retain(|name, _| config.profile(name).is_some());
+
     config.drop_unavailable_plugins(&|name| scheduler.registry().contains(name));
     let configuration = without_connection_settings(config.document.to_document()).to_string();
     if scheduler.read_configuration(&configuration)?.profiles != config.profiles {
         return Err(EditError::LossyConfiguration);
     }
+
     sandbox.inventory_mut().approximations = approximations;
     sandbox.faults.cancel_calls();
     sandbox.input(Input::Command(Command::Configure { configuration }));

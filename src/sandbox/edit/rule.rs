@@ -17,6 +17,7 @@ pub(super) fn configuration(
     if !configuration.extenders.is_empty() {
         return Err(EditError::ConfigurationHasExtenders);
     }
+
     let (name, operation) = match change {
         RuleChange::Set(rule) => {
             check(scheduler, rule)?;
@@ -29,6 +30,7 @@ pub(super) fn configuration(
             (name, "deleted")
         }
     };
+
     Ok((configuration.to_document().to_string(), EditOutcome::RuleChanged(name.clone(), operation)))
 }
 

@@ -19,9 +19,13 @@ pub fn command_words(line: &str) -> Vec<&str> {
     let mut words = Vec::new();
     let mut rest = line.trim();
     while !rest.is_empty() {
-        let is_expression = matches!(words[..], ["rule", _, _]);
-        let (word, after) =
-            rest.split_once(char::is_whitespace).filter(|_| !is_expression).unwrap_or((rest, ""));
+        // The expression of a rule is the rest of the line, with its spaces.
+        if matches!(words[..], ["rule", _, _]) {
+            words.push(rest);
+            break;
+        }
+
+        let (word, after) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
         words.push(word);
         rest = after.trim_start();
     }

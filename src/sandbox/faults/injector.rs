@@ -185,13 +185,15 @@ impl Injector {
         if self.call_faults.is_empty() {
             return None;
         }
+
         let call = Call::of(effect)?;
         let error = self.consume(&call, |behavior| match behavior {
             Behavior::Fail(error) => Some(error),
             Behavior::Hang | Behavior::Slow(_) => None,
         })?;
+
         let is_retriable = retries_binds && call.class == CallKind::Bind && error == InjectedError::Internal;
-        if let Some(delay) = RETRY_DELAYS.get(n_retries).filter(|_| is_retriable) {
+        if is_retriable && let Some(delay) = RETRY_DELAYS.get(n_retries) {
             let retry = (now.saturating_add(*delay), effect.id);
             self.retries.insert(effect.id, n_retries + 1);
             self.calls.insert(retry, effect.clone());
@@ -199,6 +201,7 @@ impl Injector {
             *last = retry.max(*last);
             return Some(FailedCall::Retried);
         }
+
         let (kind, key) = &call.object;
         Some(FailedCall::Final(error.response(&resource_name(*kind), &key.name)))
     }

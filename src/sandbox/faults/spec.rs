@@ -145,6 +145,7 @@ impl Fault {
                 return format!("watch events reach the scheduler {} late", go_duration(*delay));
             }
         };
+
         let noun = match kind {
             CallKind::Bind => "bind",
             CallKind::Evict => "eviction",
@@ -157,6 +158,7 @@ impl Fault {
         };
         let target = pod.as_ref().map(|pod| format!(" of {pod}")).unwrap_or_default();
         let caller = if *kind == CallKind::Evict { " by preemption" } else { "" };
+
         let effect = match behavior {
             Behavior::Fail(InjectedError::Internal) => format!("fail{ending}"),
             Behavior::Fail(error) => format!("fail{ending} ({})", error.as_str()),
@@ -175,6 +177,7 @@ impl CallFault {
             ["slow", text, options @ ..] => (Behavior::Slow(parse_delay(text)?), options),
             _ => return Err(FaultSyntaxError::Usage),
         };
+
         let mut fault = Self { kind, behavior, pod: None, count: Some(NonZeroU32::MIN) };
         for option in options {
             match (option.split_once('='), behavior) {
@@ -251,6 +254,7 @@ impl fmt::Display for Fault {
             Self::Call(fault) => fault,
             Self::WatchDelay(delay) => return write!(f, "watch delay {}", go_duration(*delay)),
         };
+
         f.write_str(match kind {
             CallKind::Bind => "bind",
             CallKind::Evict => "evict",
@@ -262,7 +266,10 @@ impl fmt::Display for Fault {
             Behavior::Hang => f.write_str(" hang"),
             Behavior::Slow(delay) => write!(f, " slow {}", go_duration(*delay)),
         }?;
-        pod.iter().try_for_each(|pod| write!(f, " pod={pod}"))?;
+
+        if let Some(pod) = pod {
+            write!(f, " pod={pod}")?;
+        }
         match count.map(NonZeroU32::get) {
             None => f.write_str(" count=all"),
             Some(1) => Ok(()),

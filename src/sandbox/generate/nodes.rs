@@ -63,6 +63,7 @@ pub(super) fn generate(options: &GenerateOptions, rng: &mut Rng) -> Vec<Node> {
         };
         options.nodes * weight(&|it| kinds.contains(&it)) / weight(&|it| it != WorkloadType::System).max(1)
     };
+
     let has = |kinds: &[WorkloadType]| options.mix.iter().any(|(kind, _)| kinds.contains(kind));
     let gpus = [WorkloadType::Gpu, WorkloadType::Devices];
     let gpu = if has(&gpus) { share(&gpus).max(1) } else { 0 };
@@ -71,8 +72,10 @@ pub(super) fn generate(options: &GenerateOptions, rng: &mut Rng) -> Vec<Node> {
     let gpu = gpu.min(options.nodes.saturating_sub(1));
     let memory = memory.min(options.nodes.saturating_sub(1 + gpu));
     let general = options.nodes - gpu - memory;
+
     let per_node = (options.pods / options.nodes.max(1)) as u64;
     let max_pods = 110.max(per_node * 2 + 20);
+
     let mut nodes = Vec::with_capacity(options.nodes);
     for (pool, count, machines) in [
         (Pool::General, general, &GENERAL as &[Machine]),

@@ -24,6 +24,7 @@ pub(super) fn assign_nodes(
     for (index, node) in nodes.iter().enumerate() {
         by_pool_and_zone.entry((node.pool, node.zone)).or_default().push(index);
     }
+
     let mut taken: BTreeSet<(usize, usize)> = BTreeSet::new();
     // Number of pods of the current workload in each zone.
     let mut zones = vec![0_u64; options.zones];
@@ -36,6 +37,7 @@ pub(super) fn assign_nodes(
             daemon_node = 0;
             zones.fill(0);
         }
+
         if workload.kind == WorkloadType::System {
             pod.node = reserve(nodes, daemon_node, workload, &mut pod.device).then_some(daemon_node);
             daemon_node += 1;
@@ -44,6 +46,7 @@ pub(super) fn assign_nodes(
         if pod.is_pending {
             continue;
         }
+
         // Prefer the zone with the fewest pods; a hard spread constraint allows no other.
         let mut order: Vec<usize> = (0..options.zones).collect();
         order.sort_by_key(|zone| zones.get(*zone).copied().unwrap_or(0));
@@ -54,6 +57,7 @@ pub(super) fn assign_nodes(
                 zones.get(*zone).copied().unwrap_or(0) == min && by_pool_and_zone.contains_key(&(pool, *zone))
             });
         }
+
         for zone in order {
             // A small cluster may have no dedicated pool.
             let fallback = if workload.pool == Pool::Memory { Pool::General } else { workload.pool };
@@ -99,6 +103,7 @@ fn choose(
     };
     let utilization =
         |index: &usize| nodes.get(*index).map_or(u64::MAX, |node| node.used_cpu * 1_000 / node.cpu.max(1));
+
     for _ in 0..ROUNDS {
         let drawn: Vec<usize> =
             (0..CHOICES).filter_map(|_| candidates.get(rng.below(candidates.len())).copied()).collect();
@@ -107,6 +112,7 @@ fn choose(
             return Some(best);
         }
     }
+
     candidates.iter().copied().find(is_free)
 }
 

@@ -144,6 +144,7 @@ fn shape(kind: WorkloadType) -> Shape {
 pub(super) fn generate(options: &GenerateOptions, nodes: &[Node], rng: &mut Rng) -> Cluster {
     let mut cluster = Cluster::default();
     let mut remaining = options.pods;
+
     // DaemonSets first. Each has one pod per node, so create only as many as fit in a third of all pods.
     if options.mix.iter().any(|(kind, _)| *kind == WorkloadType::System) {
         let is_alone = options.mix.len() == 1;
@@ -154,6 +155,7 @@ pub(super) fn generate(options: &GenerateOptions, nodes: &[Node], rng: &mut Rng)
             add(&mut cluster, WorkloadType::System, nodes.len(), rng);
         }
     }
+
     let mix: Vec<(WorkloadType, u32)> =
         options.mix.iter().copied().filter(|(kind, _)| *kind != WorkloadType::System).collect();
     let mix = if mix.is_empty() { vec![(WorkloadType::Web, 1)] } else { mix };
@@ -161,6 +163,7 @@ pub(super) fn generate(options: &GenerateOptions, nodes: &[Node], rng: &mut Rng)
     // Larger clusters get larger workloads.
     let scale = 1 + options.pods / 4_000;
     let n_pods = remaining;
+
     for (index, (kind, weight)) in mix.iter().enumerate() {
         let is_last = index + 1 == mix.len();
         let mut share = if is_last {
@@ -169,6 +172,7 @@ pub(super) fn generate(options: &GenerateOptions, nodes: &[Node], rng: &mut Rng)
             (n_pods * *weight as usize / total.max(1) as usize).min(remaining)
         };
         remaining -= share;
+
         let (min, max) = shape(*kind).replicas;
         while share > 0 {
             let target = (min + rng.below(max.saturating_sub(min) + 1)) * scale;
@@ -177,6 +181,7 @@ pub(super) fn generate(options: &GenerateOptions, nodes: &[Node], rng: &mut Rng)
             share -= replicas;
         }
     }
+
     mark_pending(options, &mut cluster, rng);
     scale_requests(options, nodes, &mut cluster);
     cluster
@@ -194,15 +199,16 @@ fn unique_suffix(taken: &mut BTreeSet<String>, rng: &mut Rng) -> String {
 
 fn add(cluster: &mut Cluster, kind: WorkloadType, replicas: usize, rng: &mut Rng) {
     let shape = shape(kind);
-    let n = cluster.workloads.iter().filter(|it| it.kind == kind).count();
-    let base = shape.names.get(n % shape.names.len().max(1)).copied().unwrap_or("app");
-    let round = n / shape.names.len().max(1);
+    let n_existing = cluster.workloads.iter().filter(|it| it.kind == kind).count();
+    let base = shape.names.get(n_existing % shape.names.len().max(1)).copied().unwrap_or("app");
+    let round = n_existing / shape.names.len().max(1);
     let name = if round == 0 { base.to_owned() } else { format!("{base}-{}", round + 1) };
     let (cpu, memory) = pick(rng, shape.sizes).copied().unwrap_or((100, 128));
     let owner = match shape.owner_kind {
         "ReplicaSet" => format!("{name}-{}", letters(rng, 9)),
         _ => name.clone(),
     };
+
     let workload = cluster.workloads.len();
     let mut suffixes = BTreeSet::new();
     for index in 0..replicas {
@@ -213,6 +219,7 @@ fn add(cluster: &mut Cluster, kind: WorkloadType, replicas: usize, rng: &mut Rng
         let age = rng.below(600);
         cluster.pods.push(Pod { workload, name, node: None, is_pending: false, device: None, age });
     }
+
     let budget = match kind {
         WorkloadType::Web => Some((replicas as u64 / 4).max(1)),
         WorkloadType::Api | WorkloadType::Db | WorkloadType::Cache => Some(1),
@@ -235,7 +242,7 @@ fn add(cluster: &mut Cluster, kind: WorkloadType, replicas: usize, rng: &mut Rng
         },
         has_anti_affinity: matches!(kind, WorkloadType::Db | WorkloadType::Cache),
         priority_class: shape.priority_class,
-        budget: budget.filter(|_| replicas > 1),
+        budget: if replicas > 1 { budget } else { None },
     });
 }
 
@@ -266,15 +273,20 @@ fn scale_pool(options: &GenerateOptions, nodes: &[Node], cluster: &mut Cluster, 
     let allocatable_memory: u64 = nodes.iter().filter(is_in_pool).map(|node| node.memory).sum();
     let smallest = nodes.iter().filter(is_in_pool).map(|node| (node.cpu, node.memory)).min();
     let Some((min_cpu, min_memory)) = smallest else { return };
+
     let running = cluster.pods.iter().filter(|pod| !pod.is_pending);
     let in_pool = running.filter_map(|pod| cluster.workloads.get(pod.workload)).filter(|it| it.pool == pool);
-    let requested = in_pool.fold((0_u64, 0_u64), |(cpu, memory), it| (cpu + it.cpu, memory + it.memory));
+    let (requested_cpu, requested_memory) =
+        in_pool.fold((0_u64, 0_u64), |(cpu, memory), it| (cpu + it.cpu, memory + it.memory));
+
     let target = |allocatable: u64| allocatable * u64::from(options.utilization) / 1_000;
     // Use a lower target for memory, so that only one resource is the bottleneck.
-    let (target_cpu, target_memory) = (target(allocatable_cpu), target(allocatable_memory) * 4 / 5);
+    let target_cpu = target(allocatable_cpu);
+    let target_memory = target(allocatable_memory) * 4 / 5;
+
     for workload in cluster.workloads.iter_mut().filter(|workload| workload.pool == pool) {
-        let cpu = workload.cpu * target_cpu / requested.0.max(1);
-        let memory = workload.memory * target_memory / requested.1.max(1);
+        let cpu = workload.cpu * target_cpu / requested_cpu.max(1);
+        let memory = workload.memory * target_memory / requested_memory.max(1);
         workload.cpu = (cpu / 5 * 5).clamp(10, (min_cpu / 3).max(10));
         workload.memory = (memory / 16 * 16).clamp(16, (min_memory / 3).max(16));
     }

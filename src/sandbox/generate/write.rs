@@ -48,6 +48,7 @@ fn classes(cluster: &Cluster) -> String {
              {namespace}}}}}\n"
         );
     }
+
     for (name, value, policy) in [
         ("data", 100_000, "PreemptLowerPriority"),
         ("serving", 10_000, "PreemptLowerPriority"),
@@ -80,6 +81,7 @@ fn nodes_text(nodes: &[Node], has_devices: bool) -> String {
              kubernetes.io/os: linux, kubernetes.io/arch: amd64, node.kubernetes.io/instance-type: {machine}, pool: {pool}, \
              topology.kubernetes.io/region: region-1, topology.kubernetes.io/zone: zone-{zone}}}\n"
         );
+
         let mut taints = Vec::new();
         if node.pool == Pool::Gpu {
             taints.push(format!("{{key: {GPU}, value: present, effect: NoSchedule}}"));
@@ -94,6 +96,7 @@ fn nodes_text(nodes: &[Node], has_devices: bool) -> String {
         let taints =
             if taints.is_empty() { String::new() } else { format!("taints: [{}]", taints.join(", ")) };
         put!(out, "spec: {{{cordon}{taints}}}\n");
+
         let gpus = if node.pool == Pool::Gpu { format!(", {GPU}: '{GPUS}'") } else { String::new() };
         let capacity = format!(
             "{{cpu: {cpu}m, memory: {memory}Mi, ephemeral-storage: 200Gi, pods: '{max_pods}'{gpus}}}"
@@ -102,6 +105,7 @@ fn nodes_text(nodes: &[Node], has_devices: bool) -> String {
             out,
             "status:\n  capacity: {capacity}\n  allocatable: {capacity}\n  conditions: [{{type: Ready, status: 'True'}}]\n"
         );
+
         put!(
             out,
             "---\napiVersion: storage.k8s.io/v1\nkind: CSINode\nmetadata: {{name: {name}}}\nspec: {{drivers: [{{name: \
@@ -138,6 +142,7 @@ fn workloads(cluster: &Cluster) -> String {
             *n += 1;
         }
     }
+
     for (workload, running) in cluster.workloads.iter().zip(running) {
         let (owner_kind, owner) = &workload.owner;
         let Workload { namespace, name, replicas, .. } = workload;
@@ -154,6 +159,7 @@ fn workloads(cluster: &Cluster) -> String {
                 spec(workload, 6),
             );
         }
+
         if let WorkloadType::Web | WorkloadType::Api | WorkloadType::Db | WorkloadType::Cache = workload.kind
         {
             put!(
@@ -162,6 +168,7 @@ fn workloads(cluster: &Cluster) -> String {
                  {{app: {name}}}}}\n"
             );
         }
+
         if let Some(max_unavailable) = workload.budget {
             let expected = *replicas as u64;
             let desired = expected.saturating_sub(max_unavailable);
@@ -186,6 +193,7 @@ fn spec(workload: &Workload, indent: usize) -> String {
     let pad = " ".repeat(indent);
     let mut out = String::new();
     let Workload { name, cpu, memory, .. } = workload;
+
     let gpus = if workload.gpus > 0 { format!(", {GPU}: '{}'", workload.gpus) } else { String::new() };
     let requests = format!("{{cpu: {cpu}m, memory: {memory}Mi{gpus}}}");
     let limits =
@@ -198,6 +206,7 @@ fn spec(workload: &Workload, indent: usize) -> String {
         workload.priority_class,
         name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '-'),
     );
+
     match workload.pool {
         Pool::Gpu => {
             put!(
@@ -219,6 +228,7 @@ fn spec(workload: &Workload, indent: usize) -> String {
              whenUnsatisfiable: {action}, labelSelector: {{matchLabels: {{app: {name}}}}}}}]\n"
         );
     }
+
     let mut affinity = Vec::new();
     if workload.pool == Pool::Memory {
         affinity.push(
@@ -251,8 +261,10 @@ fn storage(nodes: &[Node], cluster: &Cluster) -> String {
          true}}\n---\napiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {{name: fast-disks}}\nprovisioner: \
          {DRIVER}\nvolumeBindingMode: WaitForFirstConsumer\n"
     );
+
     for (workload, pod) in pods_of(cluster, WorkloadType::Db) {
-        let (namespace, claim) = (workload.namespace, format!("data-{}", pod.name));
+        let namespace = workload.namespace;
+        let claim = format!("data-{}", pod.name);
         let node = pod.node.and_then(|index| nodes.get(index));
         let volume = format!("pv-{namespace}-{}", pod.name);
         let (bound, annotations, phase) = match node {
@@ -269,6 +281,7 @@ fn storage(nodes: &[Node], cluster: &Cluster) -> String {
              spec: {{storageClassName: fast-disks, accessModes: [ReadWriteOnce], resources: {{requests: {{storage: \
              100Gi}}}}{bound}}}\n{phase}\n"
         );
+
         let Some(node) = node else { continue };
         let zone = zone_letter(node.zone);
         put!(
@@ -295,6 +308,7 @@ fn devices(nodes: &[Node], cluster: &Cluster) -> String {
         "---\napiVersion: resource.k8s.io/v1\nkind: DeviceClass\nmetadata: {{name: npu}}\nspec: {{selectors: [{{cel: \
          {{expression: 'device.driver == \"{DEVICE_DRIVER}\"'}}}}]}}\n"
     );
+
     for (workload, pod) in pods_of(cluster, WorkloadType::Devices) {
         let namespace = workload.namespace;
         put!(
@@ -303,7 +317,10 @@ fn devices(nodes: &[Node], cluster: &Cluster) -> String {
              {namespace}}}\nspec: {{devices: {{requests: [{{name: npu, exactly: {{deviceClassName: npu}}}}]}}}}\n",
             pod.name
         );
-        if let (Some(node), Some(device)) = (pod.node.and_then(|index| nodes.get(index)), pod.device) {
+
+        if let Some(node) = pod.node.and_then(|index| nodes.get(index))
+            && let Some(device) = pod.device
+        {
             let node = &node.name;
             put!(
                 out,
@@ -336,14 +353,15 @@ fn pods(nodes: &[Node], cluster: &Cluster) -> String {
             )
         })
         .collect();
+
     for pod in &cluster.pods {
-        let (Some(workload), Some(metadata), Some(body)) =
-            (cluster.workloads.get(pod.workload), metadata_texts.get(pod.workload), bodies.get(pod.workload))
-        else {
-            continue;
-        };
+        let Some(workload) = cluster.workloads.get(pod.workload) else { continue };
+        let Some(metadata) = metadata_texts.get(pod.workload) else { continue };
+        let Some(body) = bodies.get(pod.workload) else { continue };
+
         let node = pod.node.and_then(|index| nodes.get(index));
-        let (name, uid) = (&pod.name, pod_uid(workload, pod));
+        let name = &pod.name;
+        let uid = pod_uid(workload, pod);
         put!(
             out,
             "---\napiVersion: v1\nkind: Pod\nmetadata:\n  name: {name}\n  uid: {uid}\n{metadata}spec:\n"
@@ -352,6 +370,7 @@ fn pods(nodes: &[Node], cluster: &Cluster) -> String {
             put!(out, "  nodeName: {}\n", node.name);
         }
         out.push_str(body);
+
         match workload.kind {
             WorkloadType::Db => {
                 put!(out, "  volumes: [{{name: data, persistentVolumeClaim: {{claimName: data-{name}}}}}]\n");

@@ -110,9 +110,10 @@ impl Arrivals {
         let has_placeholders = plan.template.contains("${n}") || plan.template.contains("${i}");
         let source = Source { name: plan.name.to_string(), text: plan.template.to_string() };
         // Generated names are made when a copy is applied, so such a template stays text too.
-        let loaded = (!has_placeholders).then(|| load(&[source]).ok()).flatten();
+        let loaded = if has_placeholders { None } else { load(&[source]).ok() };
         let objects =
             loaded.filter(|it| !it.has_only_generated_names(SHARED_KINDS)).map(|it| it.objects.into());
+
         let begin = start + plan.from;
         let mut arrivals = Self {
             plan,
@@ -124,6 +125,7 @@ impl Arrivals {
             burst: VecDeque::new(),
             n: 0,
         };
+
         // Random processes draw a first interval, so that the start is not a special case.
         arrivals.next = match arrivals.plan.process {
             Process::Every(_) => Some(begin),
@@ -170,12 +172,14 @@ impl Arrivals {
             let object = items.get(index).map(|(_, object)| object.clone());
             return Arrival::Objects(object.into_iter().collect());
         }
+
         let number = self.n.to_string();
         let Some(objects) = &self.objects else {
             let expand =
                 |copy: u32| self.plan.template.replace("${n}", &number).replace("${i}", &copy.to_string());
             return Arrival::Manifest((0..self.plan.copies).map(expand).collect::<Vec<_>>().join("\n---\n"));
         };
+
         let mut copies = Vec::new();
         for copy in 0..self.plan.copies {
             let suffix = if self.plan.copies > 1 { format!("{number}-{copy}") } else { number.clone() };
@@ -274,6 +278,7 @@ fn exponential(rng: &mut Rng, mean: Duration) -> Duration {
             last = next;
             is_odd = !is_odd;
         }
+
         if is_odd {
             let mean = mean.as_nanos();
             let part = (mean * u128::from(first >> 32)) >> 32;
@@ -289,9 +294,11 @@ fn share_at(hours: &[u32; HOURS], time_of_day: u64) -> u32 {
     let hour = usize::try_from(time_of_day / HOUR_NANOS).unwrap_or(0) % HOURS;
     let into = time_of_day % HOUR_NANOS;
     let at = |hour: usize| u64::from(hours.get(hour % HOURS).copied().unwrap_or(PEAK));
-    let (current, next) = (at(hour), at(hour + 1));
+    let current = at(hour);
+    let next = at(hour + 1);
     // Use seconds to avoid overflow.
-    let (into, whole) = (into / 1_000_000_000, 3_600);
+    let into = into / 1_000_000_000;
+    let whole = 3_600;
     u32::try_from((current * (whole - into) + next * into) / whole).unwrap_or(PEAK)
 }
 

@@ -26,12 +26,14 @@ pub(super) fn check(api: &SandboxApi, scheduler: &Scheduler, expect: &Expect) ->
         Expect::Pods { filter, placed, pending, count, per_node } => {
             let pods: Vec<_> =
                 api.objects().pods.values().filter(|pod| is_selected(api, pod, filter)).collect();
-            let n = |predicate: &dyn Fn(&Pod) -> bool| {
+
+            let count_where = |predicate: &dyn Fn(&Pod) -> bool| {
                 u64::try_from(pods.iter().filter(|pod| predicate(pod)).count()).unwrap_or(u64::MAX)
             };
-            check_pod_count(filter, "on a node", *placed, n(&Pod::is_assigned))?;
-            check_pod_count(filter, "pending", *pending, n(&|pod: &Pod| !pod.is_assigned()))?;
-            check_pod_count(filter, "in total", *count, n(&|_: &Pod| true))?;
+            check_pod_count(filter, "on a node", *placed, count_where(&Pod::is_assigned))?;
+            check_pod_count(filter, "pending", *pending, count_where(&|pod: &Pod| !pod.is_assigned()))?;
+            check_pod_count(filter, "in total", *count, count_where(&|_: &Pod| true))?;
+
             let mut by_node: BTreeMap<&str, u64> = BTreeMap::new();
             for pod in pods.iter().filter(|pod| pod.is_assigned()) {
                 *by_node.entry(&pod.spec.node_name).or_default() += 1;
@@ -105,6 +107,7 @@ fn check_pod(
     let (namespace, short) = name.split_once('/').unwrap_or(("default", name));
     let key = NamespacedName::new(namespace, short);
     let pod = api.objects().pods.get(&key);
+
     let actual = match pod {
         None => "it does not exist".to_owned(),
         Some(pod) if pod.is_assigned() => {
@@ -119,6 +122,7 @@ fn check_pod(
             None => "it is pending".to_owned(),
         },
     };
+
     let node = pod.map(|pod| &pod.spec.node_name).filter(|node| !node.is_empty());
     let (is_met, expected) = match state {
         ExpectedPodState::On(None) => (node.is_some(), "on a node".to_owned()),
@@ -138,5 +142,6 @@ fn check_pod(
         }
         ExpectedPodState::Absent => (pod.is_none(), "gone".to_owned()),
     };
+
     if is_met { Ok(()) } else { Err(Mismatch { expected: format!("pod {key} {expected}"), actual }) }
 }

@@ -168,19 +168,25 @@ impl Scenario {
             self.next_step += 1;
             return Some(due);
         }
+
         if self.running.first().is_some_and(|(at, ..)| *at <= now) {
             let (_, pod, uid) = self.running.pop_first()?;
             return Some(Due::LifetimeEnds(pod, uid));
         }
+
         let next = self.arrivals.iter().enumerate().filter_map(|(index, it)| Some((it.next()?, index))).min();
         let (at, index) = next?;
-        let arrivals = self.arrivals.get_mut(index).filter(|_| at <= now)?;
+        if at > now {
+            return None;
+        }
+
+        let arrivals = self.arrivals.get_mut(index)?;
         let arrival = arrivals.arrive();
-        let n = match &arrival {
+        let n_lifetimes = match &arrival {
             Arrival::Objects(objects) => objects.len(),
             Arrival::Manifest(_) => usize::try_from(arrivals.plan.copies).unwrap_or(1),
         };
-        let lifetimes = (0..n).map_while(|_| arrivals.lifetime()).collect();
+        let lifetimes = (0..n_lifetimes).map_while(|_| arrivals.lifetime()).collect();
         Some(Due::Arrival { name: arrivals.plan.name.clone(), arrival, lifetimes })
     }
 

@@ -25,6 +25,7 @@ pub(crate) fn run_due(sandbox: &mut Sandbox) {
             }
         }
     }
+
     let Some(scenario) = &mut sandbox.scenario else { return };
     if !scenario.is_evaluated && sandbox.now >= scenario.start + scenario.plan.lasts {
         scenario.is_evaluated = true;
@@ -60,6 +61,7 @@ fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes:
     let at = sandbox.elapsed();
     let before = matches!((&arrival, lifetimes), (Arrival::Manifest(_), [_, ..]))
         .then(|| sandbox.api.objects().pods.clone());
+
     let mut keys = Vec::new();
     let mut last_error = None;
     match arrival {
@@ -78,7 +80,12 @@ fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes:
     if let Some(error) = last_error {
         log(sandbox, at, format!("{name}: {error}"), true);
     }
-    let Some(scenario) = sandbox.scenario.as_mut().filter(|_| !lifetimes.is_empty()) else { return };
+
+    if lifetimes.is_empty() {
+        return;
+    }
+    let Some(scenario) = &mut sandbox.scenario else { return };
+
     let pods = &sandbox.api.objects().pods;
     let created: Vec<&Arc<Pod>> = match &before {
         Some(before) => pods
@@ -87,6 +94,7 @@ fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes:
             .collect(),
         None => keys.iter().filter_map(|key| pods.get(key)).collect(),
     };
+
     for (pod, lifetime) in created.into_iter().zip(lifetimes.iter().cycle()) {
         scenario.waiting.insert(pod.uid().clone(), *lifetime);
         scenario.start_lifetime(pod, sandbox.now);

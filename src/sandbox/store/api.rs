@@ -110,8 +110,11 @@ impl SandboxApi {
     fn load(&mut self, objects: Vec<Object>, now: Time) -> Vec<AdmissionError> {
         let mut errors = Vec::new();
         objects.iter().for_each(|object| self.admission.observe(object));
+
         for (index, object) in in_creation_order(objects) {
-            let (kind, key, needs_admission) = (object.kind(), object.key(), is_handwritten(&object));
+            let kind = object.kind();
+            let key = object.key();
+            let needs_admission = is_handwritten(&object);
             match self.insert(object, needs_admission, now) {
                 Ok(_) => {}
                 Err(error @ ApiError::Forbidden { .. }) => {
@@ -121,6 +124,7 @@ impl SandboxApi {
             }
             self.events.clear();
         }
+
         self.quota.start(self.objects.len());
         errors.sort_by_key(|error| error.index);
         errors
@@ -173,6 +177,7 @@ impl SandboxApi {
         if let Some(selected) = loaded.inventory.version {
             api.set_release(Release::nearest(selected.release));
         }
+
         let mut errors = Vec::new();
         for AdmissionError { index, kind, key, error } in api.load(std::mem::take(&mut loaded.objects), now) {
             let Some(origin) = loaded.origins.get(index) else { continue };
@@ -186,6 +191,7 @@ impl SandboxApi {
                 errors.push(error);
             }
         }
+
         if errors.is_empty() { Ok(api) } else { Err(errors.into_iter().collect()) }
     }
 
@@ -282,12 +288,16 @@ impl SandboxApi {
     }
 
     fn insert(&mut self, object: Object, needs_admission: bool, now: Time) -> Result<Applied, ApiError> {
-        let (kind, key) = (object.kind(), object.key());
+        let kind = object.kind();
+        let key = object.key();
         if self.objects.get(kind, &key).is_some() {
             return Err(ApiError::AlreadyExists { resource: resource_name(kind), name: key.name });
         }
+
         let mut object = if needs_admission {
-            if let (Object::Pod(pod), Some(_)) = (&object, self.prediction) {
+            if let Object::Pod(pod) = &object
+                && self.prediction.is_some()
+            {
                 self.webhooks
                     .check(&self.objects, pod)
                     .map_err(|denial| ApiError::forbidden(kind, &key.name, denial))?;
@@ -296,11 +306,13 @@ impl SandboxApi {
         } else {
             self.admission.restore(&self.objects, object, now)?
         };
+
         if matches!(&object, Object::Pod(pod) if pod.is_terminal()) {
             return Ok(Applied::Ended);
         }
         let weight = if let Object::Pod(pod) = &object { pod_weight(&pod.spec) } else { 1 };
         self.quota.admit(self.objects.len(), weight, || format!("creating {kind} {key}"))?;
+
         if kind == Kind::Pod && self.unstructured.terminal_pods.contains(&key) {
             // A terminal pod with the same name is replaced.
             self.remove_unstructured(ResourceId::PODS, &key);
@@ -308,11 +320,13 @@ impl SandboxApi {
         if needs_admission {
             self.rejections.remove(&ObjectRef::new(kind.as_str(), key.clone()));
         }
+
         let metadata = object.metadata_mut();
         if metadata.uid.is_empty() {
             metadata.uid = generate_uid(kind.as_str(), &key, self.deletions.get(&(kind, key.clone()))).into();
         }
         metadata.creation_timestamp.get_or_insert(now.truncate_to_second());
+
         if let Object::Pod(pod) = &object
             && let Some(timestamp) = pod.metadata.deletion_timestamp
         {
@@ -321,6 +335,7 @@ impl SandboxApi {
             let due = if timestamp > now && timestamp < latest { timestamp } else { latest };
             self.terminating.insert((due, key));
         }
+
         self.write(object);
         Ok(Applied::Created)
     }
@@ -334,6 +349,7 @@ impl SandboxApi {
         let Some(old) = self.objects.get(object.kind(), &object.key()) else {
             return self.create(object, now);
         };
+
         // Without admission, the manifest would remove what admission added to the old object.
         let needs_admission = is_handwritten(&object);
         let object = keep_server_fields(&old, object);
@@ -342,12 +358,14 @@ impl SandboxApi {
         } else {
             self.admission.with_defaults(&self.objects, object, now)?
         };
+
         if let Object::Pod(pod) = &new
             && pod.is_terminal()
         {
             self.end_pod(Pod::clone(pod), None);
             return Ok(Applied::Ended);
         }
+
         let metadata = new.metadata_mut();
         metadata.uid = old.metadata().uid.clone();
         metadata.creation_timestamp = old.metadata().creation_timestamp;
@@ -355,6 +373,7 @@ impl SandboxApi {
         if new == old {
             return Ok(Applied::Unchanged);
         }
+
         self.write(new);
         Ok(Applied::Configured)
     }
@@ -419,11 +438,13 @@ impl SandboxApi {
             self.remove(Kind::Pod, key);
             return Ok(());
         }
+
         let due = now + grace;
         if pod.is_terminating() {
             self.terminating.retain(|(_, pod)| pod != key);
         }
         self.terminating.insert((now + self.variation().stop_time(grace), key.clone()));
+
         let mut pod = Arc::unwrap_or_clone(pod);
         pod.metadata.deletion_timestamp = Some(due);
         self.write(pod.into());
@@ -448,6 +469,7 @@ impl SandboxApi {
     /// Returns `NotFound`, or `Conflict` if the UID does not match or the pod is bound, gated or terminating.
     pub fn bind(&mut self, key: &NamespacedName, uid: &Uid, node: &Str, now: Time) -> Result<(), ApiError> {
         let pod = self.pod_with_uid(key, uid)?;
+
         let name = &key.name;
         let conflict = if pod.is_terminating() {
             Some(format!("pod {name} is being deleted, cannot be assigned to a host"))
@@ -461,6 +483,7 @@ impl SandboxApi {
         if let Some(reason) = conflict {
             return Err(ApiError::conflict("pods/binding", name, reason));
         }
+
         let mut pod = Arc::unwrap_or_clone(pod);
         pod.spec.node_name = node.clone();
         pod.status.nominated_node_name = Str::from("");
@@ -492,6 +515,7 @@ impl SandboxApi {
         if let Some(node) = nominated_node_name {
             pod.status.nominated_node_name = node;
         }
+
         if pod != *old {
             self.write(pod.into());
         }
@@ -510,6 +534,7 @@ impl SandboxApi {
     ) -> Result<(), ApiError> {
         let old = self.objects.pod_groups.get(key).ok_or_else(|| not_found(Kind::PodGroup, key))?;
         let mut group = PodGroup::clone(old);
+
         let conditions = &mut group.status.conditions;
         let existing = conditions.iter_mut().find(|existing| existing.type_ == condition.type_);
         let unchanged = existing.as_ref().filter(|existing| existing.status == condition.status);
@@ -518,14 +543,19 @@ impl SandboxApi {
             Some(existing) => *existing = condition,
             None => conditions.push(condition),
         }
+
         self.write(group.into());
         Ok(())
     }
 
     /// Returns the time at which the next terminating pod is removed, or released from its quotas.
     pub fn next_timeout(&self) -> Option<Time> {
+        if self.has_kubelets {
+            return None;
+        }
+
         let removal = self.terminating.first().map(|(due, _)| *due);
-        removal.into_iter().chain(self.stuck_pods.next_release()).min().filter(|_| !self.has_kubelets)
+        removal.into_iter().chain(self.stuck_pods.next_release()).min()
     }
 
     /// Removes the pods whose grace period has expired. In a prediction, those of an unreachable node stay.
@@ -534,6 +564,7 @@ impl SandboxApi {
         if self.has_kubelets {
             return;
         }
+
         while let Some(entry) = self.terminating.first().filter(|(due, _)| *due <= now).cloned() {
             let node = self.objects.pods.get(&entry.1).and_then(|pod| self.objects.node(&pod.spec.node_name));
             let is_unconfirmed =
@@ -547,6 +578,7 @@ impl SandboxApi {
             }
             self.terminating.remove(&entry);
         }
+
         while let Some(pod) = self.stuck_pods.release_next(&self.objects.pods, now) {
             self.release_quota(&Object::Pod(pod), |resource| resource != quota::POD_COUNT);
         }
@@ -607,7 +639,8 @@ impl SandboxApi {
 
     /// Stores an updated object, or removes it if it is terminating and has no finalizers left.
     pub(crate) fn store(&mut self, object: Object) {
-        let (kind, metadata) = (object.kind(), object.metadata());
+        let kind = object.kind();
+        let metadata = object.metadata();
         // A pod remains until its grace period expires, a namespace until its contents are deleted.
         let is_removed_later = matches!(kind, Kind::Pod | Kind::Namespace);
         if !is_removed_later && metadata.deletion_timestamp.is_some() && metadata.finalizers.is_empty() {
@@ -622,15 +655,19 @@ impl SandboxApi {
     pub fn remove(&mut self, kind: Kind, key: &NamespacedName) -> bool {
         let Some(object) = self.objects.remove(kind, key) else { return false };
         self.unstructured.forget(kind, key);
+
         // A pod that was loaded as terminating or stops early is due at another time than its deletion timestamp.
-        if let Some(due) = object.metadata().deletion_timestamp.filter(|_| kind == Kind::Pod)
+        if kind == Kind::Pod
+            && let Some(due) = object.metadata().deletion_timestamp
             && !self.terminating.remove(&(due, key.clone()))
         {
             self.terminating.retain(|(_, pod)| pod != key);
         }
+
         self.version += 1;
         *self.deletions.entry((kind, key.clone())).or_default() += 1;
         self.events.push(WatchEvent::Deleted(object.clone()));
+
         let was_released = self.stuck_pods.remove(&object.metadata().uid);
         self.release_quota(&object, |resource| !was_released || resource == quota::POD_COUNT);
         true
@@ -665,8 +702,11 @@ impl SandboxApi {
         let key = pod.key();
         let value = self.is_served.then(|| self.unstructured.merge_projection(&pod.into()));
         self.remove(Kind::Pod, &key);
+
         let Some(mut value) = value else { return };
-        if let Some(status) = value.get_mut("status").filter(|_| containers.is_some()) {
+        if containers.is_some()
+            && let Some(status) = value.get_mut("status")
+        {
             set_field(status, "containerStatuses", containers);
         }
         self.store_terminal_pod(key, value);
@@ -746,7 +786,8 @@ impl SandboxApi {
 
 /// Copies the metadata that an update cannot change from `old` to `new`.
 pub(super) fn keep_identity(old: &Object, new: &mut Object) {
-    let (old, new) = (old.metadata(), new.metadata_mut());
+    let old = old.metadata();
+    let new = new.metadata_mut();
     new.uid = old.uid.clone();
     new.creation_timestamp = old.creation_timestamp;
     new.deletion_timestamp = old.deletion_timestamp;

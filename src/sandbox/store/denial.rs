@@ -171,6 +171,7 @@ impl fmt::Display for RangeViolation {
             Bound::Max => write!(f, "maximum {resource} usage per {type_} is {allowed}")?,
             Bound::Ratio => write!(f, "{resource} max limit to request ratio per {type_} is {allowed}")?,
         }
+
         match (*found, bound) {
             (Observed::NoRequest, Bound::Ratio) => {
                 f.write_str(", but no request is specified or request is 0")

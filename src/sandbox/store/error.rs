@@ -138,7 +138,8 @@ impl ApiError {
     }
 
     pub(super) fn invalid(kind: &str, name: &Str, field: &str, reason: impl Into<String>) -> Self {
-        let (kind, field) = (kind.to_owned(), field.to_owned());
+        let kind = kind.to_owned();
+        let field = field.to_owned();
         Self::Invalid { kind, name: name.clone(), field, reason: reason.into() }
     }
 

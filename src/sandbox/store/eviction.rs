@@ -59,6 +59,7 @@ pub fn evict(
 ) -> Result<(), EvictionError> {
     let not_found = || EvictionError::NotFound(key.name.clone());
     let pod = api.objects().pods.get(key).cloned().ok_or_else(not_found)?;
+
     if let Some(budget) = budget_for_eviction(api, &pod)? {
         let mut budget = PodDisruptionBudget::clone(&budget);
         budget.status.disruptions_allowed -= 1;
@@ -66,6 +67,7 @@ pub fn evict(
         budget.status.disrupted_pods.insert(pod.metadata.name.to_string(), time);
         api.write(budget.into());
     }
+
     let deleted = match grace_seconds {
         Some(seconds) => api.delete_pod_within(key, Duration::from_secs(seconds), now),
         None => api.delete_pod(key, now),
@@ -96,18 +98,21 @@ fn budget_for_eviction(
     if ignores_budgets(api, pod) {
         return Ok(None);
     }
+
     let budgets: Vec<_> = covering(api, &pod.metadata.namespace, &pod.metadata.labels).collect();
     let budget = match budgets.as_slice() {
         [] => return Ok(None),
         [budget] => budget,
         _ => return Err(EvictionError::MultipleBudgets),
     };
+
     let status = &budget.status;
     let is_healthy = status.current_healthy >= status.desired_healthy && status.desired_healthy > 0;
     let always = budget.spec.unhealthy_pod_eviction_policy.as_deref() == Some("AlwaysAllow");
     if !counts_as_ready(api, pod) && (always || is_healthy) {
         return Ok(None);
     }
+
     if status.disruptions_allowed <= 0 {
         return Err(EvictionError::Budget {
             budget: budget.metadata.name.clone(),

@@ -29,14 +29,16 @@ pub fn keep_status(status: &mut PodStatus, old: &PodStatus) {
 
 /// Returns `new` with the fields of `old` that a manifest cannot change.
 pub(super) fn keep_server_fields(old: &Object, new: Object) -> Object {
-    let (Object::Pod(old), Object::Pod(new)) = (old, &new) else { return keep_bindings(old, new) };
-    let mut pod = Pod::clone(new);
-    keep(&mut pod.spec.node_name, &old.spec.node_name);
-    if pod.spec.priority.is_none() && pod.spec.priority_class_name == old.spec.priority_class_name {
-        pod.spec.priority = old.spec.priority;
+    let Object::Pod(old_pod) = old else { return keep_bindings(old, new) };
+    let Object::Pod(new_pod) = &new else { return keep_bindings(old, new) };
+
+    let mut pod = Pod::clone(new_pod);
+    keep(&mut pod.spec.node_name, &old_pod.spec.node_name);
+    if pod.spec.priority.is_none() && pod.spec.priority_class_name == old_pod.spec.priority_class_name {
+        pod.spec.priority = old_pod.spec.priority;
     }
-    pod.metadata.deletion_timestamp = old.metadata.deletion_timestamp;
-    keep_status(&mut pod.status, &old.status);
+    pod.metadata.deletion_timestamp = old_pod.metadata.deletion_timestamp;
+    keep_status(&mut pod.status, &old_pod.status);
     pod.into()
 }
 
@@ -69,7 +71,9 @@ fn keep_bindings(old: &Object, mut new: Object) -> Object {
         }
         _ => return new,
     }
-    let (old, metadata) = (old.metadata(), new.metadata_mut());
+
+    let old = old.metadata();
+    let metadata = new.metadata_mut();
     for (key, value) in &old.annotations {
         metadata.annotations.entry(key.clone()).or_insert_with(|| value.clone());
     }

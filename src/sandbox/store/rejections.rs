@@ -139,6 +139,7 @@ impl CreateRejections {
         };
         let namespace = &event.object().metadata().namespace;
         let is_bound_pod = matches!(event.object(), Object::Pod(pod) if pod.is_assigned());
+
         let all = (is_relevant || is_bound_pod).then(|| self.iter()).into_iter().flatten();
         all.filter(move |it| match it.error.denial() {
             Some(Denial::WebhookUnavailable { service, .. }) => {

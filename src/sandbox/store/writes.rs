@@ -15,7 +15,8 @@ use super::error::{ApiError, check_preconditions, resource_name};
 /// # Errors
 /// Returns an error if the object does not exist or already exists, or if a precondition fails.
 pub fn execute(api: &mut SandboxApi, write: &ApiWrite, now: Time) -> Result<Object, ApiError> {
-    let (kind, key) = (write.object.kind(), write.object.key());
+    let kind = write.object.kind();
+    let key = write.object.key();
     if write.verb == WriteVerb::Create {
         let mut object = write.object.clone();
         if object.metadata().name.ends_with('-') {
@@ -27,12 +28,15 @@ pub fn execute(api: &mut SandboxApi, write: &ApiWrite, now: Time) -> Result<Obje
         api.create(object, now)?;
         return api.get(kind, &key);
     }
+
     let old = api.get(kind, &key)?;
-    let (stored, written) = (old.metadata(), write.object.metadata());
+    let stored = old.metadata();
+    let written = write.object.metadata();
     let is_update = matches!(write.verb, WriteVerb::Update | WriteVerb::UpdateStatus);
     let version = if is_update { written.resource_version.as_str() } else { "" };
     let uids = [&*stored.uid, &*written.uid];
     check_preconditions(resource_name(kind), &key.name, uids, [&stored.resource_version, version])?;
+
     if write.verb == WriteVerb::Delete {
         api.delete_object(kind, &key, now)?;
         return Ok(old);
@@ -83,6 +87,7 @@ fn merged(old: &Object, write: &ApiWrite) -> Object {
         }
         (_, new) => new.clone(),
     };
+
     keep_identity(old, &mut new);
     new
 }

@@ -186,7 +186,9 @@ impl TestCluster {
     #[track_caller]
     pub fn filter(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> Table<String> {
         let extension = point(plugin.as_filter(), plugin, "Filter");
-        let (handle, info) = (self.fixture.handle(), PodInfo::new(pod.build()));
+        let handle = self.fixture.handle();
+        let info = PodInfo::new(pod.build());
+
         let state = match plugin.as_pre_filter() {
             None => CycleState::new(),
             Some(_) => {
@@ -198,6 +200,7 @@ impl TestCluster {
                 state
             }
         };
+
         let row = |node: &Arc<NodeInfo>| {
             (node.name().to_string(), description(&extension.filter(&handle, &state, &info, node)))
         };
@@ -228,6 +231,7 @@ impl TestCluster {
                 panic!("{}: NormalizeScore: {}", plugin.name(), description(&status));
             }
         }
+
         let scores = self.by_node(scores);
         if let Some((name, score)) = scores.0.iter().find(|(_, score)| !(0..=100).contains(score)) {
             panic!("{}: node {name} has the score {score}, which is not from 0 to 100", plugin.name());
@@ -242,7 +246,9 @@ impl TestCluster {
     #[track_caller]
     fn scored(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> (Vec<i64>, CycleState, PodInfo) {
         let extension = point(plugin.as_score(), plugin, "Score");
-        let (handle, info) = (self.fixture.handle(), PodInfo::new(pod.build()));
+        let handle = self.fixture.handle();
+        let info = PodInfo::new(pod.build());
+
         let mut state = match plugin.as_pre_filter() {
             None => CycleState::new(),
             Some(_) => self.pre_filter(plugin, pod).2,
@@ -253,6 +259,7 @@ impl TestCluster {
                 panic!("{}: PreScore: {}", plugin.name(), description(&status));
             }
         }
+
         let score = |node: &Arc<NodeInfo>| match extension.score(&handle, &state, &info, node) {
             Ok(score) => score,
             Err(status) => panic!("{}: Score of {}: {}", plugin.name(), node.name(), description(&status)),

@@ -186,6 +186,7 @@ impl EnqueueExtensions for TestPermit {
                 Ok(if is_relabeled { QueueingHint::Queue } else { QueueingHint::QueueSkip })
             })];
         }
+
         let event = ClusterEvent::new(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_LABEL);
         vec![ClusterEventWithHint::hinted(event, |_, _, _, new| {
             let has_capacity = matches!(new, Some(Object::Node(node)) if node.label("test.schedscope.dev/room") == Some("yes"));
@@ -302,8 +303,9 @@ impl PreBindPlugin for TestPreBind {
                 slow
             }
         };
+
         let ignores_cancellation = slow.value.starts_with("stubborn");
-        if let Some(reason) = cancelled.filter(|_| !ignores_cancellation) {
+        if !ignores_cancellation && let Some(reason) = cancelled {
             return self.end(pod, node, &slow.value, "canceled", Status::error(reason));
         }
         if handle.now < slow.until {

@@ -88,8 +88,10 @@ impl Rig {
             }
         };
         let profiles = expect_ok(build_profiles(&config.profiles, registry, &gates), "building the profiles");
+
         let loaded = expect_ok(load(&[]), "an empty cluster");
         let (api, _) = expect_ok(SandboxApi::from_manifests(loaded, &[], START), "an empty cluster");
+
         let options =
             SchedulerOptions { is_tracing: true, ..SchedulerOptions::default() }.configured(&config);
         let sandbox = Sandbox::new(profiles.into_values().collect(), options, api, START);

@@ -199,13 +199,14 @@ impl Autoscaler {
 
     /// Returns the underutilized nodes whose pods fit elsewhere, in groups above their minimum size.
     fn unneeded(&self, scheduler: &Scheduler, api: &SandboxApi) -> Vec<Str> {
-        let mut unneeded = Vec::new();
         let mut by_node: BTreeMap<&Str, Vec<&Arc<Pod>>> = BTreeMap::new();
         for pod in api.objects().pods.values().filter(|pod| pod.is_assigned() && is_active(pod)) {
             if !is_controlled_by(pod, "DaemonSet") {
                 by_node.entry(&pod.spec.node_name).or_default().push(pod);
             }
         }
+
+        let mut unneeded = Vec::new();
         for group in self.groups.values() {
             let nodes: Vec<&Arc<Node>> = self.nodes_of(api, group.name()).collect();
             if nodes.len() <= group.spec.min as usize {
@@ -217,6 +218,7 @@ impl Autoscaler {
                 if !pods.iter().all(is_movable) || utilization(node, pods) >= UTILIZATION_THRESHOLD {
                     continue;
                 }
+
                 let mut trial = TrialScheduler::new(scheduler);
                 for pod in pods {
                     trial.handle(Input::Deleted(Object::Pod(Arc::clone(pod))));
@@ -232,6 +234,7 @@ impl Autoscaler {
                 }
             }
         }
+
         unneeded
     }
 
@@ -244,22 +247,29 @@ impl Autoscaler {
                 cx.log_event(NAME, "NodeGroup", &key, event);
                 continue;
             }
+
             let missing = group.spec.min.saturating_sub(self.target_size(cx.api, group.name()));
             self.boot(cx, &group, missing, "its group is below its minimum size");
         }
-        if let Some(ScaleUp { group: name, n_nodes: nodes, n_pods: pods }) = plan.scale_up
+
+        if let Some(ScaleUp { group: name, n_nodes, n_pods }) = plan.scale_up
             && let Some(group) = self.groups.get(&name).cloned()
         {
-            let for_pods =
-                if pods == 1 { "1 pod needs it".to_owned() } else { format!("{pods} pods need such nodes") };
-            self.boot(cx, &group, nodes, &for_pods);
+            let for_pods = if n_pods == 1 {
+                "1 pod needs it".to_owned()
+            } else {
+                format!("{n_pods} pods need such nodes")
+            };
+            self.boot(cx, &group, n_nodes, &for_pods);
             self.schedule_scan(cx);
         }
+
         self.unneeded_since.retain(|node, _| plan.unneeded.contains(node));
         for node in &plan.unneeded {
             let since = *self.unneeded_since.entry(node.clone()).or_insert(cx.now);
             let Some(group) = self.group_of(cx.api, node) else { continue };
             let due = since + Duration::from_secs(group.spec.idle_seconds.unwrap_or(600));
+
             if due > cx.now {
                 cx.timers.set_at_latest(Timer::Scan, due);
             } else if self.draining.is_empty() && kubectl::cordon(cx.api, node).is_ok() {
@@ -269,6 +279,7 @@ impl Autoscaler {
                 cx.log_node_event(NAME, node, event);
             }
         }
+
         self.remove_drained_nodes(cx);
     }
 
@@ -280,6 +291,7 @@ impl Autoscaler {
                 self.draining.remove(&node);
                 continue;
             }
+
             let pods = cx.pods_on(&node);
             let remaining: Vec<&Arc<Pod>> =
                 pods.iter().filter(|pod| !is_controlled_by(pod, "DaemonSet")).collect();
@@ -293,6 +305,7 @@ impl Autoscaler {
                 };
                 cx.log_event(NAME, "Pod", &pod.key(), event);
             }
+
             if remaining.is_empty() && kubectl::delete_node(cx.api, &node).is_ok() {
                 self.draining.remove(&node);
                 let event = EventMessage::progress("ScaledDown", "was removed: it was unneeded");
@@ -350,7 +363,9 @@ fn estimate_scale_up(
     workloads: &WorkloadStore,
 ) -> ScaleUp {
     let mut trial = base.clone();
-    let (mut n_pods, mut n_nodes) = (0, 0);
+    let mut n_pods = 0;
+    let mut n_nodes = 0;
+
     for pod in pods {
         if trial.schedule(pod).is_some() {
             n_pods += 1;
@@ -359,18 +374,18 @@ fn estimate_scale_up(
         if n_nodes >= max_nodes {
             continue;
         }
+
+        // A node is added only if the pod then fits.
+        let name = Str::from(format!("{}-new-{n_nodes}", group.name()));
         let mut larger = trial.clone();
-        add_node(
-            &mut larger,
-            node_of(group, &Str::from(format!("{}-new-{n_nodes}", group.name()))),
-            workloads,
-        );
+        add_node(&mut larger, node_of(group, &name), workloads);
         if larger.schedule(pod).is_some() {
             trial = larger;
             n_pods += 1;
             n_nodes += 1;
         }
     }
+
     ScaleUp { group: group.name().clone(), n_nodes, n_pods }
 }
 

@@ -80,6 +80,7 @@ pub fn effective_budget_status(api: &SandboxApi, budget: &PodDisruptionBudget) -
     if budget.status != PodDisruptionBudgetStatus::default() {
         return budget.status.clone();
     }
+
     let expected = covered(api, budget).filter(|pod| !pod.is_terminal()).count();
     let expected = i32::try_from(expected).unwrap_or(i32::MAX);
     let healthy = healthy_pods(api, budget);
@@ -90,6 +91,7 @@ pub fn effective_budget_status(api: &SandboxApi, budget: &PodDisruptionBudget) -
         }
         (None, None) => Some(expected),
     };
+
     PodDisruptionBudgetStatus {
         // A value that is neither a number nor a percentage allows no disruptions.
         disruptions_allowed: desired.map_or(0, |desired| (healthy - desired).max(0)),
@@ -117,8 +119,11 @@ pub(crate) fn sync_all(cx: &mut ControllerContext<'_>) {
 
 /// Recomputes and writes a budget's status.
 fn sync(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
-    let old = cx.api.objects().pod_disruption_budgets.get(key).cloned();
-    let Some(old) = old.filter(|_| cx.settings.is_enabled(ControllerKind::Budgets)) else { return };
+    if !cx.settings.is_enabled(ControllerKind::Budgets) {
+        return;
+    }
+    let Some(old) = cx.api.objects().pod_disruption_budgets.get(key).cloned() else { return };
+
     let mut budget = PodDisruptionBudget::clone(&old);
     match computed_status(cx, &old) {
         Ok(status) => budget.status = status,
@@ -129,6 +134,7 @@ fn sync(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
             cx.log_event(NAME, "PodDisruptionBudget", key, event);
         }
     }
+
     if budget.status != old.status {
         cx.api.write(budget.into());
     }
@@ -165,6 +171,7 @@ fn expected(
         let (expected, max_unavailable) = scaled(max_unavailable, "maxUnavailable")?;
         return Ok((expected, (expected - max_unavailable).max(0)));
     }
+
     match &budget.spec.min_available {
         None => Ok((0, 0)),
         Some(IntOrString::Int(min_available)) => {
@@ -224,6 +231,7 @@ impl BudgetEstimator {
         if api.objects().pod_disruption_budgets.is_empty() {
             return self.baselines.clear();
         }
+
         let budgets: BTreeMap<NamespacedName, Arc<PodDisruptionBudget>> = pods
             .iter()
             .flat_map(|pod| covering(api, &pod.metadata.namespace, &pod.metadata.labels))
@@ -231,6 +239,7 @@ impl BudgetEstimator {
             .collect();
         self.baselines.retain(|key, _| api.objects().pod_disruption_budgets.contains_key(key));
         self.count_changes(api);
+
         for budget in budgets.into_values() {
             let baseline = self.baselines.get(&budget.metadata.key()).filter(|it| it.spec == budget.spec);
             let status = match baseline {
@@ -335,6 +344,7 @@ impl Baseline {
             0 => (self.status.current_healthy - self.status.desired_healthy).min(0),
             allowed => allowed,
         };
+
         PodDisruptionBudgetStatus {
             disruptions_allowed: (allowed + change).max(0),
             current_healthy: self.status.current_healthy + change,

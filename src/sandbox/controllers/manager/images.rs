@@ -76,6 +76,7 @@ impl Images {
         let node = self.nodes.entry(pod.spec.node_name.clone()).or_default();
         let mut ready = cx.now;
         let mut has_pulled = false;
+
         for container in pod.spec.init_containers.iter().chain(&pod.spec.containers) {
             let full = full_name(&container.image);
             if container.image.is_empty() || node.preexisting.contains(&full) {
@@ -85,6 +86,7 @@ impl Images {
                 ready = ready.max(pulled.at);
                 continue;
             }
+
             let annotated = annotation(pod, "image-size").and_then(|text| text.parse::<Quantity>().ok());
             let annotated = annotated.and_then(|size| u64::try_from(size.value()).ok());
             let bytes =
@@ -95,10 +97,12 @@ impl Images {
             let at = node.free_at.max(cx.now).saturating_add(time);
             node.free_at = at;
             ready = ready.max(at);
+
             let name = with_tag(&container.image);
             node.pulled.insert(full, PulledImage { at, name, bytes, is_reported: false });
             has_pulled = true;
         }
+
         if has_pulled {
             self.schedule_report(cx, &pod.spec.node_name);
         }
@@ -119,12 +123,14 @@ impl Images {
     pub(super) fn report(&mut self, cx: &mut ControllerContext<'_>, name: &Str) {
         let Some(old) = cx.api.objects().node(name).cloned() else { return };
         let Some(images) = self.nodes.get_mut(name) else { return };
+
         let mut node = Node::clone(&old);
         for (full, image) in &mut images.pulled {
             if image.is_reported || image.at > cx.now {
                 continue;
             }
             image.is_reported = true;
+
             let mut names: Vec<Arc<str>> = vec![full.clone()];
             if image.name != *full {
                 names.push(image.name.clone());
@@ -132,11 +138,14 @@ impl Images {
             let size_bytes = i64::try_from(image.bytes).unwrap_or(i64::MAX);
             node.status.images.push(ContainerImage { names: names.into(), size_bytes });
         }
+
         node.status.images.sort_by_key(|image| std::cmp::Reverse(image.size_bytes));
         node.status.images.truncate(MAX_REPORTED_IMAGES);
+
         if node != *old {
             cx.api.write(node.into());
         }
+
         self.schedule_report(cx, name);
     }
 }

@@ -124,11 +124,13 @@ impl Kubelets {
         if self.runs.get(key).is_some_and(|run| pod.as_ref().is_none_or(|pod| *pod.uid() != run.uid)) {
             self.forget_pod(cx, key);
         }
+
         let Some(pod) = pod else { return };
         if self.down.contains(&pod.spec.node_name) {
             cx.timers.cancel(&Timer::Pod(key.clone()));
             return;
         }
+
         let state = self.runs.get(key).map(|run| run.state);
         let has_timer = cx.timers.is_set(&Timer::Pod(key.clone()));
         match state {
@@ -187,6 +189,7 @@ impl Kubelets {
         let has_kubelet = |node: &Str| !self.down.contains(node) && cx.api.objects().node(node).is_some();
         let Some(pod) = cx.pod(key).filter(|pod| has_kubelet(&pod.spec.node_name)) else { return };
         let Some(run) = self.runs.get_mut(key) else { return };
+
         match run.state {
             RunState::Stopping => {
                 self.forget_pod(cx, key);
@@ -202,6 +205,7 @@ impl Kubelets {
                 let is_ready = run.ready_at.is_none();
                 run.set_timer(cx, key);
                 set_running_status(cx, &pod, is_ready);
+
                 let (reason, note) = if is_restart {
                     ("Restarted", "its container is restarted".to_owned())
                 } else {
@@ -222,6 +226,7 @@ impl Kubelets {
     /// Handles the exit of a pod's containers: restarts them or ends the pod.
     fn on_exit(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) {
         let Some(run) = self.runs.get_mut(key) else { return };
+
         let has_succeeded = succeeds(cx, pod);
         let policy = pod.spec.restart_policy();
         let is_restarted = policy == "Always" || (policy == "OnFailure" && !has_succeeded);
@@ -234,12 +239,14 @@ impl Kubelets {
                 ("Failed", "PodFailed", EventMessage::warning("Failed", "has failed").repeatable())
             };
             cx.log_event(NAME, "Pod", key, event);
+
             let mut terminal = Pod::clone(pod);
             phase.clone_into(&mut terminal.status.phase);
             set_readiness(&mut terminal, false, reason, cx.now);
             cx.api.end_pod(terminal.clone(), Some(containers));
             return cx.on_pod_finished(&terminal);
         }
+
         if cx.now.saturating_since(run.started) >= BACKOFF_RESET_AFTER {
             run.consecutive_restarts = 0;
         }
@@ -247,17 +254,20 @@ impl Kubelets {
             0 => Duration::ZERO,
             n => BACKOFF_FIRST.saturating_mul(2_u32.saturating_pow(n - 1)).min(BACKOFF_MAX),
         };
+
         *cx.restarts.entry(key.clone()).or_default() += 1;
         run.consecutive_restarts += 1;
         run.state = RunState::BackOff;
         run.ends_at = None;
         let at = cx.now + wait + cx.settings.start_time;
         cx.timers.set(Timer::Pod(key.clone()), at);
+
         if !wait.is_zero() {
             let event =
                 EventMessage::warning("BackOff", "back-off restarting its failed container").repeatable();
             cx.log_event(NAME, "Pod", key, event);
         }
+
         let mut waiting = Pod::clone(pod);
         set_readiness(&mut waiting, false, "ContainersNotReady", cx.now);
         cx.update_pod(pod, waiting);
@@ -292,14 +302,20 @@ impl Kubelets {
         if !self.down.remove(node) {
             return Err(EditError::NodeNotDown(node.clone()));
         }
+
         cx.timers.cancel(&Timer::NodeMonitorGrace(node.clone()));
         super::node_lifecycle::mark_ready(cx, node);
+
         for pod in cx.pods_on(node) {
             let key = pod.key();
-            let Some(run) = self.runs.get(&key).filter(|_| !pod.is_terminating()) else {
-                self.sync_pod(cx, &key);
-                continue;
+            let run = match self.runs.get(&key) {
+                Some(run) if !pod.is_terminating() => run,
+                _ => {
+                    self.sync_pod(cx, &key);
+                    continue;
+                }
             };
+
             let was_ready = run.state == RunState::Running && run.ready_at.is_none();
             if let Some(at) = run.next_transition() {
                 cx.timers.set(Timer::Pod(key.clone()), at.max(cx.now));
@@ -308,6 +324,7 @@ impl Kubelets {
                 set_running_status(cx, &pod, true);
             }
         }
+
         self.images.schedule_report(cx, node);
         Ok(EditOutcome::NodeUp(node.clone()))
     }
@@ -316,7 +333,9 @@ impl Kubelets {
     pub(super) fn resume(&mut self, cx: &mut ControllerContext<'_>) {
         for (key, run) in &self.runs {
             let timer = Timer::Pod(key.clone());
-            if let Some(at) = run.next_transition().filter(|_| !cx.timers.is_set(&timer)) {
+            if let Some(at) = run.next_transition()
+                && !cx.timers.is_set(&timer)
+            {
                 cx.timers.set(timer, at.max(cx.now));
             }
         }
@@ -349,7 +368,8 @@ fn set_readiness(pod: &mut Pod, is_ready: bool, reason: &str, now: Time) {
 
 impl PodRun {
     fn new(pod: &Pod, state: RunState, started: Time) -> Self {
-        let (uid, node) = (pod.uid().clone(), pod.spec.node_name.clone());
+        let uid = pod.uid().clone();
+        let node = pod.spec.node_name.clone();
         Self { uid, node, state, started, ready_at: None, ends_at: None, consecutive_restarts: 0 }
     }
 
@@ -388,6 +408,7 @@ impl PodRun {
                 }},
             })
         };
+
         pod.spec.containers.iter().map(status).collect()
     }
 }
@@ -402,7 +423,8 @@ fn duration(pod: &Pod, name: &str) -> Option<Duration> {
 fn run_time(cx: &mut ControllerContext<'_>, pod: &Pod) -> Option<Duration> {
     if let Some(text) = annotation(pod, "run-time") {
         let (from, to) = text.split_once('-').unwrap_or((text, text));
-        let (from, to) = (parse_human_duration(from.trim())?, parse_human_duration(to.trim())?);
+        let from = parse_human_duration(from.trim())?;
+        let to = parse_human_duration(to.trim())?;
         return Some(from + cx.random_duration(to.saturating_sub(from)));
     }
     let half = cx.settings.job_time / 2;

@@ -105,12 +105,14 @@ impl ControllerManager {
         if cx.settings.is_enabled(kind) == is_enabled {
             return EditOutcome::ControllerUnchanged(kind, is_enabled);
         }
+
         cx.settings.set_enabled(kind, is_enabled);
         configure_api(cx);
         if cx.api.is_served() {
             // Pod readiness depends on whether kubelets are enabled.
             cx.workloads.touch_all();
         }
+
         if is_enabled {
             // Resync everything that may have changed while the controller was disabled.
             let objects = cx.api.objects();
@@ -122,6 +124,7 @@ impl ControllerManager {
             self.autoscaler.schedule_scan(cx);
             self.kubelets.resume(cx);
         }
+
         EditOutcome::ControllerSwitched(kind, is_enabled)
     }
 

@@ -78,6 +78,7 @@ impl Controller for NodeLifecycleController {
 /// Updates a node's taints to match its conditions.
 fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
     let Some(old) = cx.api.objects().node(name).cloned() else { return };
+
     let mut desired: Vec<(&str, TaintEffect)> = Vec::new();
     for (type_, status, key) in BY_CONDITION {
         let condition = old.status.conditions.iter().find(|condition| condition.type_ == *type_);
@@ -91,6 +92,7 @@ fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
     if old.spec.unschedulable {
         desired.push((UNSCHEDULABLE_TAINT, TaintEffect::NoSchedule));
     }
+
     let is_managed = |taint: &Taint| match taint.effect {
         TaintEffect::NoSchedule => {
             &*taint.key == UNSCHEDULABLE_TAINT || BY_CONDITION.iter().any(|(_, _, key)| **key == *taint.key)
@@ -100,10 +102,12 @@ fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
     };
     let is_desired =
         |taint: &Taint| desired.iter().any(|(key, effect)| **key == *taint.key && *effect == taint.effect);
+
     let mut node = Node::clone(&old);
     let removed = old.spec.taints.iter().filter(|taint| is_managed(taint) && !is_desired(taint));
     let removed: Vec<String> = removed.map(ToString::to_string).collect();
     node.spec.taints.retain(|taint| !is_managed(taint) || is_desired(taint));
+
     let mut added = Vec::new();
     for (key, effect) in desired {
         if !node.spec.taints.iter().any(|taint| *taint.key == *key && taint.effect == effect) {
@@ -112,10 +116,12 @@ fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
             node.spec.taints.push(taint);
         }
     }
+
     if node == *old {
         return;
     }
     cx.api.write(node.into());
+
     for (taints, reason, verb) in
         [(added, "Tainted", "is tainted"), (removed, "Untainted", "has lost the taint")]
     {
@@ -129,6 +135,7 @@ fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
 /// Marks a node as unreachable after its grace period expired without a heartbeat.
 pub(crate) fn mark_unreachable(cx: &mut ControllerContext<'_>, name: &Str) {
     let Some(old) = cx.api.objects().node(name).cloned() else { return };
+
     let mut node = Node::clone(&old);
     for type_ in REPORTED_BY_KUBELET {
         match node.status.conditions.iter_mut().find(|condition| condition.type_ == *type_) {
@@ -142,9 +149,11 @@ pub(crate) fn mark_unreachable(cx: &mut ControllerContext<'_>, name: &Str) {
         }
     }
     cx.api.write(node.into());
+
     let event =
         EventMessage::warning("NodeNotReady", "its kubelet has stopped posting node status").repeatable();
     cx.log_node_event(NAME, name, event);
+
     for pod in pods_on(cx.api, name) {
         // A prediction needs the reason to tell which pods are ready again when the node returns.
         if !cx.has_manager && !counts_as_ready(cx.api, &pod) {
@@ -189,7 +198,8 @@ impl NodeLifecycleController {
     fn sync_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         let pod = cx.pod(key).filter(|pod| pod.is_assigned() && is_active(pod));
         let node = pod.as_ref().and_then(|pod| cx.api.objects().node(&pod.spec.node_name).cloned());
-        let (Some(pod), Some(node)) = (pod, node) else { return self.cancel(cx, key) };
+        let Some(pod) = pod else { return self.cancel(cx, key) };
+        let Some(node) = node else { return self.cancel(cx, key) };
         let Some(time) = toleration_time(&pod, &node) else { return self.cancel(cx, key) };
         if time.is_zero() {
             self.cancel(cx, key);

@@ -102,6 +102,7 @@ impl ControllerSettings {
         let entries: Vec<&str> = text.split(',').map(str::trim).filter(|entry| !entry.is_empty()).collect();
         let begins_with_all = entries.first().is_none_or(|entry| entry.starts_with('-') || *entry == "all");
         self.enabled = [begins_with_all; ControllerKind::ALL.len()];
+
         for entry in entries {
             match entry {
                 "all" => self.enabled = [true; ControllerKind::ALL.len()],
@@ -115,6 +116,7 @@ impl ControllerSettings {
                 }
             }
         }
+
         Ok(self)
     }
 }

@@ -34,23 +34,28 @@ fn read_plan(
     let from = duration("from").unwrap_or_default();
     let until = duration("until").or(lasts);
     let count = table.get("count").and_then(|field| field.number());
+
     let copies = table.get("copies").and_then(|field| field.number()).unwrap_or(1);
     if !(1..=MAX_COPIES).contains(&copies) {
         table.report(format!("copies must be from 1 to {MAX_COPIES}"));
     }
+
     let lifetime = table.get("lifetime").and_then(|field| lifetime(&field));
     let kind = table.require("process", PROCESSES).and_then(|field| field.text().map(|text| (field, text)));
     let process = kind.and_then(|(field, kind)| process(&table, &field, &kind, sources));
+
     let template = template(&table, matches!(process, Some(Process::Recorded(_))), sources);
     let bytes = template.as_ref().map_or(0, |template| template.len() as u64).saturating_mul(copies);
     if let Err(error) = InputBudget::default().check(bytes) {
         table.report(format!("{copies} copies of the manifest: {error}"));
     }
+
     let is_bounded = until.is_some() || count.is_some() || matches!(process, Some(Process::Recorded(_)));
     if process.is_some() && !is_bounded {
         table.report("the arrivals never end: set until or count, or the scenario's lasts");
     }
     table.finish();
+
     Some(ArrivalPlan {
         name: name.into(),
         process: process?,
@@ -158,7 +163,8 @@ fn lifetime(field: &Field<'_>) -> Option<Lifetime> {
 
 /// Reads the manifest template from `file` or the inline `object`.
 fn template(table: &Table<'_>, is_recorded: bool, sources: ExternalSources<'_>) -> Option<String> {
-    let (file, object) = (table.get("file"), table.get("object"));
+    let file = table.get("file");
+    let object = table.get("object");
     let (field, text) = match (file, object) {
         (None, None) if is_recorded => return Some(String::new()),
         (Some(field), None) => {
@@ -174,6 +180,7 @@ fn template(table: &Table<'_>, is_recorded: bool, sources: ExternalSources<'_>) 
             return table.field.invalid("file or object is required");
         }
     };
+
     // Validate the template now rather than at the first arrival.
     let first = text.replace("${n}", "1").replace("${i}", "0");
     match load(&[Source { name: field.path.clone(), text: first }]) {

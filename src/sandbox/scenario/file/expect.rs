@@ -24,12 +24,17 @@ pub(super) fn read(field: &Field<'_>) -> Option<Expectation> {
 fn pod_condition(table: &Table<'_>, pod: &Field<'_>) -> Option<Expect> {
     let name = Str::from(pod.text()?);
     let text = |key| table.get(key).and_then(|field| field.text()).map(Str::from);
+
     let mut states = Vec::new();
     if table.get("placed").and_then(|field| field.flag()) == Some(true) {
         states.push(ExpectedPodState::On(None));
     }
-    states.extend(text("node").map(|node| ExpectedPodState::On(Some(node))));
-    states.extend(text("zone").map(ExpectedPodState::InZone));
+    if let Some(node) = text("node") {
+        states.push(ExpectedPodState::On(Some(node)));
+    }
+    if let Some(zone) = text("zone") {
+        states.push(ExpectedPodState::InZone(zone));
+    }
     if let Some(field) = table.get("nodeLabel") {
         match pair(&field.text()?) {
             Some((label, value)) => states.push(ExpectedPodState::OnLabel(label, value)),
@@ -45,6 +50,7 @@ fn pod_condition(table: &Table<'_>, pod: &Field<'_>) -> Option<Expect> {
     if table.get("gone").and_then(|field| field.flag()) == Some(true) {
         states.push(ExpectedPodState::Absent);
     }
+
     match (states.len(), states.pop()) {
         (1, Some(state)) => Some(Expect::Pod { pod: name, state }),
         _ => table.field.invalid(
@@ -66,18 +72,24 @@ fn count_condition(table: &Table<'_>, pods: &Field<'_>) -> Option<Expect> {
             }
         }
     }
+
     let count = |key| table.get(key).and_then(|field| count(&field));
-    let (placed, pending, n, per_node) =
-        (count("placed"), count("pending"), count("count"), count("perNode"));
-    if placed.or(pending).or(n).or(per_node).is_none() {
+    let placed = count("placed");
+    let pending = count("pending");
+    let total = count("count");
+    let per_node = count("perNode");
+    if placed.or(pending).or(total).or(per_node).is_none() {
         table.report("specify a count: placed, pending, count or perNode");
     }
-    Some(Expect::Pods { filter, placed, pending, count: n, per_node })
+
+    Some(Expect::Pods { filter, placed, pending, count: total, per_node })
 }
 
 fn totals(table: &Table<'_>) -> Option<Expect> {
     let count = |key| table.get(key).and_then(|field| count(&field));
-    let (preempted, attempts, nodes) = (count("preempted"), count("attempts"), count("nodes"));
+    let preempted = count("preempted");
+    let attempts = count("attempts");
+    let nodes = count("nodes");
     if preempted.or(attempts).or(nodes).is_none() {
         return table.field.invalid("specify what to check: pod, pods, preempted, attempts or nodes");
     }

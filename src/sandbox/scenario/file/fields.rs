@@ -75,6 +75,7 @@ impl SourceText<'_> {
                 self.report(0, "", format!("a scenario in TOML is limited to {mib} MiB; convert it to YAML"));
                 return None;
             }
+
             let (table, errors) = DeTable::parse_recoverable(self.text);
             if let Some(error) = errors.first() {
                 self.report(error.span().map_or(0, |span| span.start), "", error.message());
@@ -82,6 +83,7 @@ impl SourceText<'_> {
             }
             return Some(Node { value: table_value(table.get_ref()), offset: table.span().start });
         }
+
         match Document::read(self.text) {
             Ok(document) => {
                 for problem in &document.problems {

@@ -94,6 +94,7 @@ fn read_root(root: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opti
     let table = root.table()?;
     let stem = name.rsplit(['/', '\\']).next().unwrap_or(name);
     let stem = stem.rsplit_once('.').map_or(stem, |(stem, _)| stem);
+
     let text = |key| table.get(key).and_then(|field| field.text());
     let name = text("name").unwrap_or_else(|| stem.to_owned());
     let about = text("about").unwrap_or_default();
@@ -101,12 +102,14 @@ fn read_root(root: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opti
     let lasts = table.get("lasts").and_then(|field| field.duration());
     let attempt = table.get("attempt").and_then(|field| field.duration()).unwrap_or(DEFAULT_CYCLE_TIME);
     let feature_gates = text("featureGates").unwrap_or_default();
+
     let mut has_sample = false;
     let config = table.get("config").and_then(|field| config(&field, sources));
     let manifests = table.require("cluster", "files, objects, generate or sample");
     let manifests =
         manifests.map(|field| cluster(&field, seed, &mut has_sample, sources)).unwrap_or_default();
     let controllers = table.get("controllers").and_then(|field| controllers(&field));
+
     let steps = table.get("steps").map(|field| steps::read(&field, sources)).unwrap_or_default();
     let end_of_steps = steps.last().map_or(Duration::ZERO, |step| step.at);
     let arrivals =
@@ -115,6 +118,7 @@ fn read_root(root: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opti
     let finally =
         table.get("finally").map(|field| field.one_or_more().iter().filter_map(expect::read).collect());
     table.finish();
+
     let plan = Plan {
         name: name.into(),
         about: about.into(),
@@ -154,6 +158,7 @@ fn read_file(field: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opt
 /// Reads the initial cluster, and sets `has_sample` if it includes the sample.
 fn cluster(field: &Field<'_>, seed: u64, has_sample: &mut bool, sources: ExternalSources<'_>) -> Vec<Source> {
     let Some(table) = field.table() else { return Vec::new() };
+
     let mut manifests = Vec::new();
     if table.get("sample").and_then(|field| field.flag()).unwrap_or(false) {
         manifests.push(sample::source());
@@ -173,6 +178,7 @@ fn cluster(field: &Field<'_>, seed: u64, has_sample: &mut bool, sources: Externa
         manifests.push(Source { name: "generated".to_owned(), text });
     }
     manifests.extend(table.get("objects").and_then(|objects| manifest(&objects)));
+
     if manifests.is_empty() && field.source.errors.borrow().is_empty() {
         table.report("no objects: specify files, objects, generate or sample");
     }
@@ -205,11 +211,13 @@ fn controllers(field: &Field<'_>) -> Option<ControllerSettings> {
     if field.is_text() {
         return enabled(field, ControllerSettings::default());
     }
+
     let table = field.table()?;
     let mut settings = ControllerSettings::default();
     if let Some(field) = table.get("enabled") {
         settings = enabled(&field, settings)?;
     }
+
     let duration = |key, default: Duration| table.get(key).and_then(|it| it.duration()).unwrap_or(default);
     settings.start_time = duration("startTime", settings.start_time);
     settings.stop_time = duration("stopTime", settings.stop_time);
@@ -218,6 +226,7 @@ fn controllers(field: &Field<'_>) -> Option<ControllerSettings> {
     if let Some(bytes) = table.get("pullBytesPerSecond").and_then(|field| field.number()) {
         settings.pull_bytes_per_second = bytes.max(1);
     }
+
     table.finish();
     Some(settings)
 }
@@ -225,6 +234,7 @@ fn controllers(field: &Field<'_>) -> Option<ControllerSettings> {
 fn generate_options(field: &Field<'_>, seed: u64, limit: ObjectLimit) -> Option<GenerateOptions> {
     let table = field.table()?;
     let mut options = GenerateOptions { seed, ..GenerateOptions::default() };
+
     let number = |key| table.get(key).and_then(|field| field.number());
     let to_usize = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
     options.nodes = number("nodes").map_or(options.nodes, to_usize);
@@ -233,6 +243,7 @@ fn generate_options(field: &Field<'_>, seed: u64, limit: ObjectLimit) -> Option<
     options.seed = number("seed").unwrap_or(options.seed);
     options.utilization = table.get("utilization").and_then(|it| it.share()).unwrap_or(options.utilization);
     options.pending = number("pending").map_or(options.pending, to_usize);
+
     if let Some(field) = table.get("mix") {
         let names: Vec<String> = field.one_or_more().iter().filter_map(|name| name.text()).collect();
         match generate::parse_mix(&names.join(",")) {
@@ -240,6 +251,7 @@ fn generate_options(field: &Field<'_>, seed: u64, limit: ObjectLimit) -> Option<
             Err(error) => field.report(error),
         }
     }
+
     let checked = options.check(limit).map_err(|error| table.report(error));
     table.finish();
     checked.ok().map(|()| options)

@@ -22,29 +22,18 @@ pub(super) fn read(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Scena
 fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioStep> {
     let Some(table) = field.table() else { return Vec::new() };
     let at = table.require("at", "the time since the start, such as 5m").and_then(|at| at.duration());
+
     let mut actions: Vec<(StepAction, usize)> = Vec::new();
     let mut n_kinds = 0;
     if let Some(field) = table.get("do") {
         n_kinds += 1;
         for line in field.one_or_more() {
-            let Some(text) = line.text() else { continue };
-            let split = crate::edit::command_words(&text);
-            if let ["fault", arguments @ ..] = split.as_slice() {
-                match FaultChange::parse(arguments) {
-                    Ok(change) => actions.push((StepAction::Edit(Edit::Fault(change)), line.line())),
-                    Err(error) => line.report(error),
-                }
-                continue;
-            }
-            match parse::parse(&split, sources.file) {
-                Ok(edits) if edits.is_empty() => line.report("no command specified"),
-                Ok(edits) => {
-                    actions.extend(edits.into_iter().map(|edit| (StepAction::Edit(edit), line.line())))
-                }
-                Err(error) => line.report(error),
-            }
+            actions.extend(
+                read_command(&line, sources).into_iter().map(|edit| (StepAction::Edit(edit), line.line())),
+            );
         }
     }
+
     if let Some(field) = table.get("apply") {
         n_kinds += 1;
         if let Some(source) = manifest(&field) {
@@ -55,6 +44,7 @@ fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioSte
             actions.push((StepAction::Edit(edit), field.line()));
         }
     }
+
     for (key, is_note) in [("mark", false), ("note", true)] {
         let Some(field) = table.get(key) else { continue };
         n_kinds += 1;
@@ -63,6 +53,7 @@ fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioSte
             actions.push((action, field.line()));
         }
     }
+
     if let Some(field) = table.get("expect") {
         n_kinds += 1;
         actions.extend(field.one_or_more().iter().filter_map(expect::read).map(|expectation| {
@@ -70,12 +61,34 @@ fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioSte
             (StepAction::Expect(expectation), line)
         }));
     }
+
     match n_kinds {
         0 => table.report(format!("the step has no action: specify {ACTIONS}")),
         1 => {}
         _ => table.report(format!("a step must have only one of {ACTIONS}: split it into several steps")),
     }
     table.finish();
+
     let Some(at) = at else { return Vec::new() };
     actions.into_iter().map(|(action, line)| ScenarioStep { at, action, line }).collect()
+}
+
+/// Parses one command of `do`. An invalid command is reported and has no edits.
+fn read_command(line: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Edit> {
+    let Some(text) = line.text() else { return Vec::new() };
+    let words = crate::edit::command_words(&text);
+
+    if let ["fault", arguments @ ..] = words.as_slice() {
+        match FaultChange::parse(arguments) {
+            Ok(change) => return vec![Edit::Fault(change)],
+            Err(error) => line.report(error),
+        }
+    } else {
+        match parse::parse(&words, sources.file) {
+            Ok(edits) if edits.is_empty() => line.report("no command specified"),
+            Ok(edits) => return edits,
+            Err(error) => line.report(error),
+        }
+    }
+    Vec::new()
 }

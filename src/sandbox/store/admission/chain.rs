@@ -45,6 +45,7 @@ pub(crate) fn in_creation_order(objects: Vec<Object>) -> Vec<(usize, Object)> {
     let limited: BTreeSet<Str> = quotas.map(|quota| quota.metadata().namespace.clone()).collect();
     let has_default_class =
         objects.iter().any(|it| matches!(it, Object::StorageClass(it) if is_default_class(it)));
+
     let mut objects: Vec<(usize, Object)> = objects.into_iter().enumerate().collect();
     objects.sort_by_cached_key(|(_, object)| match object {
         Object::PriorityClass(_) | Object::RuntimeClass(_) | Object::LimitRange(_) => 0_u8,
@@ -151,20 +152,24 @@ impl AdmissionChain {
         mut object: Object,
         now: Time,
     ) -> Result<Object, ApiError> {
-        let (kind, key) = (object.kind(), object.key());
+        let kind = object.kind();
+        let key = object.key();
         let forbidden = |denial| ApiError::forbidden(kind, &key.name, denial);
         let ranges = || objects.limit_ranges.in_namespace(&key.namespace);
+
         // Only admission sets the priority, so a pod that has one is a copy of an admitted pod.
         let is_copy = matches!(&object, Object::Pod(pod) if pod.spec.priority.is_some());
         if let Object::Pod(pod) = &mut object {
             self.infer_priority(objects, Arc::make_mut(pod));
         }
+
         let pod_level = PodLevelDefaulting::of(&self.gates);
         let declared = match &object {
             Object::Pod(pod) if pod_level == PodLevelDefaulting::OnCreate => Some(pod.spec.resources.clone()),
             _ => None,
         };
         let mut object = self.with_defaults(objects, object, now)?;
+
         let mut class = None;
         match &mut object {
             Object::Pod(pod) => {
@@ -177,6 +182,7 @@ impl AdmissionChain {
                     }
                     runtime_class::apply(class, &mut pod.spec).map_err(forbidden)?;
                 }
+
                 label_keys::merge(pod);
                 if let Some(declared) = declared {
                     // The defaults include what a LimitRange has added to the containers.
@@ -192,14 +198,20 @@ impl AdmissionChain {
             }
             _ => {}
         }
+
         ranges().try_for_each(|range| limit_range::check(range, &object)).map_err(forbidden)?;
-        if let (Object::Pod(pod), None) = (&object, old) {
+        if let Object::Pod(pod) = &object
+            && old.is_none()
+        {
             pod_security::check(objects, pod, self.gates.release().version().minor).map_err(forbidden)?;
         }
-        if let (Object::Pod(pod), Some(class)) = (&object, class) {
+        if let Object::Pod(pod) = &object
+            && let Some(class) = class
+        {
             runtime_class::check(class, &pod.spec).map_err(forbidden)?;
         }
         quota::check(objects, old, &object, self.request_options()).map_err(forbidden)?;
+
         if let Object::Pod(pod) = &mut object
             && pod.spec.resources.is_some()
         {

@@ -19,6 +19,7 @@ pub(super) fn merge(pod: &mut Pod) {
             }
         }
     }
+
     for constraint in &mut pod.spec.topology_spread_constraints {
         if let Some(selector) = &mut constraint.label_selector {
             require(selector, "In", &constraint.match_label_keys, labels);

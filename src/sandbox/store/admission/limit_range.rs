@@ -61,6 +61,7 @@ pub(super) fn check(range: &LimitRange, object: &Object) -> Result<(), Denial> {
             _ => {}
         }
     }
+
     if violations.is_empty() {
         Ok(())
     } else {
@@ -73,20 +74,25 @@ fn add_violations(item: &LimitRangeItem, resources: &ResourceRequirements, all: 
     let is_claim = item.type_ == CLAIM;
     let bounds =
         [(Bound::Min, &item.min), (Bound::Max, &item.max), (Bound::Ratio, &item.max_limit_request_ratio)];
+
     for (bound, list) in bounds {
         for (resource, &allowed) in list {
             let get = |list: &ResourceList| list.get(resource).copied();
-            let (request, limit) = (get(&resources.requests), get(&resources.limits));
+            let request = get(&resources.requests);
+            let limit = get(&resources.limits);
             let found = match (bound, is_claim) {
-                (Bound::Min, _) => below(allowed, request, limit.filter(|_| !is_claim)),
+                (Bound::Min, false) => below(allowed, request, limit),
+                (Bound::Min, true) => below(allowed, request, None),
                 (Bound::Max, false) => above(allowed, request, limit),
                 (Bound::Max, true) => request
                     .map_or(Some(Observed::NoRequest), |it| (it > allowed).then_some(Observed::Request(it))),
                 (Bound::Ratio, false) => above_ratio(allowed, request, limit),
                 (Bound::Ratio, true) => None,
             };
+
             let Some(found) = found else { continue };
-            let (type_, resource) = (item.type_.clone(), Str::clone(resource));
+            let type_ = item.type_.clone();
+            let resource = Str::clone(resource);
             let violation = RangeViolation { type_, resource, bound, allowed, found };
             if !all.contains(&violation) {
                 all.push(violation);

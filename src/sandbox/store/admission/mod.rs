@@ -112,6 +112,7 @@ pub(crate) fn validate_names(
         }
         None => Ok(()),
     };
+
     check("metadata.name", &key.name, name_errors)?;
     if is_namespaced {
         check("metadata.namespace", &key.namespace, namespace_errors(&key.namespace))
@@ -149,6 +150,7 @@ fn default_claim(spec: &mut ResourceClaimSpec) {
             *count = 1;
         }
     }
+
     for request in &mut spec.devices.requests {
         if let Some(exactly) = &mut request.exactly {
             default_request(&mut exactly.allocation_mode, &mut exactly.count);
@@ -205,6 +207,7 @@ fn admit_priority(pod: &mut Pod, classes: &PriorityClasses<'_>) -> Result<(), Ap
     if pod.spec.priority.is_some() {
         return Ok(());
     }
+
     let name = &pod.spec.priority_class_name;
     let (value, policy) = if name.is_empty() {
         match classes.global_default() {
@@ -220,6 +223,7 @@ fn admit_priority(pod: &mut Pod, classes: &PriorityClasses<'_>) -> Result<(), Ap
             ApiError::invalid("Pod", &pod.metadata.name, "spec.priorityClassName", reason)
         })?
     };
+
     pod.spec.priority = Some(value);
     if pod.spec.preemption_policy.is_none() {
         pod.spec.preemption_policy = policy.into();
@@ -252,6 +256,7 @@ pub(crate) fn default_pod(pod: &mut Pod) {
 /// Applies the defaults of a pod's spec. A field that needs no change stays shared with other pods.
 fn default_pod_with(pod: &mut Pod, pod_level: PodLevelDefaulting) {
     static DEFAULT_SCHEDULER: LazyLock<Str> = LazyLock::new(|| Str::from("default-scheduler"));
+
     let spec = &mut pod.spec;
     let is_host_network = spec.host_network;
     for containers in [&mut spec.containers, &mut spec.init_containers] {
@@ -259,15 +264,18 @@ fn default_pod_with(pod: &mut Pod, pod_level: PodLevelDefaulting) {
             containers.iter_mut().for_each(|container| default_container(container, is_host_network));
         }
     }
+
     if pod_level == PodLevelDefaulting::OnCreate {
         // The containers' totals are computed from what the API has already rounded.
         round_up_spec(spec);
     }
     pod_level.apply(spec);
+
     spec.termination_grace_period_seconds.get_or_insert(DEFAULT_GRACE_PERIOD);
     if spec.scheduler_name.is_empty() {
         spec.scheduler_name = DEFAULT_SCHEDULER.clone();
     }
+
     default_pod_disks(pod);
     round_up_spec(&mut pod.spec);
     if status_needs_rounding(&pod.status) {

@@ -31,11 +31,13 @@ impl PodLevelDefaulting {
         if given.requests.is_empty() && given.limits.is_empty() {
             return;
         }
+
         let resources = ResourceAmounts::all(spec, given);
         let has_limits = !given.limits.is_empty() || resources.iter().any(ResourceAmounts::inherits_limit);
         if self == Self::OnDecode && !has_limits {
             return;
         }
+
         let mut completed = given.clone();
         for resource in &resources {
             if let Some(request) = resource.request() {
@@ -45,6 +47,7 @@ impl PodLevelDefaulting {
                 completed.limits.insert(resource.name.clone(), limit);
             }
         }
+
         if completed != *given {
             *spec.resources = Some(completed);
         }
@@ -68,6 +71,7 @@ impl ResourceAmounts {
         let limits = container_totals(spec, |resources| &resources.limits);
         let lists = [&given.requests, &given.limits, &requests, &limits];
         let names: BTreeSet<&Str> = lists.into_iter().flat_map(|list| list.keys()).collect();
+
         let resources = names.into_iter().filter(|name| is_pod_level(name)).map(|name| {
             let mut containers = spec.containers.iter().chain(&spec.init_containers);
             Self {

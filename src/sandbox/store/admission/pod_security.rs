@@ -72,6 +72,7 @@ pub(super) fn check(objects: &ObjectStore, pod: &Pod, latest: u32) -> Result<(),
     let Some(object) = objects.namespaces.get(&NamespacedName::cluster(namespace.clone())) else {
         return Ok(());
     };
+
     let label = |key| object.metadata.labels.get(key).map(|value| &**value);
     let level = match label(LEVEL_LABEL) {
         None | Some("privileged") => return Ok(()),
@@ -81,12 +82,14 @@ pub(super) fn check(objects: &ObjectStore, pod: &Pod, latest: u32) -> Result<(),
     let pinned = label(VERSION_LABEL).and_then(|version| version.strip_prefix("v1.")?.parse::<u32>().ok());
     let subject =
         Subject { pod, version: pinned.unwrap_or(latest).min(latest), is_restricted: level == "restricted" };
+
     let controls = subject.baseline().into_iter().chain(subject.restricted());
     let violations: Vec<&str> =
         controls.filter(|(_, is_violated)| *is_violated).map(|(name, _)| name).collect();
     if violations.is_empty() {
         return Ok(());
     }
+
     let version = pinned.map_or_else(|| "latest".to_owned(), |minor| format!("v1.{minor}"));
     Err(Denial::PodSecurity { namespace, policy: format!("{level}:{version}"), violations })
 }
@@ -110,6 +113,7 @@ impl Subject<'_> {
         let has_custom_label = self.contexts().map(|it| &it.se_linux_options).any(|label| {
             !label.user.is_empty() || !label.role.is_empty() || !allows(&SE_LINUX_TYPES, &label.type_)
         });
+
         [
             ("forbidden AppArmor profile", self.disables_app_armor()),
             (
@@ -138,6 +142,7 @@ impl Subject<'_> {
         let is_windows = self.version >= 25 && spec.os.as_ref().is_some_and(|os| &*os.name == "windows");
         let on_linux_since = |version| self.restricts_since(version) && !is_windows;
         let for_host_users_since = |version| self.restricts_since(version) && !self.has_user_namespace();
+
         let mut volume_fields = spec.volumes.iter().flat_map(|volume| volume.iter());
         let has_other_volume =
             volume_fields.any(|(field, value)| !value.is_null() && !VOLUME_FIELDS.contains(&field.as_str()));
@@ -148,6 +153,7 @@ impl Subject<'_> {
         let may_be_root = !self.holds_for_all(|it| it.run_as_non_root.is_some())
             || self.contexts().any(|it| it.run_as_non_root == Some(false));
         let lacks_seccomp = !self.holds_for_all(|it| it.seccomp_profile.is_some()) || self.disables_seccomp();
+
         [
             ("allowPrivilegeEscalation != false", on_linux_since(8) && may_escalate),
             ("unrestricted capabilities", on_linux_since(22) && keeps_capabilities),

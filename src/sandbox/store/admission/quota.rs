@@ -34,6 +34,7 @@ pub(super) fn check(
     if let Object::Pod(pod) = new {
         quotas.iter().try_for_each(|quota| check_specified(quota, &pod.spec))?;
     }
+
     for quota in quotas {
         let [mut requested, mut used, mut limited] = <[ResourceList; 3]>::default();
         for (name, increase) in usage_change(quota, old, Some(new), options) {
@@ -45,6 +46,7 @@ pub(super) fn check(
                 limited.insert(name, hard);
             }
         }
+
         if !requested.is_empty() {
             return Err(Denial::ExceededQuota { quota: quota.metadata.key(), requested, used, limited });
         }
@@ -58,12 +60,14 @@ fn check_specified(quota: &ResourceQuota, spec: &PodSpec) -> Result<(), Denial> 
     if pod_level_resources(spec).is_some() {
         return Ok(());
     }
+
     let mut missing: BTreeMap<Str, BTreeSet<Str>> = BTreeMap::new();
     for name in quota.spec.hard.keys() {
         let (field, resource) = name.split_once('.').unwrap_or(("requests", &**name));
         if !matches!((field, resource), ("requests" | "limits", "cpu" | "memory")) {
             continue;
         }
+
         for container in spec.containers.iter().chain(&spec.init_containers) {
             let resources = &container.resources;
             let list = if field == "limits" { &resources.limits } else { &resources.requests };
@@ -72,6 +76,7 @@ fn check_specified(quota: &ResourceQuota, spec: &PodSpec) -> Result<(), Denial> 
             }
         }
     }
+
     if missing.is_empty() {
         Ok(())
     } else {
@@ -198,6 +203,7 @@ fn matches_scope(object: &Object, scope: &str, operator: &str, values: &[String]
             _ => class.is_empty(),
         }
     };
+
     match (object, scope) {
         (Object::Pod(pod), "Terminating") => pod.spec.active_deadline_seconds.is_some(),
         (Object::Pod(pod), "NotTerminating") => pod.spec.active_deadline_seconds.is_none(),

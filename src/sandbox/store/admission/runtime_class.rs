@@ -14,15 +14,19 @@ pub(super) fn apply(class: &RuntimeClass, spec: &mut PodSpec) -> Result<(), Deni
         }
         *spec.overhead = overhead.pod_fixed.clone();
     }
+
     let Some(scheduling) = &class.scheduling else { return Ok(()) };
     for (key, value) in &scheduling.node_selector {
         if let Some(pod_value) =
             spec.node_selector.insert(key.clone(), value.clone()).filter(|it| it != value)
         {
-            let (class, key, class_value) = (class.metadata.name.clone(), key.clone(), value.clone());
+            let class = class.metadata.name.clone();
+            let key = key.clone();
+            let class_value = value.clone();
             return Err(Denial::NodeSelectorConflict { class, key, class_value, pod_value });
         }
     }
+
     // DIVERGES: A pod with a RuntimeClass keeps the tolerations that a broader one makes redundant. It tolerates the
     // same taints.
     for toleration in &scheduling.tolerations {

@@ -15,6 +15,7 @@ pub(super) fn resource_errors(spec: &PodSpec) -> Vec<FieldError> {
             errors.extend(requests_above_limits(&container.resources, path));
         }
     }
+
     let Some(resources) = spec.resources.as_ref() else { return errors };
     errors.extend(requests_above_limits(resources, || "spec.resources.requests".to_owned()));
     for (name, total) in container_totals(spec, |it| &it.requests) {
@@ -27,6 +28,7 @@ pub(super) fn resource_errors(spec: &PodSpec) -> Vec<FieldError> {
             });
         }
     }
+
     for (index, container) in spec.containers.iter().enumerate() {
         for (name, limit) in &container.resources.limits {
             if let Some(max) = resources.limits.get(name).filter(|max| *max < limit) {

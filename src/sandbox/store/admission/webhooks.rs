@@ -28,6 +28,7 @@ impl Webhooks {
         for webhook in self.0.iter().filter(|webhook| webhook.selects(pod, objects)) {
             let Some(key) = &webhook.service else { continue };
             let service = objects.services.get(key);
+
             // The endpoints of a Service without a selector are not pods.
             let answers = service.is_some_and(|service| {
                 service.spec.selector.is_empty()
@@ -42,6 +43,7 @@ impl Webhooks {
                 });
             }
         }
+
         Ok(())
     }
 }

@@ -54,10 +54,12 @@ impl FieldSet {
         if is_unset(new) || old == Some(new) {
             return Self::default();
         }
+
         let old = old.filter(|old| !is_unset(old));
         let old_children = old.map(|old| schema.children(old)).unwrap_or_default();
         let old_children: BTreeMap<_, _> =
             old_children.into_iter().map(|it| (it.element, it.value)).collect();
+
         let is_member = !schema.is_granular(new) || old.is_none_or(|old| !schema.is_granular(old));
         let mut set = Self { is_member, ..Self::default() };
         // Of list items with the same key, the last one counts on both sides.
@@ -138,7 +140,8 @@ impl FieldSet {
 
     /// Returns the paths in the notation of conflict messages, up to a total of [`MAX_LISTED_BYTES`].
     pub(super) fn paths(&self) -> Vec<String> {
-        let (mut paths, mut remaining) = (Vec::new(), MAX_LISTED_BYTES);
+        let mut paths = Vec::new();
+        let mut remaining = MAX_LISTED_BYTES;
         self.list("", &mut paths, &mut remaining);
         paths
     }

@@ -96,7 +96,11 @@ impl ManagedFields {
     fn merge_oldest_updates(&mut self) {
         let owners = self.sorted().into_iter().map(|(owner, _)| owner);
         let updates: Vec<Owner> = owners.filter(|it| it.operation == Operation::Update).cloned().collect();
-        let Some(oldest) = updates.first().filter(|_| updates.len() > MAX_UPDATE_ENTRIES) else { return };
+        if updates.len() <= MAX_UPDATE_ENTRIES {
+            return;
+        }
+        let Some(oldest) = updates.first() else { return };
+
         let ancient =
             Owner { manager: "ancient-changes".to_owned(), subresource: String::new(), ..oldest.clone() };
         let others: Vec<&Owner> = updates.iter().filter(|owner| **owner != ancient).collect();

@@ -33,16 +33,21 @@ pub(super) fn merged(live: &Value, config: &Value, schema: Schema) -> Value {
 fn merged_items(live: &[Value], applied: &[Value], schema: Schema) -> Vec<Value> {
     let live: Vec<(String, &Value)> = live.iter().map(|item| (schema.item_element(item), item)).collect();
     let live_by_key: BTreeMap<&String, &Value> = live.iter().map(|(key, item)| (key, *item)).collect();
+
     let mut positions = BTreeMap::new();
     let mut existing = VecDeque::new();
     let mut results = Vec::new();
     for (position, item) in applied.iter().enumerate() {
         let key = schema.item_element(item);
         let old = live_by_key.get(&key).copied();
-        existing.extend(old.map(|_| position));
+        if old.is_some() {
+            existing.push_back(position);
+        }
         results.push(merged(old.unwrap_or(&Value::Null), item, schema.item()));
         positions.insert(key, position);
     }
+
+    // Items that are not applied keep their place. The applied ones are inserted between them, in the applied order.
     let mut results = results.into_iter().enumerate().peekable();
     let mut items = Vec::new();
     for (key, item) in &live {
@@ -67,6 +72,7 @@ pub(super) fn prune(value: &mut Value, previous: &FieldSet, owned: &FieldSet, sc
     if !schema.is_granular(value) {
         return;
     }
+
     let none = FieldSet::default();
     let sets = |element: &str| Some((previous.child(element)?, owned.child(element).unwrap_or(&none)));
     match value {

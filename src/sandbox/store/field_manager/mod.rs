@@ -52,6 +52,7 @@ impl ManagedWrite<'_> {
             "" => ManagedFields::read(&new).or_else(live),
             _ => live(),
         };
+
         // An existing object without entries is not tracked until its first apply.
         let is_tracked = managed.is_some() || self.live.is_none();
         let mut managed = managed.unwrap_or_default();
@@ -67,6 +68,7 @@ impl ManagedWrite<'_> {
                 ownership.time = self.timestamp();
             }
         }
+
         managed.write(&mut new);
         new
     }
@@ -89,7 +91,8 @@ impl ManagedWrite<'_> {
         let mut new = merge::merged(live, config, self.schema());
         merge::prune(&mut new, &previous.fields, &owned, self.schema());
 
-        let (mut changed, removed) = (self.changed(live, &new), self.removed(live, &new));
+        let mut changed = self.changed(live, &new);
+        let removed = self.removed(live, &new);
         // Specifying `null` or an empty list changes a field, whereas omitting it does not.
         changed.add(&removed.intersection(&fields));
         if !is_forced {
@@ -129,6 +132,7 @@ impl ManagedWrite<'_> {
         if self.is_kubectl() {
             overwritten.subtract(&self.unchanged_since_client_side_apply(live).unwrap_or_default());
         }
+
         let mut conflicts = BTreeMap::new();
         for (owner, fields) in others.fields() {
             let mut owner = owner.clone();
@@ -200,7 +204,8 @@ impl ManagedWrite<'_> {
     }
 
     fn invalid(&self, config: &Value, error: &DuplicateKey) -> StatusError {
-        let (NamespacedName { namespace, name }, resource) = (key_of(config), self.resource.get());
+        let NamespacedName { namespace, name } = key_of(config);
+        let resource = self.resource.get();
         let kind = format!("{}/{}, Kind={}", resource.group, resource.version, resource.kind);
         let message = format!("failed to create typed patch object ({namespace}/{name}; {kind}): {error}");
         StatusError::new(500, "", message)
@@ -217,7 +222,8 @@ pub(super) fn is_equal_except_times(a: &Value, b: &Value) -> bool {
         set_managed_fields(&mut rest, None);
         (rest, ManagedFields::read(object).unwrap_or_default())
     };
-    let ((a, a_owners), (b, b_owners)) = (split(a), split(b));
+    let (a, a_owners) = split(a);
+    let (b, b_owners) = split(b);
     a == b && a_owners.fields().eq(b_owners.fields())
 }
 
@@ -239,9 +245,12 @@ fn update_last_applied(object: &mut Value, config: &Value) {
 
 fn conflict_error(conflicts: &BTreeMap<Owner, FieldSet>) -> StatusError {
     let count: usize = conflicts.values().map(FieldSet::len).sum();
-    let (mut sections, mut causes) = (Vec::new(), Vec::new());
+
+    let mut sections = Vec::new();
+    let mut causes = Vec::new();
     for (owner, fields) in conflicts {
-        let (paths, message) = (fields.paths(), format!("conflict with {owner}"));
+        let paths = fields.paths();
+        let message = format!("conflict with {owner}");
         sections.push(match count {
             1 => format!("{message}: {}", paths.concat()),
             _ => format!("conflicts with {owner}:\n- {}", paths.join("\n- ")),
@@ -249,6 +258,7 @@ fn conflict_error(conflicts: &BTreeMap<Owner, FieldSet>) -> StatusError {
         let cause = |path| json!({"reason": "FieldManagerConflict", "message": message, "field": path});
         causes.extend(paths.iter().map(cause));
     }
+
     let noun = if count == 1 { "conflict" } else { "conflicts" };
     let message = format!("Apply failed with {count} {noun}: {}", sections.join("\n"));
     StatusError { causes, ..StatusError::new(409, "Conflict", message) }

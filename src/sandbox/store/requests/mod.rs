@@ -46,9 +46,12 @@ impl ClientRequest {
     /// # Errors
     /// Returns an error if `live` is required and missing, a patch fails, fields conflict, or the verb is another one.
     pub fn written_object(&self, live: Option<&Value>, now: Time) -> Result<Value, StatusError> {
-        let (resource, key, manager) = (self.resource, &self.key, &self.manager);
+        let resource = self.resource;
+        let key = &self.key;
+        let manager = &self.manager;
         let scope = self.verb.scope().ok_or_else(|| StatusError::bad_request("the request has no object"))?;
         let write = ManagedWrite { resource, manager, scope, live, now };
+
         let is_main = manager.subresource.is_empty();
         let object = match (&self.verb, live) {
             (ClientVerb::Create(object), _) => {
@@ -61,6 +64,7 @@ impl ClientRequest {
             }
             _ => return Err(StatusError::not_found(resource, &key.name)),
         };
+
         // The entries of `managedFields` repeat the nesting of the object five levels further down.
         if depth(&object) > MAX_DEPTH + 5 {
             return Err(StatusError::bad_request(format!(
@@ -159,7 +163,8 @@ pub type RequestResult = Result<Option<Arc<Value>>, StatusError>;
 /// # Errors
 /// Returns the error status if the request is rejected. Nothing is changed in that case.
 pub fn execute(api: &mut SandboxApi, request: &ClientRequest, now: Time) -> RequestResult {
-    let (id, key) = (request.resource, &request.key);
+    let id = request.resource;
+    let key = &request.key;
     match &request.verb {
         ClientVerb::Create(_) => create(api, id, key, request.written_object(None, now)?, now).map(Some),
         ClientVerb::Update(_, scope) | ClientVerb::Patch { scope, .. } | ClientVerb::Apply { scope, .. } => {
@@ -205,12 +210,14 @@ fn create(
     if id.get().has_status && id.get().projection != Some(Kind::Node) {
         set_field(&mut value, "status", None);
     }
+
     strip_server_metadata(&mut value);
     set_metadata(&mut value, "name", &*key.name);
     if id.get().is_namespaced {
         check_namespace(api, id, key)?;
         set_metadata(&mut value, "namespace", &*key.namespace);
     }
+
     if id == ResourceId::PODS {
         pod_validation::check_new(&key.name, &value)?;
     }
@@ -256,6 +263,7 @@ fn with_key(id: ResourceId, key: &NamespacedName, mut new: Value) -> Result<Valu
         )));
     }
     set_metadata(&mut new, "name", &*key.name);
+
     if id.get().is_namespaced {
         let namespace = string_at(&new, "/metadata/namespace");
         if !namespace.is_empty() && namespace != &*key.namespace {
@@ -296,10 +304,12 @@ fn delete(
     now: Time,
 ) -> Result<Arc<Value>, StatusError> {
     let old = object_to_delete(api, id, key, options)?;
+
     if id.get().projection == Some(Kind::Namespace) {
         delete_namespace(api, id, key, now)?;
         return Ok(unstructured::get(api, id, key).unwrap_or(old));
     }
+
     unstructured::delete(api, id, key, options.grace_seconds, now)?;
     if id != ResourceId::PODS && !unstructured::exists(api, id, key) {
         let uid = string_at(&old, "/metadata/uid");
@@ -367,11 +377,13 @@ fn delete_namespace(
         let message = format!("namespaces {:?} is forbidden: this namespace may not be deleted", key.name);
         return Err(StatusError::new(403, "Forbidden", message));
     }
+
     for id in ResourceId::namespaced() {
         for key in api.keys_in(id, &key.name) {
             unstructured::delete(api, id, &key, None, now)?;
         }
     }
+
     if api.is_namespace_empty(&key.name) {
         api.remove(Kind::Namespace, key);
     } else if let Some(mut namespace) = api.objects().get(Kind::Namespace, key)

@@ -88,6 +88,7 @@ fn apply_json_patch(document: &mut Value, patch: &Value) -> Result<(), PatchErro
     if operations.len() > MAX_OPERATIONS {
         return Err(PatchError::TooManyOperations(operations.len()));
     }
+
     let mut copied_bytes = 0;
     for operation in operations {
         let operation = PatchOperation::deserialize(operation)
@@ -103,6 +104,7 @@ fn apply_json_patch(document: &mut Value, patch: &Value) -> Result<(), PatchErro
                 return Err(PatchError::CopyLimit);
             }
         }
+
         // Unlike RFC 6902, kube-apiserver treats an unset field as null in `test` and `replace`, and clients rely on it.
         let operation = match operation {
             PatchOperation::Test(test) if test.value.is_null() && is_unset_field(document, &test.path) => {
@@ -113,6 +115,7 @@ fn apply_json_patch(document: &mut Value, patch: &Value) -> Result<(), PatchErro
             }
             operation => operation,
         };
+
         // This variant does not roll back on failure, which is unnecessary because the caller discards the document.
         json_patch::patch_unsafe(document, &[operation]).map_err(|error| PatchError::OperationFailed {
             path: error.path.to_string(),
@@ -190,6 +193,7 @@ fn strategic_merge(target: &mut Value, patch: &Value) -> Result<(), PatchError> 
         Some("merge") | None => {}
         Some(other) => return Err(PatchError::UnknownDirective(other.to_owned())),
     }
+
     if !target.is_object() {
         *target = Value::Object(Map::new());
     }
@@ -197,6 +201,7 @@ fn strategic_merge(target: &mut Value, patch: &Value) -> Result<(), PatchError> 
     if let Some(retained) = patch.get("$retainKeys").and_then(Value::as_array) {
         fields.retain(|field, _| retained.iter().any(|retained| retained.as_str() == Some(field)));
     }
+
     for (field, value) in patch {
         if let Some(list) = field.strip_prefix("$deleteFromPrimitiveList/") {
             let deleted = value.as_array().cloned().unwrap_or_default();
@@ -215,9 +220,11 @@ fn strategic_merge(target: &mut Value, patch: &Value) -> Result<(), PatchError> 
             strategic_merge(fields.entry(field.clone()).or_insert(Value::Null), value)?;
         }
     }
+
     // An order may be given for a list that is not changed otherwise.
     for (field, order) in patch {
-        if let (Some(list), Some(order)) = (field.strip_prefix("$setElementOrder/"), order.as_array())
+        if let Some(list) = field.strip_prefix("$setElementOrder/")
+            && let Some(order) = order.as_array()
             && !patch.contains_key(list)
             && let Some(Value::Array(elements)) = fields.get_mut(list)
         {
@@ -237,6 +244,7 @@ fn merge_list(
         *target = Value::Array(Vec::new());
     }
     let Value::Array(elements) = target else { return Ok(()) };
+
     let directive = |change: &Value| change.get("$patch").and_then(Value::as_str).map(str::to_owned);
     let replaces = |change: &Value| {
         directive(change).as_deref() == Some("replace")
@@ -246,6 +254,7 @@ fn merge_list(
         *elements = changes.iter().filter(|change| !replaces(change)).cloned().collect();
         return Ok(());
     }
+
     if list == "finalizers" {
         for change in changes {
             if !elements.contains(change) {
@@ -254,17 +263,20 @@ fn merge_list(
         }
         return Ok(());
     }
+
     let keys = merge_keys(list);
     if keys.is_empty() || changes.iter().any(|change| !change.is_object()) {
         *elements = changes.to_vec();
         return Ok(());
     }
+
     for change in changes {
         let Some(key) = keys.iter().find(|key| change.get(key).is_some()) else {
             return Err(PatchError::MissingMergeKey { list: list.to_owned(), keys });
         };
+
         // A Service can use the same port number for two protocols.
-        let protocol = (list == "ports").then(|| change.get("protocol")).flatten();
+        let protocol = if list == "ports" { change.get("protocol") } else { None };
         let is_same = |element: &Value| {
             element.get(key) == change.get(key)
                 && protocol.is_none_or(|protocol| {
@@ -272,6 +284,7 @@ fn merge_list(
                         == protocol.as_str().unwrap_or("TCP")
                 })
         };
+
         if directive(change).as_deref() == Some("delete") {
             elements.retain(|element| !is_same(element));
             continue;
@@ -285,6 +298,7 @@ fn merge_list(
             }
         }
     }
+
     if let Some(order) = order {
         set_order(list, elements, order);
     }

@@ -53,12 +53,14 @@ pub(super) fn check_update(name: &Str, old: &Value, new: &mut Value) -> Result<(
     let forbidden = || ApiError::invalid("Pod", name, "spec", FORBIDDEN_UPDATE_MESSAGE);
     let Some(old_spec) = old.get("spec").and_then(Value::as_object) else { return Ok(()) };
     let new_spec = new.get_mut("spec").and_then(Value::as_object_mut).ok_or_else(forbidden)?;
+
     for field in DEFAULTED_FIELDS {
         if let Some(value) = old_spec.get(field) {
             new_spec.entry(field).or_insert_with(|| value.clone());
         }
     }
     keep_default_tolerations(old, new_spec);
+
     let old_gates = array_at(old, "/spec/schedulingGates");
     let is_gated = !old_gates.is_empty();
     let is_unchanged = immutable_fields(old_spec, is_gated) == immutable_fields(new_spec, is_gated);
@@ -68,6 +70,7 @@ pub(super) fn check_update(name: &Str, old: &Value, new: &mut Value) -> Result<(
         let reason = format!("Forbidden: only deletion is allowed, but found new scheduling gate '{gate}'");
         return Err(ApiError::invalid("Pod", name, "spec.schedulingGates", reason));
     }
+
     let tolerations = array_at(new, "/spec/tolerations");
     let keeps_tolerations = array_at(old, "/spec/tolerations").iter().all(|old| tolerations.contains(old));
     if is_unchanged && keeps_tolerations { Ok(()) } else { Err(forbidden()) }
@@ -106,6 +109,7 @@ fn immutable_fields(spec: &Map<String, Value>, is_gated: bool) -> Map<String, Va
         "nodeSelector" | "affinity" => !is_gated,
         _ => true,
     });
+
     for field in ["containers", "initContainers"] {
         let containers = spec.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten();
         for container in containers.filter_map(Value::as_object_mut) {

@@ -51,6 +51,7 @@ pub(crate) fn apply_defaults(resource: &Resource, object: &mut Value) {
         },
         _ => return,
     };
+
     let spec = object.as_object_mut().map(|fields| fields.entry("spec").or_insert_with(|| json!({})));
     if let Some(spec) = spec.and_then(Value::as_object_mut) {
         apply(spec);
@@ -76,6 +77,7 @@ fn default_rolling_update(
     if strategy.get("type").and_then(Value::as_str) != Some("RollingUpdate") {
         return;
     }
+
     set_default(strategy, "rollingUpdate", json!({}));
     if let Some(limits) = strategy.get_mut("rollingUpdate").and_then(Value::as_object_mut) {
         set_default(limits, "maxUnavailable", max_unavailable);

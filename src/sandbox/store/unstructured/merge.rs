@@ -41,6 +41,7 @@ fn merge_fields(
         };
         merged.insert(field.clone(), value);
     }
+
     for (field, after) in after {
         if !stored.contains_key(field) && before.get(field) != Some(after) {
             merged.insert(field.clone(), after.clone());
@@ -66,6 +67,7 @@ fn merge_elements(stored: &[Value], before: &[Value], after: &[Value]) -> Vec<Va
         }
         Some((stored.get(index)?, before.get(index)?))
     };
+
     let mut merged = Vec::with_capacity(after.len());
     for value in after {
         let found = find(&|old| old == value).or_else(|| find(&|old| has_same_key(old, value)));

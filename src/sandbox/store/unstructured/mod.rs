@@ -113,6 +113,7 @@ pub fn create(
     let key = normalize(id, &mut value)?;
     check_names(id, &key)?;
     apply_defaults(id.get(), &mut value);
+
     if let Some(kind) = api.unstructured.projection_kind(id, &key) {
         strip_server_metadata(&mut value);
         let mut object = decode_projection(id, kind, &value)?;
@@ -120,6 +121,7 @@ pub fn create(
             object.metadata_mut().generation = 1;
         }
         api.create(object, now)?;
+
         // Terminal pods are not stored.
         if api.objects().get(kind, &key).is_none() {
             return Ok(Arc::new(value));
@@ -127,13 +129,16 @@ pub fn create(
         api.unstructured.insert(id, key.clone(), Arc::new(value));
         return require(api, id, &key);
     }
+
     if exists(api, id, &key) {
         return Err(ApiError::AlreadyExists { resource: id.get().qualified(), name: key.name });
     }
+
     let supplied = |pointer| Some(string_at(&value, pointer).to_owned()).filter(|text| !text.is_empty());
     let uid = supplied("/metadata/uid").unwrap_or_else(|| api.unstructured.next_uid(id, &key));
     let created =
         supplied("/metadata/creationTimestamp").unwrap_or_else(|| now.truncate_to_second().to_rfc3339());
+
     strip_server_metadata(&mut value);
     set_metadata(&mut value, "uid", uid);
     set_metadata(&mut value, "creationTimestamp", created);
@@ -159,11 +164,13 @@ pub fn update(
     let [uids, versions] = ["/metadata/uid", "/metadata/resourceVersion"]
         .map(|pointer| [string_at(&old, pointer), string_at(&value, pointer)]);
     check_preconditions(id.get().qualified(), &key.name, uids, versions)?;
+
     let mut new = merged(id, &old, value, scope);
     apply_defaults(id.get(), &mut new);
     if is_equal_except_times(&new, &old) {
         return Ok(old);
     }
+
     let Some(kind) = api.unstructured.projection_kind(id, &key) else {
         if is_terminating(&new) && !has_finalizers(&new) {
             api.remove_unstructured(id, &key);
@@ -171,6 +178,7 @@ pub fn update(
         }
         return Ok(api.write_unstructured(id, key, new));
     };
+
     update_projection(api, decode_projection(id, kind, &new)?, now)?;
     if api.objects().get(kind, &key).is_none() {
         if kind == Kind::Pod {
@@ -178,13 +186,15 @@ pub fn update(
         }
         return Ok(Arc::new(new));
     }
+
     strip_server_metadata(&mut new);
     api.unstructured.insert(id, key.clone(), Arc::new(new));
     require(api, id, &key)
 }
 
 fn update_projection(api: &mut SandboxApi, object: Object, now: Time) -> Result<(), ApiError> {
-    let (kind, key) = (object.kind(), object.key());
+    let kind = object.kind();
+    let key = object.key();
     let old = api.get(kind, &key)?;
     let classes = PriorityClasses::new(&api.objects().priority_classes);
     let mut object = admit(object, &classes, PodLevelDefaulting::OnDecode, now)?;
@@ -243,17 +253,20 @@ pub fn serve_manifests(
     now: Time,
 ) -> Vec<ApiError> {
     api.set_served();
+
     let mut errors = Vec::new();
     for mut value in values {
         let id = ResourceId::of_kind(string_at(&value, "/apiVersion"), string_at(&value, "/kind"));
         // The server manages Events and Leases itself.
         let Some(id) = id.filter(|id| !matches!(id.get().kind, "Event" | "Lease")) else { continue };
+
         // In a dump, these entries are often as large as the rest of the object.
         set_managed_fields(&mut value, None);
         let Some(kind) = id.get().projection else {
             errors.extend(create(api, id, value, now).err());
             continue;
         };
+
         let Ok(key) = normalize(id, &mut value) else { continue };
         apply_defaults(id.get(), &mut value);
         if api.objects().get(kind, &key).is_some() {
@@ -299,7 +312,8 @@ fn normalize(id: ResourceId, value: &mut Value) -> Result<NamespacedName, Decode
 }
 
 fn check_names(id: ResourceId, key: &NamespacedName) -> Result<(), ApiError> {
-    let (resource, kind) = (id.get(), id.get().qualified_kind());
+    let resource = id.get();
+    let kind = id.get().qualified_kind();
     if key.name.is_empty() {
         let reason = "Required value: name or generateName is required";
         return Err(ApiError::invalid(&kind, &key.name, "metadata.name", reason));
@@ -323,12 +337,14 @@ fn merged(id: ResourceId, old: &Value, mut new: Value, scope: UpdateScope) -> Va
     } else if scope == UpdateScope::Main && has_status {
         set_field(&mut new, "status", old.get("status").cloned());
     }
+
     strip_server_metadata(&mut new);
     for field in ["uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp"] {
         if let Some(value) = old.get("metadata").and_then(|metadata| metadata.get(field)) {
             set_metadata(&mut new, field, value.clone());
         }
     }
+
     if has_status && scope != UpdateScope::Status && differs_outside_status(old, &new) {
         let generation = old.pointer("/metadata/generation").and_then(Value::as_i64).unwrap_or_default();
         set_metadata(&mut new, "generation", generation + 1);

@@ -53,7 +53,10 @@ impl UnstructuredStore {
 
     /// Returns the kind of an object's projection; `None` for a terminal pod or a resource without one.
     pub(crate) fn projection_kind(&self, id: ResourceId, key: &NamespacedName) -> Option<Kind> {
-        id.get().projection.filter(|_| id != ResourceId::PODS || !self.terminal_pods.contains(key))
+        if id == ResourceId::PODS && self.terminal_pods.contains(key) {
+            return None;
+        }
+        id.get().projection
     }
 
     /// Stores an object without recording a change. Returns the object that it replaces.

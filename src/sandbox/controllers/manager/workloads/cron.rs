@@ -83,6 +83,7 @@ impl Schedule {
             };
             return Self::parse(fields);
         }
+
         let parts: Vec<&str> = text.split_whitespace().collect();
         let [minute, hour, day, month, weekday] = parts.as_slice() else {
             return Err(ScheduleError::FieldCount(parts.len(), text.into()));
@@ -167,6 +168,7 @@ fn field(text: &str, min: u32, max: u32, names: &[&str]) -> Result<Field, Schedu
                 (range, Some(step))
             }
         };
+
         let number = |word: &str| {
             let name = names.iter().position(|name| name.eq_ignore_ascii_case(word));
             let number = match name {
@@ -186,11 +188,13 @@ fn field(text: &str, min: u32, max: u32, names: &[&str]) -> Result<Field, Schedu
             let only = number(range)?;
             (only, if step.is_some() { max } else { only })
         };
+
         if from < min || to > max || from > to {
             return Err(ScheduleError::OutOfRange(range.into(), min, max, text.into()));
         }
         values.extend((from..=to).step_by(usize::try_from(step.unwrap_or(1)).unwrap_or(1)));
     }
+
     Ok(Field { values, is_wildcard })
 }
 

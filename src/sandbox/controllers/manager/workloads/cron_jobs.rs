@@ -27,6 +27,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Cro
     let key = managed.key();
     let jobs = cx.workloads.owned_by(WorkloadKind::Job, managed);
     clean_up(cx, spec, &jobs);
+
     let schedule = match Schedule::parse(&spec.schedule) {
         Ok(schedule) => schedule,
         Err(error) => {
@@ -44,11 +45,13 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Cro
     if spec.suspend {
         return;
     }
+
     let last = managed.last_schedule.unwrap_or_else(|| managed.created()).min(cx.now);
     let due = schedule.latest(last, cx.now);
     if let Some(at) = schedule.next(due.unwrap_or(last)) {
         cx.timers.set(Timer::Workload(key.clone()), at);
     }
+
     let Some(at) = due else { return };
     cx.workloads.edit(&key, |managed| managed.last_schedule = Some(at));
     let deadline = spec.starting_deadline_seconds.and_then(|seconds| u64::try_from(seconds).ok());
@@ -56,6 +59,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Cro
         let note = format!("Missed scheduled time to start a job: {}", at.to_rfc3339());
         return log_event(cx, managed, EventMessage::warning("MissSchedule", note));
     }
+
     let running: Vec<&Arc<Managed>> = jobs.iter().filter(|job| job.job.finished.is_none()).collect();
     match spec.concurrency_policy.as_str() {
         "Forbid" if !running.is_empty() => {
@@ -65,6 +69,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Cro
         "Replace" => running.iter().for_each(|job| remove(cx, &job.key())),
         _ => {}
     }
+
     let job = job_at(managed, spec, at);
     if cx.workloads.get(&(WorkloadKind::Job, job.key())).is_none() {
         add_owned(cx, managed, job, None);

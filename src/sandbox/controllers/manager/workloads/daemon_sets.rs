@@ -46,6 +46,7 @@ pub(super) fn pod_for_any_node(managed: &Managed, name: Str) -> Pod {
     templates::set_label(&mut pod, REVISION_HASH, managed.revision.clone());
     let generation = managed.workload.metadata.generation.to_string();
     templates::set_label(&mut pod, TEMPLATE_GENERATION, generation);
+
     let network = pod.spec.host_network.then_some(("node.kubernetes.io/network-unavailable", "NoSchedule"));
     for (key, effect) in TOLERATED.iter().copied().chain(network) {
         let existing = pod.spec.tolerations.iter_mut().find(|it| *it.key == *key && it.effect == effect);
@@ -60,6 +61,7 @@ pub(super) fn pod_for_any_node(managed: &Managed, name: Str) -> Pod {
             None => pod.spec.tolerations.push(toleration),
         }
     }
+
     pod
 }
 
@@ -127,9 +129,11 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dae
         surges: rolling.max_surge.as_ref().and_then(|surge| surge.scaled(100, true)).is_some_and(|n| n > 0),
         can_create: true,
     };
+
     for node in std::mem::take(&mut sync.nodes.changed) {
         sync.visit(cx, &node);
     }
+
     let desired = i32::try_from(sync.nodes.eligible.len()).unwrap_or(i32::MAX);
     let limit = if sync.surges { rolling.max_surge.as_ref() } else { rolling.max_unavailable.as_ref() };
     let limit =
@@ -140,6 +144,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dae
     {
         sync.nodes.set_state(&node, NodeState::Updating);
     }
+
     cx.workloads.edit(&managed.key(), |managed| {
         managed.desired = Some(desired);
         managed.daemon_nodes = Some(sync.nodes);
@@ -187,10 +192,12 @@ impl DaemonSync<'_> {
         let node = cx.api.objects().node(name).cloned();
         let should_run = node.as_ref().is_some_and(|node| self.eligibility.should_run(node));
         self.nodes.set_eligible(name, should_run);
+
         let mut pods = self.pods_on(cx, name);
         if should_run && pods.is_empty() {
             self.create(cx, name);
         }
+
         let is_terminating = pods.iter().any(|pod| pod.is_terminating());
         pods.retain(|pod| !pod.is_terminating());
         let state = if node.as_ref().is_some_and(|node| self.eligibility.may_keep_running(node)) {
@@ -215,7 +222,8 @@ impl DaemonSync<'_> {
         has_terminating: bool,
     ) -> NodeState {
         let managed = self.managed;
-        let (mut new, mut old) = (None, None);
+        let mut new = None;
+        let mut old = None;
         for pod in pods {
             let has_any = new.is_some() || old.is_some();
             let slot = if !self.is_rolling || managed.is_updated(pod) { &mut new } else { &mut old };
@@ -225,6 +233,7 @@ impl DaemonSync<'_> {
                 *slot = Some(pod);
             }
         }
+
         let [is_new_available, is_old_available] = [new, old].map(|pod| {
             let is_available = pod.is_some_and(|pod| is_available(cx, managed, pod));
             // No event reports the end of `minReadySeconds`.
@@ -233,13 +242,17 @@ impl DaemonSync<'_> {
             }
             is_available
         });
+
         // Deleting an unavailable pod makes nothing worse, so no limit applies to it.
-        if let Some(old) = old.filter(|_| !is_old_available || is_new_available) {
+        if let Some(old) = old
+            && (!is_old_available || is_new_available)
+        {
             if self.surges && should_run && new.is_none() {
                 self.create(cx, node);
             }
             delete_pod(cx, managed, old);
         }
+
         let is_updating = match (new, is_old_available) {
             _ if is_new_available => false,
             (None, true) if self.surges && !should_run => false,

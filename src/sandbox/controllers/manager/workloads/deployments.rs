@@ -86,11 +86,13 @@ fn scale(cx: &mut ControllerContext<'_>, managed: &Managed, set: &Managed, to: i
     if from == to {
         return false;
     }
+
     let mut workload = Workload::clone(&set.workload);
     if let WorkloadSpec::ReplicaSet(spec) = &mut workload.spec {
         spec.replicas = Some(to);
     }
     update(cx, &key, workload);
+
     let direction = if to > from { "up" } else { "down" };
     let note = format!("scaled {direction} replica set {} from {from} to {to}", set.workload.metadata.name);
     log_event(cx, managed, EventMessage::progress("ScalingReplicaSet", note));
@@ -101,14 +103,17 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dep
     if managed.is_held {
         return;
     }
+
     let sets = ReplicaSets::from_store(cx.workloads, managed);
     record_progress(cx, managed, &sets);
+
     let is_scaled = sets
         .all()
         .any(|set| set.replicas() > 0 && set.desired.is_some_and(|desired| desired != managed.replicas()));
     if spec.paused || is_scaled {
         return resize(cx, managed, spec, &sets);
     }
+
     if spec.strategy.type_ == "Recreate" {
         recreate(cx, managed, spec, &sets);
     } else {
@@ -128,7 +133,9 @@ fn record_progress(cx: &mut ControllerContext<'_>, managed: &Managed, sets: &Rep
             counts.old += pods.len();
         }
     }
-    let (replicas, now) = (usize::try_from(managed.replicas()).unwrap_or(0), cx.now);
+
+    let replicas = usize::try_from(managed.replicas()).unwrap_or(0);
+    let now = cx.now;
     cx.workloads.edit(&managed.key(), |managed| {
         if sets.all().next().is_none() {
             managed.progress = ProgressClock::started(now);
@@ -146,6 +153,7 @@ fn new_set(
 ) -> Option<Arc<Managed>> {
     let latest = sets.old.iter().map(|set| revision_of(set)).max().unwrap_or(0);
     let hash = managed.revision.clone();
+
     if let Some(new) = &sets.new {
         let is_current = revision_of(new) > latest || (latest == 0 && revision_of(new) == 0);
         if !is_current {
@@ -159,6 +167,7 @@ fn new_set(
         }
         return Some(Arc::clone(new));
     }
+
     let name = Str::from(format!("{}-{hash}", managed.workload.metadata.name));
     let replicas = if spec.strategy.type_ == "Recreate" {
         managed.replicas()
@@ -167,6 +176,7 @@ fn new_set(
     };
     let workload =
         replica_set(spec, &managed.workload.metadata.namespace, name.clone(), &hash, replicas, latest + 1);
+
     let key = (WorkloadKind::ReplicaSet, workload.key());
     if cx.workloads.get(&key).is_some() {
         // The name belongs to a ReplicaSet of another owner. The next template will have a different hash.
@@ -174,6 +184,7 @@ fn new_set(
         log_event(cx, managed, EventMessage::warning("ReplicaSetCreateError", note));
         return None;
     }
+
     add_owned(cx, managed, workload, Some(hash));
     cx.workloads.edit(&key, |set| set.desired = Some(managed.replicas()));
     record_revision(cx, managed, latest + 1);
@@ -205,6 +216,7 @@ fn rolling_update(
     sets: &ReplicaSets,
 ) {
     let Some(new) = new_set(cx, managed, spec, sets) else { return };
+
     let old_total = total(&sets.old);
     if scale(cx, managed, &new, new_replicas(spec, old_total, new.replicas())) {
         // The next sync scales down the old ReplicaSets.
@@ -256,6 +268,7 @@ fn resize(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSp
     if targets.is_empty() {
         targets.extend(sets.all().last());
     }
+
     let current: Vec<i32> = targets.iter().map(|set| set.replicas()).collect();
     let sizes = if targets.len() <= 1 {
         vec![replicas]
@@ -268,6 +281,7 @@ fn resize(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSp
         let surge = if replicas > 0 { rollout_limits(spec).surge } else { 0 };
         scale_proportionally(&current, replicas.saturating_add(surge))
     };
+
     for (set, size) in targets.iter().zip(&sizes) {
         scale(cx, managed, set, *size);
     }
@@ -293,6 +307,7 @@ fn scale_proportionally(current: &[i32], total: i32) -> Vec<i32> {
     let total = i64::from(total);
     let sum = current.iter().copied().map(i64::from).sum::<i64>().max(1);
     let mut sizes: Vec<i64> = current.iter().map(|size| (i64::from(*size) * total + sum / 2) / sum).collect();
+
     let mut leftover = total - sizes.iter().sum::<i64>();
     let mut largest_first: Vec<(&mut i64, &i32)> = sizes.iter_mut().zip(current).collect();
     if leftover > 0 {
@@ -305,6 +320,7 @@ fn scale_proportionally(current: &[i32], total: i32) -> Vec<i32> {
         *size += change;
         leftover -= change;
     }
+
     sizes.into_iter().map(|size| i32::try_from(size).unwrap_or(i32::MAX)).collect()
 }
 
@@ -331,11 +347,13 @@ pub(super) fn replica_set(
 ) -> Workload {
     let mut selector = spec.selector.clone().unwrap_or_default();
     selector.match_labels.insert(Str::from(TEMPLATE_HASH), hash.clone());
+
     let mut template = spec.template.clone();
     template.metadata.labels.insert(Str::from(TEMPLATE_HASH), hash.clone());
     let labels = template.metadata.labels.clone();
     let mut metadata = ObjectMeta { name, namespace: namespace.clone(), labels, ..ObjectMeta::default() };
     set_revision(&mut metadata, revision);
+
     let min_ready_seconds = spec.min_ready_seconds;
     let spec =
         ReplicaSetSpec { replicas: Some(replicas), selector: Some(selector), template, min_ready_seconds };

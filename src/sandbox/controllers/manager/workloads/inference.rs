@@ -42,11 +42,13 @@ pub(super) fn from_pods(
         .iter()
         .max_by_key(|pod| (is_active(pod), pod.metadata.creation_timestamp, !pod.is_assigned()))?;
     let owner = newest.metadata.controller()?;
+
     let mut template = template_of(newest, pods);
     let labels = template.metadata.labels.clone();
     let selector = Some(LabelSelector { match_labels: labels.clone(), ..LabelSelector::default() });
     let replicas = i32::try_from(pods.iter().filter(|pod| is_active(pod)).count()).ok();
     let is_replication_controller = owner.kind == "ReplicationController";
+
     let spec = match kind {
         WorkloadKind::Custom if !is_replication_controller => return None,
         WorkloadKind::Deployment | WorkloadKind::CronJob => return None,
@@ -71,6 +73,7 @@ pub(super) fn from_pods(
             WorkloadSpec::StatefulSet(Box::new(spec))
         }
     };
+
     let creation_timestamp = pods.iter().filter_map(|pod| pod.metadata.creation_timestamp).min();
     let custom = is_replication_controller
         .then(|| CustomType { api_version: "v1".to_owned(), kind: owner.kind.clone() });
@@ -101,7 +104,8 @@ fn template_of(pod: &Pod, siblings: &[Arc<Pod>]) -> PodTemplate {
 /// Returns the fields of a StatefulSet that follow from the names and states of its pods.
 fn ordinals(key: &NamespacedName, pods: &[Arc<Pod>]) -> Option<StatefulSetSpec> {
     let ordinal = |pod: &Arc<Pod>| stateful_sets::ordinal(&key.name, &pod.metadata.name).filter(|n| *n >= 0);
-    let (start, last) = (pods.iter().filter_map(ordinal).min()?, pods.iter().filter_map(ordinal).max()?);
+    let start = pods.iter().filter_map(ordinal).min()?;
+    let last = pods.iter().filter_map(ordinal).max()?;
     // `OrderedReady` creates no pod while an earlier one is pending.
     let is_parallel = pods.iter().any(|pod| !pod.is_assigned() && ordinal(pod) != Some(last));
     Some(StatefulSetSpec {
@@ -130,16 +134,19 @@ pub(super) fn from_replica_sets(
     let size = |set: &&Workload| set.replicas().unwrap_or(0);
     let newest =
         sets.iter().max_by_key(|set| (size(set) > 0, set.metadata.creation_timestamp, is_waiting(set)))?;
+
     let mut template = newest.template().clone();
     template.metadata.labels.remove(TEMPLATE_HASH);
     let mut selector = newest.label_selector().cloned().unwrap_or_default();
     selector.match_labels.remove(TEMPLATE_HASH);
+
     // During a rollout, the ReplicaSets have up to 25% more pods than the Deployment's scale, rounded up.
     let total: i64 = sets.iter().map(|set| i64::from(size(set))).sum();
     let without_surge = i32::try_from((total - 1) * 4 / 5 + 1).unwrap_or(i32::MAX);
     let estimate = if total == 0 { 0 } else { without_surge.max(sets.iter().map(size).max()?) };
     let recorded = newest.metadata.annotations.get(DESIRED_REPLICAS).and_then(|text| text.parse().ok());
     let replicas = Some(recorded.filter(|replicas: &i32| *replicas >= 0).unwrap_or(estimate));
+
     let spec = DeploymentSpec { replicas, selector: Some(selector), template, ..DeploymentSpec::default() };
     let template_digest = newest.template_digest;
     Some(Workload {

@@ -52,12 +52,15 @@ impl JobState {
             is_success: condition.type_ == "Complete",
             reason: Str::from(condition.reason.as_str()),
         });
+
+        // A dump has its own clock, so the deadline of an unfinished Job counts from its first sync.
+        let started = if finished.is_some() { status.start_time.map(|at| at.min(now)) } else { None };
+
         Self {
             succeeded: status.succeeded,
             failed: status.failed,
             completed: read_indexes(&status.completed_indexes),
-            // A dump has its own clock, so the deadline of an unfinished Job counts from its first sync.
-            started: status.start_time.filter(|_| finished.is_some()).map(|at| at.min(now)),
+            started,
             finished,
             ..Self::default()
         }
@@ -101,7 +104,9 @@ fn read_indexes(text: &str) -> BTreeSet<i32> {
     let mut indexes = BTreeSet::new();
     for part in text.split(',').filter(|part| !part.is_empty()) {
         let (from, to) = part.split_once('-').unwrap_or((part, part));
-        if let (Ok(from), Ok(to)) = (from.parse::<i32>(), to.parse::<i32>()) {
+        if let Ok(from) = from.parse::<i32>()
+            && let Ok(to) = to.parse::<i32>()
+        {
             indexes.extend(from..=to.min(from.saturating_add(100_000)));
         }
     }

@@ -62,6 +62,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
     let key = managed.key();
     let pods = cx.workloads.pods_of(cx.api, managed.uid());
     let now = cx.now;
+
     // Pods deleted by another component count as failed.
     let terminating: Vec<Uid> =
         pods.iter().filter(|pod| pod.is_terminating()).map(|pod| pod.uid().clone()).collect();
@@ -75,11 +76,14 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
             managed.job.started.get_or_insert(now);
         }
     });
+
     let Some(managed) = cx.workloads.get(&key).cloned() else { return };
     let mut active = cx.workloads.active_pods_of(cx.api, managed.uid());
     if let Some(JobResult { at, .. }) = &managed.job.finished {
         delete_all(cx, &managed, &active);
-        if let Some(ttl) = spec.ttl_seconds_after_finished.filter(|_| cx.has_manager) {
+        if cx.has_manager
+            && let Some(ttl) = spec.ttl_seconds_after_finished
+        {
             let due = *at + Duration::from_secs(u64::try_from(ttl).unwrap_or(0));
             if due <= now {
                 let event = EventMessage::progress("Deleted", "is deleted: ttlSecondsAfterFinished expired");
@@ -91,12 +95,14 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
         }
         return;
     }
+
     if spec.suspend {
         return delete_all(cx, &managed, &active);
     }
     if let Some(reason) = failure(cx, &managed, spec, &active) {
         return finish(cx, &key, &active, false, reason);
     }
+
     let is_complete = match completions(spec) {
         Some(completions) => managed.job.succeeded >= completions,
         None => managed.job.succeeded > 0 && active.is_empty(),
@@ -109,6 +115,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
     if is_complete || is_scheduled_hook {
         return finish(cx, &key, &active, true, "CompletionsReached");
     }
+
     let n_desired = match completions(spec) {
         // After its first success, a work queue neither creates nor stops pods.
         None if managed.job.succeeded > 0 => active.len(),
@@ -119,8 +126,11 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
         active.truncate(active.len() - n_desired);
         return delete_all(cx, &managed, &active);
     }
+
     if active.len() < n_desired {
-        if let Some(last) = managed.job.last_failure.filter(|_| managed.job.consecutive_failures > 0) {
+        if managed.job.consecutive_failures > 0
+            && let Some(last) = managed.job.last_failure
+        {
             let doubled = 2_u32.saturating_pow(managed.job.consecutive_failures - 1);
             let at = last + BACKOFF_FIRST.saturating_mul(doubled).min(BACKOFF_MAX);
             if at > now {
@@ -139,14 +149,21 @@ fn failure(
     active: &[Arc<Pod>],
 ) -> Option<&'static str> {
     let limit = spec.backoff_limit.unwrap_or(BACKOFF_LIMIT);
-    let counted = active.iter().filter(|_| spec.template.spec.restart_policy() == "OnFailure");
-    let restarts: u32 = counted.map(|pod| cx.restart_count(&pod.key())).sum();
+    let restarts: u32 = if spec.template.spec.restart_policy() == "OnFailure" {
+        active.iter().map(|pod| cx.restart_count(&pod.key())).sum()
+    } else {
+        0
+    };
     let restarts = i32::try_from(restarts).unwrap_or(i32::MAX);
     if managed.job.failed > limit || (restarts > 0 && (limit == 0 || restarts >= limit)) {
         return Some("BackoffLimitExceeded");
     }
-    let (started, seconds) =
-        managed.job.started.zip(spec.active_deadline_seconds).filter(|_| cx.has_manager)?;
+
+    if !cx.has_manager {
+        return None;
+    }
+    let started = managed.job.started?;
+    let seconds = spec.active_deadline_seconds?;
     let at = started + Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
     if at <= cx.now {
         return Some("DeadlineExceeded");
@@ -165,7 +182,9 @@ fn finish(
     let result = JobResult { at: cx.now, is_success, reason: Str::from(reason) };
     cx.workloads.edit(key, |managed| managed.job.finished = Some(result));
     let Some(managed) = cx.workloads.get(key).cloned() else { return };
+
     delete_all(cx, &managed, active);
+
     let event = if is_success {
         EventMessage::progress("Completed", "Job completed")
     } else {
@@ -197,6 +216,7 @@ fn create(
     let free = (0..total).filter(|index| !taken.contains(index) && !managed.job.completed.contains(index));
     let free: Vec<Option<i32>> =
         if is_indexed { free.map(Some).take(count).collect() } else { vec![None; count] };
+
     for index in free {
         let pod = new_pod(cx, managed, index);
         let key = pod.key();

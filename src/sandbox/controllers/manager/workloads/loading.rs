@@ -39,6 +39,7 @@ pub(crate) fn load(
             pods.entry(key).or_default().extend(siblings.iter().copied().cloned());
         }
     }
+
     let mut all = Loading::new();
     for mut workload in workloads {
         templates::default_template(workload.template_mut());
@@ -47,23 +48,27 @@ pub(crate) fn load(
         all.insert((workload.kind(), workload.key()), (workload, origin));
     }
     for (key, pods) in &pods {
-        if !all.contains_key(key) {
-            let inferred = inference::from_pods(objects, key, pods);
-            all.extend(inferred.map(|workload| (key.clone(), (workload, WorkloadOrigin::Inferred))));
+        if !all.contains_key(key)
+            && let Some(workload) = inference::from_pods(objects, key, pods)
+        {
+            all.insert(key.clone(), (workload, WorkloadOrigin::Inferred));
         }
     }
+
     let inferred_parents = infer_deployments(objects, &mut all, &pods);
     assign_uids(cx, &mut all, &pods);
     for (set, parent) in inferred_parents {
         let owner = all.get(&parent).map(|(parent, _)| templates::owner_reference(parent));
         all.entry(set).and_modify(|(set, _)| set.metadata.owner_references.extend(owner));
     }
+
     let keys: Vec<WorkloadKey> = all.keys().cloned().collect();
     for (workload, origin) in all.into_values() {
         let revision = (workload.kind() == WorkloadKind::ReplicaSet)
             .then(|| template_hash(&workload).unwrap_or(&workload.metadata.name).clone());
         operations::store(cx, workload, revision, origin);
     }
+
     keys.iter().for_each(|key| adopt(cx, key, is_snapshot));
     keys.into_iter().filter(|key| cx.workloads.get(key).is_some_and(|it| is_new(cx, it))).collect()
 }
@@ -93,7 +98,9 @@ fn infer_deployments(
             let projection = objects.replica_sets.get(&key.1);
             let parent =
                 projection.and_then(|it| controller_key(&it.metadata)).or_else(|| owner_by_name(set));
-            inferred_parents.extend(parent.clone().map(|parent| (key.clone(), parent)));
+            if let Some(parent) = &parent {
+                inferred_parents.push((key.clone(), parent.clone()));
+            }
             parent
         } else {
             controller_key(&set.metadata)
@@ -102,6 +109,7 @@ fn infer_deployments(
             missing.entry(parent.1).or_default().push(set);
         }
     }
+
     let is_waiting = |set: &Workload| {
         pods.get(&(set.kind(), set.key())).into_iter().flatten().any(|pod| !pod.is_assigned())
     };
@@ -110,6 +118,7 @@ fn infer_deployments(
     for deployment in inferred.collect::<Vec<_>>() {
         all.insert((WorkloadKind::Deployment, deployment.key()), (deployment, WorkloadOrigin::Inferred));
     }
+
     inferred_parents
 }
 
@@ -134,6 +143,7 @@ fn assign_uids(cx: &ControllerContext<'_>, all: &mut Loading, pods: &BTreeMap<Wo
             uids.push(Uid::from(&*uid));
         }
     }
+
     for (key, (workload, _)) in all {
         let uids = referenced.remove(key).unwrap_or_default();
         let own = Some(workload.metadata.uid.clone()).filter(|uid| !uid.is_empty());
@@ -147,6 +157,7 @@ fn assign_uids(cx: &ControllerContext<'_>, all: &mut Loading, pods: &BTreeMap<Wo
 fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
     operations::adopt_revision(cx, key);
     let Some(mut managed) = cx.workloads.get(key).map(|it| Managed::clone(it)) else { return };
+
     if managed.has_replica_sets() {
         let sets = cx.workloads.owned_by(WorkloadKind::ReplicaSet, &managed);
         let is_waiting =
@@ -158,6 +169,7 @@ fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
                 managed.kind() == WorkloadKind::Custom || managed.origin == WorkloadOrigin::Inferred;
         }
     }
+
     if managed.origin == WorkloadOrigin::Inferred {
         if matches!(key.0, WorkloadKind::StatefulSet | WorkloadKind::DaemonSet) {
             managed.is_held = true;
@@ -171,6 +183,7 @@ fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
             operations::create_projection(cx, &managed);
         }
     }
+
     if let Some(injected) = find_injected(cx, &managed) {
         managed.injected = Arc::new(injected);
     }
@@ -183,9 +196,13 @@ fn find_injected(cx: &ControllerContext<'_>, managed: &Managed) -> Option<Inject
         let pods = cx.workloads.pods_of(cx.api, managed.uid());
         let pod = pods.iter().max_by_key(|pod| (managed.is_updated(pod), pod.metadata.creation_timestamp))?;
         let template = &definition.workload.template().spec;
+
         // If the pod lacks a container of the template, the two are not comparable.
-        let is_comparable = templates::not_in(&template.containers, &pod.spec.containers).is_empty();
-        let mut injected = is_comparable.then(|| templates::injected(template, &pod.spec))?;
+        if !templates::not_in(&template.containers, &pod.spec.containers).is_empty() {
+            return None;
+        }
+
+        let mut injected = templates::injected(template, &pod.spec);
         // The security context of an outdated pod may be that of an earlier template.
         if !definition.is_updated(pod) && managed.kind() != WorkloadKind::ReplicaSet
             || managed.revision != definition.revision
@@ -194,6 +211,7 @@ fn find_injected(cx: &ControllerContext<'_>, managed: &Managed) -> Option<Inject
         }
         Some(injected)
     };
+
     let of_children = |owner: &Managed| {
         let mut children = cx.workloads.children(owner);
         children.sort_by_key(|child| (child.revision == owner.revision, child.created()));
@@ -202,6 +220,7 @@ fn find_injected(cx: &ControllerContext<'_>, managed: &Managed) -> Option<Inject
             compare(child, if child.origin == WorkloadOrigin::Inferred { owner } else { child })
         })
     };
+
     if managed.has_replica_sets() || managed.kind() == WorkloadKind::CronJob {
         return of_children(managed);
     }
@@ -210,7 +229,8 @@ fn find_injected(cx: &ControllerContext<'_>, managed: &Managed) -> Option<Inject
 
 /// Ranks the evidence that a ReplicaSet has the current template of its owner.
 fn rank(owner: &Managed, set: &Managed) -> impl Ord + use<> {
-    let (wanted, found) = (owner.workload.template(), set.workload.template());
+    let wanted = owner.workload.template();
+    let found = set.workload.template();
     let revision = |it: &Managed| it.workload.metadata.annotations.get(deployments::REVISION).cloned();
     let has_images = |template: &PodTemplate| {
         let containers = &template.spec.containers;

@@ -53,6 +53,7 @@ impl Controller for WorkloadController {
         let retries = rejected
             .map(|it| (WorkloadKind::from_name(&it.kind).unwrap_or(WorkloadKind::Custom), it.key.clone()));
         cx.queue.extend(retries.filter(|key| cx.workloads.get(key).is_some()).map(Item::Workload));
+
         match event.object() {
             Object::Node(node) => observe_node(cx, node.name()),
             Object::ReplicaSet(set) if is_deleted => {
@@ -113,11 +114,15 @@ fn observe_pod(cx: &mut ControllerContext<'_>, pod: &Pod, is_deleted: bool) {
     cx.workloads.index_pod(pod, is_deleted);
     let Some(owner) = cx.workloads.controller_of(&pod.metadata) else {
         // A StatefulSet that was recreated needs the names of the previous one's pods.
-        let namesake =
-            controller_key(&pod.metadata).filter(|key| is_deleted && cx.workloads.get(key).is_some());
-        cx.queue.extend(namesake.map(Item::Workload));
+        if is_deleted
+            && let Some(namesake) = controller_key(&pod.metadata)
+            && cx.workloads.get(&namesake).is_some()
+        {
+            cx.queue.insert(Item::Workload(namesake));
+        }
         return;
     };
+
     let key = owner.key();
     if is_deleted && key.0 == WorkloadKind::Job && owner.is_simulated {
         cx.workloads.edit(&key, |managed| managed.job.on_pod_deleted(pod));
@@ -130,8 +135,10 @@ fn observe_pod(cx: &mut ControllerContext<'_>, pod: &Pod, is_deleted: bool) {
             }
         });
     }
-    let Some(delay) = cx.api.variation().controller_delay().filter(|_| is_deleted) else {
-        return cx.enqueue_with_parent(key);
+
+    let delay = match cx.api.variation().controller_delay() {
+        Some(delay) if is_deleted => delay,
+        _ => return cx.enqueue_with_parent(key),
     };
     let parent = cx.workloads.get(&key).and_then(|it| cx.workloads.parent(it)).map(|it| it.key());
     for key in parent.into_iter().chain([key]) {
@@ -160,12 +167,14 @@ fn sync_and_report(cx: &mut ControllerContext<'_>, managed: &Managed) {
     let reference = managed.reference();
     let before = cx.api.rejections.remove(&reference).map(|it| it.error.cause());
     sync(cx, managed);
+
     let rejection = cx.api.rejections.remove(&reference);
     let error = rejection.as_ref().map(|it| it.error.clone());
     if let Some(rejection) = rejection {
         let count = status::n_missing(cx.workloads, cx.api, managed).max(1);
         cx.api.rejections.insert(CreateRejection { count, ..rejection });
     }
+
     if error.as_ref().map(ApiError::cause) == before {
         return;
     }
@@ -188,6 +197,7 @@ fn sync(cx: &mut ControllerContext<'_>, managed: &Managed) {
         let event = EventMessage::warning("FailedCreate", format!("Error creating: {error}"));
         return operations::log_event(cx, managed, event);
     }
+
     match &managed.workload.spec {
         WorkloadSpec::Deployment(spec) => deployments::sync(cx, managed, spec),
         WorkloadSpec::ReplicaSet(spec) => replica_sets::sync(cx, managed, spec),

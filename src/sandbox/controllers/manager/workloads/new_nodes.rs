@@ -73,11 +73,13 @@ pub(crate) fn create_pods(cx: &mut ControllerContext<'_>, node: &Node) {
 /// The scheduler must have received all watch events.
 pub(crate) fn bind_next(cx: &mut ControllerContext<'_>, scheduler: &mut Scheduler) -> bool {
     let Some((_, key)) = cx.workloads.bind_first.pop_first() else { return false };
+
     // Each dry run would rebuild the snapshot for the new node. An update is not an input that a recording could
     // repeat, so only a prediction keeps it.
     if cx.api.prediction.is_some() && !scheduler.is_in_cycle() {
         scheduler.update_snapshot();
     }
+
     // Only a binding cycle allocates devices and binds volumes.
     let needs_no_cycle = |pod: &Arc<Pod>| {
         pod.spec.resource_claims.is_empty()
@@ -92,5 +94,6 @@ pub(crate) fn bind_next(cx: &mut ControllerContext<'_>, scheduler: &mut Schedule
         let event = EventMessage::warning("FailedBinding", error.to_string());
         cx.log_event("workload-controller", "Pod", &key, event);
     }
+
     true
 }

@@ -36,6 +36,7 @@ pub(crate) fn update(cx: &mut ControllerContext<'_>, key: &WorkloadKey, mut work
     let has_new_template = old.workload.template() != workload.template()
         || old.workload.template_digest != workload.template_digest;
     let revision = has_new_template.then(|| next_revision(cx.workloads, old, &workload));
+
     let now = cx.now;
     cx.workloads.edit(key, |managed| {
         managed.workload = Arc::new(workload);
@@ -98,6 +99,7 @@ pub(super) fn store(
 /// Starts reconciling a stored workload and its ReplicaSets or Jobs.
 pub(crate) fn simulate(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
     let Some(managed) = cx.workloads.get(key).filter(|it| !it.is_simulated).cloned() else { return };
+
     let now = cx.now;
     cx.workloads.edit(key, |managed| {
         managed.is_simulated = true;
@@ -107,11 +109,13 @@ pub(crate) fn simulate(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
             managed.last_schedule = Some(now);
         }
     });
+
     create_projection(cx, &managed);
     // An inferred selector may be wider than the real one.
     if managed.origin != WorkloadOrigin::Inferred {
         adopt_orphans(cx, key);
     }
+
     cx.queue.insert(Item::Workload(key.clone()));
     if managed.has_replica_sets() || key.0 == WorkloadKind::CronJob {
         cx.workloads.children(&managed).iter().for_each(|child| simulate(cx, &child.key()));
@@ -130,7 +134,9 @@ pub(super) fn create_projection(cx: &mut ControllerContext<'_>, managed: &Manage
     let kind =
         projection_kind(workload).filter(|kind| cx.api.objects().get(*kind, &workload.key()).is_none());
     let Some(kind) = kind else { return };
-    let (metadata, selector) = (workload.metadata.clone(), workload.label_selector().cloned());
+
+    let metadata = workload.metadata.clone();
+    let selector = workload.label_selector().cloned();
     let object: Object = match kind {
         Kind::ReplicaSet => ReplicaSet { metadata, spec: LabelSelectorSpec { selector } }.into(),
         Kind::StatefulSet => StatefulSet { metadata, spec: LabelSelectorSpec { selector } }.into(),
@@ -139,6 +145,7 @@ pub(super) fn create_projection(cx: &mut ControllerContext<'_>, managed: &Manage
             ReplicationController { metadata, spec }.into()
         }
     };
+
     if let Err(error) = cx.api.create(object, cx.now) {
         log_event(cx, managed, EventMessage::warning("FailedCreate", format!("Error creating: {error}")));
     }
@@ -150,6 +157,7 @@ fn adopt_orphans(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
     if !matches!(key.0, WorkloadKind::ReplicaSet | WorkloadKind::StatefulSet | WorkloadKind::DaemonSet) {
         return;
     }
+
     let selector = managed.workload.selector();
     let is_orphan = |pod: &&Arc<Pod>| {
         pod.metadata.controller().is_none()
@@ -163,6 +171,7 @@ fn adopt_orphans(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
     if orphans.is_empty() {
         return;
     }
+
     for pod in orphans {
         let mut adopted = Pod::clone(&pod);
         adopted.metadata.owner_references.push(templates::owner_reference(&managed.workload));
@@ -179,14 +188,17 @@ pub(super) fn adopt_revision(cx: &mut ControllerContext<'_>, key: &WorkloadKey) 
     if !matches!(key.0, WorkloadKind::StatefulSet | WorkloadKind::DaemonSet) {
         return;
     }
+
     let pods = cx.workloads.active_pods_of(cx.api, managed.uid());
     // A DaemonSet's pods show the generation of their template, and a StatefulSet updates its last pod first.
     let newest = pods.iter().max_by_key(|pod| {
         let generation = pod.metadata.labels.get(TEMPLATE_GENERATION).and_then(|it| it.parse::<i64>().ok());
         let ordinal = stateful_sets::ordinal(&key.1.name, &pod.metadata.name);
-        (generation, ordinal.filter(|_| key.0 == WorkloadKind::StatefulSet), pod.metadata.creation_timestamp)
+        let ordinal = if key.0 == WorkloadKind::StatefulSet { ordinal } else { None };
+        (generation, ordinal, pod.metadata.creation_timestamp)
     });
     let Some(newest) = newest else { return };
+
     let revision =
         match (newest.metadata.labels.get(REVISION_HASH), &*managed.workload.status.update_revision) {
             // The empty revision matches pods without the label, so they all count as current.
@@ -277,6 +289,7 @@ pub(crate) fn scale(
         WorkloadSpec::Job(spec) => spec.parallelism = Some(replicas),
         WorkloadSpec::CronJob(_) | WorkloadSpec::DaemonSet(_) => return Err(EditError::NotScalable(key.0)),
     }
+
     let label = workload.label();
     if is_changed {
         simulate(cx, key);

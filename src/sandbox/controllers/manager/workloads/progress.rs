@@ -51,6 +51,7 @@ pub(crate) fn of(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> 
     let workload = &managed.workload;
     let mut pods = store.all_pods_of(api, managed);
     pods.retain(|pod| is_active(pod));
+
     let desired = match &workload.spec {
         WorkloadSpec::CronJob(_) => return None,
         WorkloadSpec::Job(spec) => usize::try_from(jobs::desired(managed, spec)).unwrap_or(0),
@@ -62,6 +63,7 @@ pub(crate) fn of(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> 
         }
         _ => usize::try_from(managed.replicas()).unwrap_or(0),
     };
+
     let describe = |pod: Arc<Pod>| RolloutPod {
         is_updated: match &workload.spec {
             WorkloadSpec::Deployment(_) => {
@@ -77,6 +79,7 @@ pub(crate) fn of(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> 
         pod,
     };
     let pods: Vec<RolloutPod> = pods.into_iter().map(describe).collect();
+
     Some(RolloutProgress {
         workload: Arc::clone(workload),
         desired,

@@ -25,6 +25,7 @@ const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &ReplicaSetSpec) {
     let mut active = cx.workloads.active_pods_of(cx.api, managed.uid());
     let desired = usize::try_from(spec.replicas.unwrap_or(1)).unwrap_or(0);
+
     if active.len() < desired {
         for _ in 0..(desired - active.len()).min(BURST) {
             let name = free_name(cx, managed, "");
@@ -57,6 +58,7 @@ pub(super) fn sort_for_deletion(cx: &ControllerContext<'_>, pods: &mut [Arc<Pod>
     for pod in related.iter().filter(|pod| pod.is_assigned()) {
         *per_node.entry(&pod.spec.node_name).or_default() += 1;
     }
+
     let phase = |pod: &Pod| match pod.status.phase.as_str() {
         "Pending" => 0,
         "Running" => 2,
@@ -69,7 +71,9 @@ pub(super) fn sort_for_deletion(cx: &ControllerContext<'_>, pods: &mut [Arc<Pod>
             .unwrap_or(0)
     };
     let rank = |pod: &Pod| per_node.get(&pod.spec.node_name).copied().unwrap_or(0);
-    let (variation, now) = (cx.api.variation(), cx.api.time_of_input(cx.now));
+
+    let variation = cx.api.variation();
+    let now = cx.api.time_of_input(cx.now);
     pods.sort_by(|a, b| a.uid().cmp(b.uid()));
     variation.order.apply(pods);
     pods.sort_by_cached_key(|pod| {

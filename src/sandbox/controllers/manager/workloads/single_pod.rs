@@ -58,6 +58,7 @@ fn new_pod(
             if let Some(current) = sets.iter().find(|set| set.revision == managed.revision) {
                 return new_pod(cx, scheduler, current);
             }
+
             let name = Str::from(format!("{}-{}", metadata.name, managed.revision));
             let set = deployments::replica_set(spec, &metadata.namespace, name, &managed.revision, 1, 0);
             let set = store_version(cx, set, Some(managed));

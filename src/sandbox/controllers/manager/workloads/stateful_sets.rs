@@ -176,9 +176,11 @@ pub(super) fn new_pod(
     }
     templates::set_label(&mut pod, "statefulset.kubernetes.io/pod-name", name.clone());
     templates::set_label(&mut pod, "apps.kubernetes.io/pod-index", number.to_string());
+
     for template in &spec.volume_claim_templates {
         let claim_name = claim_name(template, &name);
         create_claim(cx, managed, template, &claim_name)?;
+
         let volume = template.metadata.name.to_string();
         pod.spec.volumes.retain(|it| it.get("name").and_then(|name| name.as_str()) != Some(&volume));
         let volume =
@@ -187,6 +189,7 @@ pub(super) fn new_pod(
             pod.spec.volumes.push(fields.into_iter().collect());
         }
     }
+
     Ok(pod)
 }
 
@@ -207,6 +210,7 @@ fn create_claim(
     if cx.api.objects().persistent_volume_claims.contains_key(&key) {
         return Ok(());
     }
+
     let mut claim = PersistentVolumeClaim::clone(template);
     claim.metadata.name = name.clone();
     claim.metadata.namespace = namespace;

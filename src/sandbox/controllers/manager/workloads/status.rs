@@ -85,6 +85,7 @@ fn row(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> WorkloadRo
     let mut pods = store.all_pods_of(api, managed);
     pods.retain(|pod| is_active(pod));
     let current = count(pods.len());
+
     let rollout = || match updated(store, api, managed) {
         Some(updated) if updated < current => format!("rolling out: {updated} of {current} updated"),
         _ => String::new(),
@@ -99,6 +100,7 @@ fn row(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> WorkloadRo
         WorkloadSpec::Job(spec) => (jobs::desired(managed, spec), jobs::note(managed, spec)),
         WorkloadSpec::CronJob(spec) => (0, cron_jobs::note(managed, spec)),
     };
+
     let note = match &managed.workload.custom {
         Some(custom) if note.is_empty() => custom.kind.clone(),
         Some(custom) => format!("{}; {note}", custom.kind),
@@ -106,6 +108,7 @@ fn row(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> WorkloadRo
     };
     let rejection = api.rejections().of_workload(&managed.reference());
     let note = rejection.map_or(note, |it| format!("FailedCreate: {}", it.error.cause()));
+
     let owner = managed.workload.metadata.controller();
     WorkloadRow {
         kind: managed.kind(),

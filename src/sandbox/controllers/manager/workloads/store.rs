@@ -279,9 +279,12 @@ impl WorkloadStore {
     pub fn scale_of(&self, pod: &Pod) -> Option<(Uid, i32)> {
         let managed = self.controller_of(&pod.metadata)?;
         let top = self.parent(managed).filter(|it| it.has_replica_sets()).unwrap_or(managed);
+
         // As upstream, DaemonSets and Jobs have no scale.
-        let scale = top.workload.replicas().filter(|_| top.kind() != WorkloadKind::Job)?;
-        Some((top.uid().clone(), scale))
+        if top.kind() == WorkloadKind::Job {
+            return None;
+        }
+        Some((top.uid().clone(), top.workload.replicas()?))
     }
 
     /// Generates a UID such as `job/shop/import`, or `job/shop/import#2` for the second one with that name.

@@ -66,6 +66,7 @@ pub(super) fn owner_reference(workload: &Workload) -> OwnerReference {
 pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
     let template = managed.workload.template();
     let mut spec = template.spec.clone();
+
     for (name, [declared, admitted]) in &managed.injected.security_contexts {
         let container =
             spec.containers.iter_mut().chain(spec.init_containers.iter_mut()).find(|it| it.name == *name);
@@ -76,6 +77,7 @@ pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
             context.clone_from(admitted);
         }
     }
+
     // A template may take over an injected container in either list.
     let own = [template.spec.containers.as_slice(), template.spec.init_containers.as_slice()].concat();
     for container in not_in(&managed.injected.containers, &own) {
@@ -84,6 +86,7 @@ pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
     for container in not_in(&managed.injected.init_containers, &own) {
         spec.init_containers.push(container);
     }
+
     Pod {
         metadata: ObjectMeta {
             name,

@@ -35,6 +35,7 @@ pub(crate) fn validate(store: &WorkloadStore, new: &Workload) -> Result<(), ApiE
     let old =
         old.filter(|old| old.origin != WorkloadOrigin::Inferred && new.custom.is_none() && !is_hook(new));
     let Some(old) = old.map(|old| &*old.workload) else { return Ok(()) };
+
     let immutable = |value: &str| format!("Invalid value: {value}: field is immutable");
     let (field, reason) = match (&old.spec, &new.spec) {
         (WorkloadSpec::Job(spec), _)
@@ -55,7 +56,9 @@ pub(crate) fn validate(store: &WorkloadStore, new: &Workload) -> Result<(), ApiE
         }
         _ => return Ok(()),
     };
-    let (kind, name) = (new.kind_name().to_owned(), new.metadata.name.clone());
+
+    let kind = new.kind_name().to_owned();
+    let name = new.metadata.name.clone();
     Err(ApiError::Invalid { kind, name, field: field.to_owned(), reason })
 }
 
@@ -84,15 +87,17 @@ pub(crate) fn apply(cx: &mut ControllerContext<'_>, mut workload: Workload) -> A
     if is_hook {
         remove(cx, &key);
     }
+
     let Some(old) = cx.workloads.get(&key).cloned() else {
         templates::default_template(workload.template_mut());
-        let events = workload.metadata.annotations.get(HELM_HOOK).filter(|_| is_hook);
+        let events = if is_hook { workload.metadata.annotations.get(HELM_HOOK) } else { None };
         let hook =
             events.map(|events| if events.contains("pre-") { HookPhase::Before } else { HookPhase::After });
         add(cx, workload, None);
         cx.workloads.edit(&key, |managed| managed.job.hook = hook);
         return Applied::Created;
     };
+
     simulate(cx, &key);
     cx.workloads.edit(&key, |managed| {
         // A template that was inferred from a ReplicaSet has a digest, and no injected containers.
@@ -153,6 +158,7 @@ fn replace(cx: &mut ControllerContext<'_>, old: &Managed, workload: Workload) ->
 /// Returns `new` with the fields of `old` that others than the author of the manifest have set.
 fn merged(old: &Workload, mut new: Workload) -> Workload {
     templates::default_template(new.template_mut());
+
     // A manifest without `replicas` leaves the scale to an autoscaler.
     match (&mut new.spec, &old.spec) {
         (WorkloadSpec::Deployment(new), WorkloadSpec::Deployment(old)) => {
@@ -172,9 +178,11 @@ fn merged(old: &Workload, mut new: Workload) -> Workload {
         }
         _ => {}
     }
+
     if let Some(time) = old.template().metadata.annotations.get(RESTARTED_AT) {
         new.template_mut().metadata.annotations.entry(RESTARTED_AT.into()).or_insert_with(|| time.clone());
     }
+
     let metadata = &mut new.metadata;
     metadata.uid = old.metadata.uid.clone();
     metadata.resource_version.clone_from(&old.metadata.resource_version);
