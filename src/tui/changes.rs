@@ -61,7 +61,8 @@ impl Changes {
         if new.run_state == RunState::Running {
             return Self::default();
         }
-        let (before, after) = (&old.scheduler, &new.scheduler);
+        let before = &old.scheduler;
+        let after = &new.scheduler;
         if Arc::ptr_eq(before, after) {
             return Self::default();
         }
@@ -91,7 +92,8 @@ impl Moved {
     ) {
         let is_same = |(a, b): &(&R, &R)| Arc::ptr_eq(pod(a), pod(b)) && state(a) == state(b);
         let n_first = before.iter().zip(after).take_while(is_same).count();
-        let (before, after) = (&before[n_first..], &after[n_first..]);
+        let before = &before[n_first..];
+        let after = &after[n_first..];
         let n_last = before.iter().rev().zip(after.iter().rev()).take_while(is_same).count();
         let keyed = |row: &R| (pod(row).key(), state(row));
         self.before.extend(before[..before.len() - n_last].iter().map(keyed));
@@ -115,15 +117,18 @@ fn changed_pods(before: &View, after: &View) -> BTreeSet<NamespacedName> {
 fn changed_nodes(before: &View, after: &View) -> BTreeSet<Str> {
     let is_changed =
         |previous: &Arc<NodeInfo>, node: &Arc<NodeInfo>| !Arc::ptr_eq(previous, node) && **previous != **node;
+
+    // If the lists have the same nodes in the same order, they are compared without building a map.
     let pairs = || before.nodes.iter().zip(&after.nodes);
-    let are_the_same = before.nodes.len() == after.nodes.len()
+    let has_same_names = before.nodes.len() == after.nodes.len()
         && pairs().all(|(previous, node)| Arc::ptr_eq(previous, node) || previous.name() == node.name());
-    if are_the_same {
+    if has_same_names {
         return pairs()
             .filter(|(previous, node)| is_changed(previous, node))
             .map(|(_, node)| node.name().clone())
             .collect();
     }
+
     let old: BTreeMap<_, _> = before.nodes.iter().map(|node| (node.name(), node)).collect();
     after
         .nodes

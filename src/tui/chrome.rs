@@ -85,14 +85,17 @@ pub fn status_bar(area: Rect, buf: &mut Buffer, n_log_dropped: u64, cx: &ChromeC
 
 /// Returns the segments on the left and on the right of a status bar that is `width` columns wide.
 fn fitted_segments(width: u16, n_log_dropped: u64, cx: &ChromeCx<'_>) -> (Vec<Segment>, Vec<Segment>) {
-    let (label, name) = (session_label(cx.view), text::clean(&cx.view.source));
+    let label = session_label(cx.view);
+    let name = text::clean(&cx.view.source);
     let mut left = left_segments(labeled(0, label, "", cx), cx);
     let mut right = right_segments(n_log_dropped, cx);
+
     // The columns for the name, which is inserted last.
     let free = |left: &[Segment], right: &[Segment]| {
         let gap = if right.is_empty() { 0 } else { GAP };
         usize::from(width).checked_sub(2 + width_of(left) + gap + width_of(right))
     };
+
     // This does not depend on which segments fit, so the name never shrinks when the terminal grows.
     let required = left.iter().filter(|segment| segment.rank == 0).map(|segment| GAP + segment.line.width());
     let beside_required = (usize::from(width) + GAP).saturating_sub(2 + required.sum::<usize>());
@@ -100,11 +103,13 @@ fn fitted_segments(width: u16, n_log_dropped: u64, cx: &ChromeCx<'_>) -> (Vec<Se
     let beside_all = free(&left, &right).unwrap_or(0).saturating_sub(longest_release);
     let name_width =
         text::width(&name).min(beside_required.clamp(MIN_NAME_WIDTH, NAME_WIDTH).max(beside_all));
+
     // The release must not displace the state of a live cluster, so there it gets only the space that remains.
     let is_live = cx.view.live.is_some();
     if !is_live {
         left.insert(2, release(width, cx));
     }
+
     while free(&left, &right) < Some(name_width) {
         let highest = left.iter().chain(&right).map(|segment| segment.rank).max().unwrap_or(0);
         if highest == 0 {
@@ -113,6 +118,7 @@ fn fitted_segments(width: u16, n_log_dropped: u64, cx: &ChromeCx<'_>) -> (Vec<Se
         left.retain(|segment| segment.rank < highest);
         right.retain(|segment| segment.rank < highest);
     }
+
     // Where a key can reach a cluster, the segment after the name is part of the mode.
     let reaches_cluster =
         cx.view.live.as_ref().is_some_and(|live| cx.view.fork_view.is_none() || live.control.may_write());
@@ -120,14 +126,17 @@ fn fitted_segments(width: u16, n_log_dropped: u64, cx: &ChromeCx<'_>) -> (Vec<Se
     while free(&left, &right) < Some(name_width) && left.len() > n_mode_segments {
         left.pop();
     }
+
     let columns = free(&left, &right).unwrap_or(0).min(name_width);
     if let Some(cluster) = left.iter_mut().find(|segment| segment.rank == 0) {
         *cluster = labeled(0, label, &text::truncate_middle(&name, columns, cx.glyphs), cx);
     }
+
     let release = release(width, cx);
     if is_live && free(&left, &right) >= Some(GAP + release.line.width()) {
         left.push(release);
     }
+
     (left, right)
 }
 
@@ -162,6 +171,7 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
     let style = |role| cx.theme.style(role);
     let times = cx.glyphs.times;
     let time = if shows_observed_recording(view) { time_of_day(view.now) } else { clock(view.elapsed) };
+
     let mut segments =
         vec![Segment { rank: 9, line: Line::styled("schedscope", style(Role::StatusBarName)) }, cluster];
     segments.extend(mode::labels(view, cx.requested_state).into_iter().map(|label| Segment {
@@ -175,6 +185,7 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
             line: Line::styled(view.speed.to_string().replace('×', times), style(Role::StatusBarValue)),
         },
     ]);
+
     if let Some(session_role) = cx.session_role {
         let (word, role) = match session_role {
             SessionRole::Operator => ("in control", Role::Warning),
@@ -182,10 +193,16 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
         };
         segments.push(Segment { rank: 0, line: Line::styled(word, style(role)) });
     }
-    if let Some(rate) = view.live.as_ref().and_then(|live| live.rate).filter(|_| view.fork_view.is_none()) {
+    if let Some(live) = &view.live
+        && view.fork_view.is_none()
+        && let Some(rate) = live.rate
+    {
         segments.push(labeled(3, "agreement", &rate.to_string(), cx));
     }
-    segments.extend(input::controllers(view).map(|controllers| labeled(2, "controllers", &controllers, cx)));
+    if let Some(controllers) = input::controllers(view) {
+        segments.push(labeled(2, "controllers", &controllers, cx));
+    }
+
     if let Some(faults) = crate::faults::indicator(&view.faults) {
         segments.push(Segment { rank: 0, line: Line::styled(faults, style(Role::Warning)) });
     }
@@ -194,12 +211,14 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
         let label = stopped.split(" at ").next().unwrap_or_default();
         segments.push(Segment { rank: 2, line: Line::styled(label.to_owned(), style(Role::Warning)) });
     }
+
     segments.extend(position(cx));
     segments.extend(recorder(cx));
     segments.extend(output_loss(cx));
     if cx.is_redraw_pending {
         segments.push(Segment { rank: 1, line: Line::styled("updating", style(Role::Warning)) });
     }
+
     if let Some((ahead, label)) = &view.next_timeout {
         let label = text::truncate(&text::clean(label), 36, cx.glyphs).into_owned();
         let line = Line::from(vec![
@@ -209,6 +228,7 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
         ]);
         segments.push(Segment { rank: 10, line });
     }
+
     segments
 }
 
@@ -297,11 +317,14 @@ fn position(cx: &ChromeCx<'_>) -> Vec<Segment> {
 /// Returns the label and the number of the pods bound in this session. A session that only observes binds none.
 pub(crate) fn bound_count(view: &SessionView) -> (&'static str, u64) {
     let counts = &view.scheduler.counts;
-    match view.live.as_ref().filter(|_| view.fork_view.is_none()) {
-        _ if is_all_predicted(view) => ("predicted", counts.bound + counts.binding as u64),
+    if is_all_predicted(view) {
+        return ("predicted", counts.bound + counts.binding as u64);
+    }
+
+    match &view.live {
         // A write that is in flight when the session is disarmed still completes.
-        Some(live) => ("newly bound", live.operator.n_bound),
-        None => ("newly bound", view.scheduler.observed_periods.count_outside(counts, |it| it.bound)),
+        Some(live) if view.fork_view.is_none() => ("newly bound", live.operator.n_bound),
+        _ => ("newly bound", view.scheduler.observed_periods.count_outside(counts, |it| it.bound)),
     }
 }
 
@@ -313,6 +336,7 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
     } else {
         cx.view.scheduler.n_unscheduled
     };
+
     let (bound, n_bound) = bound_count(cx.view);
     let mut segments = vec![
         labeled(1, "cycle", &counts.cycles.to_string(), cx),
@@ -320,17 +344,20 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         labeled(1, "pending", &input::count(cx.view, Kind::Pod, pending), cx),
         labeled(7, "nodes", &input::count(cx.view, Kind::Node, counts.nodes), cx),
     ];
+
     if let n @ 1.. = cx.view.scheduler.foreign_pods.len() {
         // The state of a live cluster is more important.
         let rank = if cx.view.live.is_some() { 6 } else { 2 };
         segments.insert(3, labeled(rank, "not evaluated", &n.to_string(), cx));
     }
+
     // The scheduler's own counter includes predictions.
-    let (preempted, n_preempted) = match cx.view.live.as_ref().filter(|_| cx.view.fork_view.is_none()) {
+    let (preempted, n_preempted) = match &cx.view.live {
         _ if is_all_predicted(cx.view) => ("would preempt", counts.preempted),
-        Some(live) => ("preempted", live.operator.n_evicted),
-        None => ("preempted", cx.view.scheduler.observed_periods.count_outside(counts, |it| it.preempted)),
+        Some(live) if cx.view.fork_view.is_none() => ("preempted", live.operator.n_evicted),
+        _ => ("preempted", cx.view.scheduler.observed_periods.count_outside(counts, |it| it.preempted)),
     };
+
     if n_preempted > 0 {
         segments.push(labeled(8, preempted, &n_preempted.to_string(), cx));
     }
@@ -338,6 +365,7 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         let line = Line::styled(format!("{n_log_dropped} log lines dropped"), cx.theme.style(Role::Warning));
         segments.push(Segment { rank: 3, line });
     }
+
     segments
 }
 
@@ -370,6 +398,7 @@ pub(crate) fn tabs(
     {
         all.retain(|id| *id != PaneId::Inspector || *id == focus);
     }
+
     // A form is the gap between tabs, and the number of tabs with names if those are short.
     let label = |at: usize, id: PaneId, n_named: Option<usize>| {
         let name = match n_named {
@@ -386,6 +415,7 @@ pub(crate) fn tabs(
     };
     let mut forms = [(2, None), (1, None)].into_iter().chain((0..=all.len()).rev().map(|n| (1, Some(n))));
     let (gap, n_named) = forms.find(fits).unwrap_or((1, Some(0)));
+
     let mut areas = Vec::new();
     let mut x = area.x + 1;
     for (at, id) in all.iter().copied().enumerate() {
@@ -396,9 +426,11 @@ pub(crate) fn tabs(
         } else {
             Role::Tab
         };
+
         let end = cx.put(buf, x, area.y, area.right().saturating_sub(x), &label(at, id, n_named), role);
         areas.push((id, Rect { x, y: area.y, width: end.saturating_sub(x), height: 1 }));
         x = end.saturating_add(gap);
     }
+
     areas
 }

@@ -225,14 +225,19 @@ enum Resolved<'a> {
 fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
     let mut words = schedscope_sandbox::edit::command_words(line).into_iter();
     let typed = words.next().ok_or(CommandLineError::Empty)?;
-    if let (None, Some(_), Some(get)) =
-        (CommandInfo::find(typed), ResourceKind::parse(typed), CommandInfo::find("get"))
+
+    // A resource kind on its own is short for `get KIND`.
+    if CommandInfo::find(typed).is_none()
+        && ResourceKind::parse(typed).is_some()
+        && let Some(get) = CommandInfo::find("get")
     {
         return Ok(Resolved::Command(get, [typed].into_iter().chain(words).collect()));
     }
+
     let mut head = resolve_alias(typed).unwrap_or(typed).split(' ');
     let name = head.next().unwrap_or(typed);
     let args: Vec<&str> = head.chain(words).collect();
+
     match (CommandInfo::find(name), Action::parse(name).filter(|action| action.is_runnable())) {
         (Some(info), _) if args.is_empty() || !info.arguments.is_empty() => Ok(Resolved::Command(info, args)),
         (None, Some(action)) if args.is_empty() => Ok(Resolved::Action(action)),

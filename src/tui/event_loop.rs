@@ -65,13 +65,16 @@ pub async fn run(
 ) -> Result<ExitReason, TuiError> {
     let directories = settings.as_ref().map(|source| source.directories()).unwrap_or_default();
     let watch = SettingsWatch::new(&directories);
+
     // Install the signal handlers first, so that a signal always restores the terminal.
     let signals = Signals::new()?;
     let terminal = Terminal::acquire(has_mouse)?;
+
     shell.enable_background_jobs();
     if let Some(settings) = &settings {
         shell.load_history(settings.history());
     }
+
     let console = Console {
         shell,
         terminal,
@@ -134,7 +137,9 @@ impl Console {
                 self.terminal.draw(|buf| self.shell.draw(buf))?;
                 self.is_dirty = false;
             }
+
             self.workers.start(self.shell.take_jobs());
+
             let deadline = if self.is_dirty {
                 Some(next_frame)
             } else {
@@ -142,9 +147,11 @@ impl Console {
                 [shell, self.watch.due()].into_iter().flatten().min()
             };
             let reason = self.wait(deadline).await;
+
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
             self.handle(reason)?;
             self.drain().await?;
+
             if std::mem::take(&mut self.is_suspending) {
                 self.suspend().await?;
             }
@@ -154,6 +161,7 @@ impl Console {
             if self.watch.take_due(Instant::now()) {
                 self.read_settings();
             }
+
             if let Some(reason) = self.exit_reason {
                 self.save_history();
                 // Sending fails only if the session has already ended, which is the goal here.
@@ -244,7 +252,8 @@ impl Console {
 
     /// Saves the command history. A failure is logged and does not change the exit status.
     fn save_history(&self) {
-        let (Some(settings), Some(lines)) = (&self.settings, self.shell.changed_history()) else { return };
+        let Some(settings) = &self.settings else { return };
+        let Some(lines) = self.shell.changed_history() else { return };
         if let Err(error) = settings.save_history(lines) {
             tracing::warn!(target: "settings", "cannot save the command history: {error}");
         }
@@ -329,6 +338,7 @@ impl Console {
                     result
                 };
                 let (result, reacquired) = self.input.release_during(&mut self.terminal, edit).await;
+
                 self.exit_reason = result.as_ref().err().and_then(Unapplied::signal).map(ExitReason::Signal);
                 if self.exit_reason.is_none() {
                     reacquired?;
@@ -337,6 +347,7 @@ impl Console {
             }
             Err(error) => Err(error.into()),
         };
+
         self.shell.set_now(self.started.elapsed());
         match result {
             Ok(Some(pod)) => self.shell.show_cycle_of(pod),

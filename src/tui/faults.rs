@@ -29,6 +29,7 @@ pub(crate) fn report(view: &FaultsView) -> String {
             forms.join("\n")
         );
     }
+
     let mut lines: Vec<String> =
         view.faults.iter().map(|fault| format!("Active: {}", fault.description())).collect();
     lines.extend(view.calls.iter().map(held_call));
@@ -40,6 +41,7 @@ pub(crate) fn report(view: &FaultsView) -> String {
         1 => lines.push("Delayed: 1 watch event".to_owned()),
         n => lines.push(format!("Delayed: {n} watch events")),
     }
+
     format!("{}\n\n:fault clear removes all faults and completes the delayed calls.", lines.join("\n"))
 }
 

@@ -72,6 +72,7 @@ pub(crate) fn notice_lines(
         NoticeLevel::Error => (format!("{} {sentence}", cx.glyphs.failure), Role::Error),
     });
     let Some((sentence, role)) = job.map(|job| (job, Role::Warning)).or(notice) else { return Vec::new() };
+
     // A dialog shows the further lines of an error.
     let first = sentence.lines().next().unwrap_or_default();
     let mut lines = text::wrap(first, usize::from(screen.width.saturating_sub(2)));
@@ -129,27 +130,30 @@ impl KeyHint {
 fn hints(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Vec<KeyHint> {
     let own =
         footer.overlay_hints.into_iter().flatten().map(|(action, label)| (*action, Hint { rank: 1, label }));
+
     let is_in_table = footer.contexts.contains(&Context::Pending);
     let table = Action::TABLE.iter().filter_map(|info| {
-        let in_table = pending_table_hint(info.action).filter(|_| is_in_table);
+        let in_table = if is_in_table { pending_table_hint(info.action) } else { None };
         let steps_pod = footer.steps_selected_pod && footer.selected.is_some();
-        let for_pod = selected_pod_hint(info.action, cx.view).filter(|_| steps_pod);
+        let for_pod = if steps_pod { selected_pod_hint(info.action, cx.view) } else { None };
         let is_return = info.action == Action::Back && !footer.can_escape;
         let to_cluster = is_return.then_some(Hint { rank: 0, label: "live cluster" });
         Some((info.action, to_cluster.or(in_table).or(for_pod).or(info.hint)?))
     });
     let table = table.filter(|(action, _)| applies(*action, footer, cx));
+
     let keys = own.chain(table).filter_map(|(action, hint)| {
         let is_running = cx.view.run_state != RunState::Paused;
         let label = if action == Action::ToggleRun && is_running { "pause" } else { hint.label };
         Some(KeyHint { rank: hint.rank, key: footer.keymap.key_for(action, footer.contexts)?, label })
     });
-    let disarm = (footer.may_write && footer.overlay_hints.is_none()).then(|| KeyHint {
-        rank: 0,
-        key: ":disarm".to_owned(),
-        label: "",
-    });
-    disarm.into_iter().chain(keys).collect()
+
+    let mut hints = Vec::new();
+    if footer.may_write && footer.overlay_hints.is_none() {
+        hints.push(KeyHint { rank: 0, key: ":disarm".to_owned(), label: "" });
+    }
+    hints.extend(keys);
+    hints
 }
 
 /// Returns the hint for an action that matters more in the pending table than elsewhere.
@@ -187,6 +191,7 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
     // Finding a pod in the queues is proportional to their size, unlike this lookup.
     let is_pending = pod.and_then(|pod| view.scheduler.pods.get(pod)).is_some_and(|pod| !pod.is_assigned());
     let is_live = view.live.is_some() && view.fork_view.is_none();
+
     match action {
         Action::Open => footer.overlay_hints.is_none() && footer.selected.is_some(),
         Action::Back => footer.can_escape || footer.can_return_to_cluster,

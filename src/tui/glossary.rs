@@ -55,6 +55,7 @@ pub(crate) fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String,
         )
         | None => Vec::new(),
     };
+
     names
         .into_iter()
         .map(|name| {

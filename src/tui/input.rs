@@ -90,10 +90,12 @@ pub(crate) fn controllers(view: &SessionView) -> Option<String> {
 pub(crate) fn report(view: &SessionView) -> String {
     let summary = view.loaded.iter().map(|loaded| loaded.summary.to_string());
     let mut sections: Vec<Vec<String>> = vec![summary.collect()];
+
     let disagreements =
         view.input.pod_warnings.iter().filter(|it| matches!(it.subject, WarningSubject::Disagreement(..)));
     let mut warnings: Vec<&Warning> = disagreements.collect();
     let n_disagreements = warnings.len();
+
     // For a live cluster, the informers describe their kinds more precisely.
     let is_live = view.live.is_some() && view.fork_view.is_none();
     warnings.extend(view.input.warnings.iter().filter(|it| {
@@ -106,14 +108,22 @@ pub(crate) fn report(view: &SessionView) -> String {
                 )
             ))
     }));
+
     let in_full = |warning: &&Warning| {
         // The remedy for a disagreement is a new dump.
         let has_remedy = view.live.is_none() || !matches!(warning.subject, WarningSubject::Disagreement(..));
-        [labeled(warning)].into_iter().chain(warning.remedy().filter(|_| has_remedy)).collect::<Vec<_>>()
+        let mut lines = vec![labeled(warning)];
+        if has_remedy {
+            lines.extend(warning.remedy());
+        }
+        lines
     };
+
     let (disagreements, others) = warnings.split_at(n_disagreements);
     let informers = view.live.as_deref().map(informer_sections).unwrap_or_default();
-    sections.extend(best_match(view).map(|best| vec![format!("Warning: {}", best_match_sentence(best))]));
+    if let Some(best) = best_match(view) {
+        sections.push(vec![format!("Warning: {}", best_match_sentence(best))]);
+    }
     if warnings.is_empty() && informers.is_empty() && best_match(view).is_none() {
         sections.push(vec!["There are no warnings about the input.".to_owned()]);
     }
@@ -121,6 +131,7 @@ pub(crate) fn report(view: &SessionView) -> String {
     sections.push(not_evaluated(view));
     sections.push(controllers_sentence(&view.running_controllers).into_iter().collect());
     sections.extend(view.loaded.iter().map(|loaded| loaded.notes.clone()));
+
     // A line break in a name must not start a line that looks like a warning.
     let section = |lines: &Vec<String>| lines.iter().map(|line| clean(line)).collect::<Vec<_>>().join("\n");
     sections.iter().filter(|lines| !lines.is_empty()).map(section).collect::<Vec<_>>().join("\n\n")
@@ -166,7 +177,10 @@ fn controllers_sentence(running: &RunningControllers) -> Option<String> {
 
 /// Describes the kinds that are restricted, forbidden or failing, with the consequences.
 fn informer_sections(live: &LiveView) -> Vec<Vec<String>> {
-    let (mut partial, mut forbidden, mut unsynced) = (Vec::new(), Vec::new(), Vec::new());
+    let mut partial = Vec::new();
+    let mut forbidden = Vec::new();
+    let mut unsynced = Vec::new();
+
     for row in sorted_rows(&live.informers) {
         let resource = row.kind.resource();
         match (&row.state, &row.namespace) {
@@ -179,9 +193,12 @@ fn informer_sections(live: &LiveView) -> Vec<Vec<String>> {
             (InformerState::Synced | InformerState::Absent, _) => {}
         }
     }
+
     let mut sections = Vec::new();
     let namespace = live.informers.iter().find_map(|row| row.namespace.as_ref());
-    if let Some(namespace) = namespace.filter(|_| !partial.is_empty()) {
+    if let Some(namespace) = namespace
+        && !partial.is_empty()
+    {
         let mut text = format!("Warning: Partial view of namespace {namespace}: {}.", partial.join(", "));
         if partial.contains(&Kind::Pod.resource()) {
             text.push_str(
@@ -191,10 +208,12 @@ fn informer_sections(live: &LiveView) -> Vec<Vec<String>> {
         }
         sections.push(vec![text]);
     }
+
     if live.partial == Some(PartialView::Forbidden(Kind::Pod)) && namespace.is_none() {
         let command = ShellCommand::new("schedscope").arg("live").namespace("NAMESPACE");
         sections.push(vec![suggestion("With permissions in one namespace", command, live)]);
     }
+
     let headings = [
         ("Warning: These kinds are forbidden. The informers pane shows the missing RBAC rules.", forbidden),
         ("Warning: These kinds are not synced. Failed requests are retried.", unsynced),
@@ -202,6 +221,7 @@ fn informer_sections(live: &LiveView) -> Vec<Vec<String>> {
     for (heading, lines) in headings.into_iter().filter(|(_, lines)| !lines.is_empty()) {
         sections.push([heading.to_owned()].into_iter().chain(lines).collect());
     }
+
     sections
 }
 
@@ -228,6 +248,7 @@ fn live_headline(informers: &[InformerRow], has_started: bool) -> Option<String>
     if let Some(namespace) = restricted.filter_map(|row| row.namespace.as_ref()).next() {
         parts.push(format!("partial view: namespace {namespace} only"));
     }
+
     let label_of = |state: &InformerState| match state {
         InformerState::Forbidden { .. } => Some("forbidden"),
         InformerState::Lagging { .. } if has_started => Some("stale"),
@@ -245,5 +266,6 @@ fn live_headline(informers: &[InformerRow], has_started: bool) -> Option<String>
             (named, others) => parts.push(format!("{label}: {} +{}", named.join(", "), others.len())),
         }
     }
+
     (!parts.is_empty()).then(|| parts.join("; "))
 }

@@ -270,12 +270,16 @@ impl Planner<'_> {
     /// Stacks the Pending workloads, the map and the timeline. The details preview the selection if there is room.
     fn overview(&self, body: Rect) -> Vec<PanePosition> {
         use PaneId::{Details, Nodes, Pending, Timeline};
-        let (pending, nodes) = (self.growing_slot(Pending, body, 2), self.growing_slot(Nodes, body, 3));
+
+        let pending = self.growing_slot(Pending, body, 2);
+        let nodes = self.growing_slot(Nodes, body, 3);
         let timeline = self.growing_slot(Timeline, body, 2);
+
         let stack = || {
             let beside_map = body.height.saturating_sub(USEFUL + 4).max(USEFUL);
             let limit = if self.arrangement.focus == Pending { beside_map } else { body.height / 3 };
             let pending = pending.at_least(pending.answer(body).min(limit));
+
             // The chart gets only the lines that the answers leave.
             let all = [pending, nodes.at_least(nodes.answer(body)), timeline];
             let slots: &[Slot] = if fits(body, &all) {
@@ -290,6 +294,7 @@ impl Planner<'_> {
         if !self.contents.has_selection {
             return stack();
         }
+
         if body.width >= WIDE_FROM && body.height >= 3 * RESULT && !timeline.is_empty() {
             let above = pending.demand.lines.saturating_add(nodes.height()).saturating_add(1);
             let (top, bottom) = split_rows(body, above.min(body.height * 2 / 3));
@@ -297,6 +302,7 @@ impl Planner<'_> {
             let beside = [(Timeline, left), (Details, right)].map(|(pane, area)| self.alone(pane, area));
             return [column(top, &[pending, nodes]), beside.concat()].concat();
         }
+
         // The preview gets only the lines that the table and the map leave.
         let details = self.slot(Details, body, 2);
         let whole = |slot: Slot| slot.at_least(u16::MAX);
@@ -336,14 +342,20 @@ impl Planner<'_> {
             (false, true) => &[Timeline],
             (false, false) => &[],
         };
+
         let (body, strip) = self.strip(body, below);
         let (left, right) = split_columns(body, 37);
+
         // The details that the user has opened need long lines more than the map does.
         let (narrow, wide) =
             if self.arrangement.focus == Details { (Nodes, Details) } else { (Details, Nodes) };
+
         let has_agreement = is_large && self.contents.is_live;
         let mut left_slots = vec![self.slot(Queues, left, 5), self.slot(narrow, left, 2)];
-        left_slots.extend(has_agreement.then(|| self.slot(Agreement, left, 3)));
+        if has_agreement {
+            left_slots.push(self.slot(Agreement, left, 3));
+        }
+
         let is_placed = |pane: &PaneId| below.contains(pane) || has_agreement && *pane == Agreement;
         let result = self.arrangement.guest.filter(|guest| !is_placed(guest)).unwrap_or(Matrix);
         let right_slots =
@@ -355,8 +367,12 @@ impl Planner<'_> {
     fn one_column(&self, body: Rect) -> Vec<PanePosition> {
         use PaneId::{Cycle, Matrix, Nodes, Queues};
         let Arrangement { focus, is_stepping, preset, .. } = *self.arrangement;
-        let (queues, cycle) = (self.slot(Queues, body, 4), self.slot(Cycle, body, 2));
-        let (matrix, map) = (self.slot(Matrix, body, 8), self.slot(Nodes, body, 8));
+
+        let queues = self.slot(Queues, body, 4);
+        let cycle = self.slot(Cycle, body, 2);
+        let matrix = self.slot(Matrix, body, 8);
+        let map = self.slot(Nodes, body, 8);
+
         let stack = |slots: &[Slot], order: &[PaneId]| column(body, &fitting(body, slots, order));
         let result = if matrix.is_empty() || self.contents.is_preempting { map } else { matrix };
         // A few nodes keep their names.
@@ -364,6 +380,7 @@ impl Planner<'_> {
             Content::Shrinking { from, .. } if from <= USEFUL + 2 => slot.at_least(from.max(3)),
             _ => slot.at_least(3),
         };
+
         match focus {
             Queues if cycle.is_empty() || !is_stepping => {
                 // A lesson is about its cluster, so there the map is worth more than the last pods.
@@ -392,7 +409,8 @@ impl Planner<'_> {
     fn grid(&self, body: Rect) -> Vec<PanePosition> {
         use PaneId::{Cycle, Matrix, Nodes, Queues};
         let (top, bottom) = split_rows(body, (body.height / 2).min(body.height - RESULT - 2).min(2 * RESULT));
-        let ((queues, map), (cycle, result)) = (split_columns(top, 48), split_columns(bottom, 48));
+        let (queues, map) = split_columns(top, 48);
+        let (cycle, result) = split_columns(bottom, 48);
         let focus = self.arrangement.focus;
         let other = if matches!(focus, Queues | Nodes | Cycle) { Matrix } else { focus };
         let panes = [(Queues, queues), (Nodes, map), (Cycle, cycle), (other, result)];
@@ -433,9 +451,11 @@ fn column(area: Rect, slots: &[Slot]) -> Vec<PanePosition> {
     let mut heights = share(available, &minimums);
     let demands: Vec<Demand> = slots.iter().map(|slot| slot.demand).collect();
     grow(&mut heights, available, &demands);
+
     let unused = available - heights.iter().sum::<u16>();
     let can_fill = |slot: &Slot| slot.demand.lines > 0 && slot.pane != PaneId::Timeline;
     let filler = slots.iter().rposition(can_fill).unwrap_or(0);
+
     let mut y = area.y;
     let mut places = Vec::with_capacity(slots.len());
     for (at, (&Slot { pane, content, .. }, lines)) in slots.iter().zip(heights).enumerate() {
@@ -451,6 +471,7 @@ fn column(area: Rect, slots: &[Slot]) -> Vec<PanePosition> {
         });
         y += height;
     }
+
     places
 }
 

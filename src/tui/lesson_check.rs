@@ -57,14 +57,16 @@ fn take_in_console(
     let mut course =
         Course::open(Arc::from([lesson.clone()]), 0, registry.clone(), CourseProgress::default(), None)?;
     let mut learner = Learner::new(&course);
+
     let mut found = Vec::new();
     for (i, (question, played)) in lesson.questions.iter().zip(&played.questions).enumerate() {
         let mut report = |field: &str, result: Result<(), Obstacle>| {
-            let field = format!("question {}, {field}", i + 1);
-            found.extend(
-                result.err().map(|it| lesson.diagnostic(question.place, field, it.to_string()).into()),
-            );
+            if let Err(obstacle) = result {
+                let field = format!("question {}, {field}", i + 1);
+                found.push(lesson.diagnostic(question.place, field, obstacle.to_string()).into());
+            }
         };
+
         if i == 0 {
             report("text", Learner::new(&course).follow(&lesson.text));
         } else {
@@ -72,9 +74,11 @@ fn take_in_console(
             course.advance()?;
             learner.enter("answer");
         }
+
         report("do", learner.is_at(played.posed_at, played.digests[0]));
         report("hints", follow_hints(question, &course));
         report("ask", learner.follow(&question.ask));
+
         learner.enter("lesson reveal");
         report("until", learner.is_at(played.answered_at, played.digests[1]));
         if !question.evidence.is_empty() {
@@ -86,6 +90,7 @@ fn take_in_console(
         }
         report("because", learner.follow(&question.because));
     }
+
     Ok(found)
 }
 
@@ -101,7 +106,8 @@ fn follow_hints(question: &Question, course: &Course) -> Result<(), Obstacle> {
 fn answer_incorrectly(question: &Question, played: &PlayedQuestion, course: &Course) -> Result<(), Obstacle> {
     let mut guesses = question.choices.iter().map(String::as_str).chain(["yes", "no", "0", "1"]);
     let guess = guesses.find(|guess| played.answer.is(guess) == Some(false));
-    let (guess, evidence) = (guess.ok_or(Obstacle::NoIncorrectAnswer)?, &question.evidence);
+    let guess = guess.ok_or(Obstacle::NoIncorrectAnswer)?;
+    let evidence = &question.evidence;
     let mut learner = Learner::new(course);
     learner.cannot_see(evidence)?;
     learner.enter(&format!("answer {guess}"));
@@ -113,12 +119,15 @@ fn answer_incorrectly(question: &Question, played: &PlayedQuestion, course: &Cou
 fn compare(question: &Question, answer: &Answer) -> Vec<(&'static str, String)> {
     let mut found = Vec::new();
     let call = question.answer.text();
-    let (expected, computed) = (&question.expect, format!("the scheduler computed {call} = {answer}"));
+    let expected = &question.expect;
+    let computed = format!("the scheduler computed {call} = {answer}");
+
     match answer.is(expected) {
         Some(true) => {}
         Some(false) => found.push(("expect", format!("expected {expected:?}, but {computed}"))),
         None => found.push(("expect", format!("{expected:?} is not {}; {computed}", answer.kind()))),
     }
+
     if !question.choices.is_empty() {
         let right: Vec<&String> =
             question.choices.iter().filter(|choice| answer.is(choice) == Some(true)).collect();
@@ -129,10 +138,12 @@ fn compare(question: &Question, answer: &Answer) -> Vec<(&'static str, String)> 
                 found.push(("choices", format!("more than one choice matches the computed answer, {answer}")))
             }
         }
+
         let impossible = question.choices.iter().find(|choice| answer.is(choice).is_none());
         if let Some(choice) = impossible {
             found.push(("choices", format!("{choice:?} is not {}", answer.kind())));
         }
     }
+
     found
 }

@@ -142,22 +142,28 @@ pub(crate) fn menu(
     glyphs: &Glyphs,
 ) -> Vec<LessonLine> {
     let mut lines = Vec::new();
-    let (mut line, mut used, mut has_choices) = (LessonLine::default(), 0, false);
+    let mut line = LessonLine::default();
+    let mut used = 0;
+    let mut has_choices = false;
+
     for (index, item) in items.iter().enumerate() {
         let (role, label) = label(item, glyphs);
         let is_choice = matches!(item, MenuItem::Choice { .. });
         let (marker, role) =
             if selected == Some(index) { (glyphs.next, Role::Selection) } else { (" ", role) };
         let item_width = text::width(marker) + text::width(&label);
+
         if used > 0 && (used + item_width > width || has_choices != is_choice) {
             lines.push(std::mem::take(&mut line));
             used = 0;
         }
+
         line.parts.extend([(Role::Accent, marker.to_owned()), (role, label), (Role::Text, " ".to_owned())]);
         line.items.push((index, used..used + item_width));
         used += item_width + 1;
         has_choices = is_choice;
     }
+
     lines.push(line);
     lines
 }

@@ -121,6 +121,7 @@ pub fn run_with(
     for warning in &options.appearance.warnings {
         tracing::warn!(target: "settings", "{warning}");
     }
+
     let mut shell = Shell::new(session.view(), options.appearance);
     if options.has_welcome {
         shell.show_welcome();
@@ -133,6 +134,7 @@ pub fn run_with(
             }
         }
     }
+
     let result = if options.is_plain {
         let is_interactive = io::stdin().is_terminal() && io::stdout().is_terminal();
         runtime.block_on(plain::run(shell, session, options.log, is_interactive))
@@ -141,6 +143,7 @@ pub fn run_with(
         drop(session.take_write_reports());
         runtime.block_on(event_loop::run(shell, options.has_mouse, session, options.log, options.source))
     };
+
     // Do not wait for running jobs, the rest of a paste or a blocked read of standard input.
     runtime.shutdown_background();
     match result {

@@ -47,6 +47,7 @@ impl ModeLabel {
 pub(crate) fn labels(view: &SessionView, requested: Option<RunState>) -> Vec<ModeLabel> {
     let Some(live) = &view.live else { return vec![run_state(view, requested)] };
     let control = &live.control;
+
     let mut labels = vec![write_access(live, view.fork_view.is_none())];
     if view.fork_view.is_none() {
         labels.push(run_state(view, requested));
@@ -58,6 +59,7 @@ pub(crate) fn labels(view: &SessionView, requested: Option<RunState>) -> Vec<Mod
     } else if control.may_write() {
         labels.push(ModeLabel::running("live running", Role::Running));
     }
+
     if (control.is_paused || live.proposal.is_some()) && control.leadership == Leadership::Leading {
         let pods = if live.n_unscheduled == 1 { "pod waits" } else { "pods wait" };
         labels.push(ModeLabel::new(format!("holds Lease, {} {pods}", live.n_unscheduled), Role::Warning));
@@ -68,6 +70,7 @@ pub(crate) fn labels(view: &SessionView, requested: Option<RunState>) -> Vec<Mod
     if live.proposal.is_some() {
         labels.push(ModeLabel::new("asking", Role::Warning));
     }
+
     let place = match view.fork_view {
         None => return labels,
         Some(ForkView::Past { ahead }) => {
@@ -76,12 +79,14 @@ pub(crate) fn labels(view: &SessionView, requested: Option<RunState>) -> Vec<Mod
         Some(ForkView::Fork) => "sandbox".to_owned(),
     };
     labels.push(ModeLabel::new(place, Role::Warning));
+
     // Beside a scheduler that writes, "paused" and "running" must not refer to anything else.
     if !control.may_write() {
         labels.push(run_state(view, requested));
     } else if view.run_state != RunState::Paused {
         labels.push(ModeLabel::new("playing", Role::Running));
     }
+
     labels
 }
 

@@ -113,6 +113,7 @@ impl Plain {
             self.shell.on_view(self.session.view());
             self.printed.warning = input::headline(self.shell.view());
         }
+
         if let Some(loaded) = self.shell.view().loaded.clone() {
             let summary = loaded.summary.to_string();
             for line in [&summary].into_iter().chain(&loaded.notes) {
@@ -122,6 +123,7 @@ impl Plain {
                 print(&notice)?;
             }
         }
+
         print(&status_summary(self.shell.view()))?;
         if self.is_interactive {
             print("Type help for the commands, quit to end.")?;
@@ -129,6 +131,7 @@ impl Plain {
         for line in self.shell.take_unread_lesson_text() {
             print(&line)?;
         }
+
         loop {
             self.prompt()?;
             let reason = tokio::select! {
@@ -245,6 +248,7 @@ impl Plain {
     fn submit(&mut self, line: &str) -> io::Result<Option<Vec<ShellEffect>>> {
         let command = line.strip_prefix(':').unwrap_or(line);
         let words: Vec<&str> = command.split_whitespace().collect();
+
         match (self.shell.expected_input(), words.as_slice()) {
             (Some(ExpectedInput::Plan(accept)), _) => return self.answer_plan(line, accept),
             (Some(ExpectedInput::Text | ExpectedInput::Confirmation), _) if line.is_empty() => {
@@ -282,6 +286,7 @@ impl Plain {
             }
             _ => return Ok(Some(self.shell.run_line(command))),
         }
+
         Ok(None)
     }
 
@@ -351,10 +356,12 @@ impl Plain {
         let awaits_pause =
             !self.is_interactive && matches!(command, SessionCommand::Debug(DebugCommand::RunTo(_)));
         let awaits_check = command == SessionCommand::Live(LiveCommand::PreflightCheck);
+
         if !self.session.send(command) {
             print("The session has ended.")?;
             return Ok(None);
         }
+
         // A command is complete only after its run-to-outcome has paused and its what-if or search has finished.
         self.wait_until(|view| {
             let is_simulating =
@@ -401,6 +408,7 @@ impl Plain {
                 print(&line)?;
             }
         }
+
         Ok(None)
     }
 
@@ -452,11 +460,13 @@ impl Plain {
                 names.join(", ")
             ));
         };
+
         self.shell.focus_pane(id);
         // Keep the filter, so that the next command applies to the printed rows.
         if !words.is_empty() {
             self.shell.set_filter((!filter.is_empty()).then_some(filter));
         }
+
         let (lines, is_truncated) = self.shell.focused_pane_text(Rect::new(0, 0, WIDTH, HEIGHT));
         print(&linearize(&lines))?;
         if is_truncated {
@@ -533,6 +543,7 @@ fn progress(job: &JobProgress, last_printed: &mut Option<(u64, u8)>) -> Option<S
 fn status_summary(view: &SessionView) -> String {
     let labels: Vec<String> = mode::labels(view, None).into_iter().map(|label| label.text).collect();
     let state = labels.join(", ");
+
     let counts = &view.scheduler.counts;
     let (bound, n_bound) = chrome::bound_count(view);
     let pods = |n| input::count(view, Kind::Pod, n);
@@ -543,6 +554,7 @@ fn status_summary(view: &SessionView) -> String {
     let nodes = if counts.nodes == 1 { "node" } else { "nodes" };
     let controllers = input::controllers(view).map(|text| format!("\nSimulated controllers: {text}."));
     let warning = input::headline(view).map(|headline| format!("\n{}", clean(&warning_line(&headline))));
+
     format!(
         "{}, {state}, time {}: cycle {}, {n_bound} {bound}, {} in activeQ, {} in backoffQ, {} unschedulable, {} waiting, {not_evaluated}{} {nodes}.{}{}",
         clean(&view.source),
@@ -607,16 +619,19 @@ impl Printed {
             );
             self.warning = warning;
         }
+
         let Some(cycle) = &view.scheduler.cycle else {
             // A restarted scheduler has no current cycle, but keeps those that were printed.
             let last = self.cycle.take().map(|(number, _)| number.min(view.scheduler.counts.cycles));
             self.cycle = last.map(|number| (number, String::new()));
             return lines;
         };
+
         // The report that a reconstruction belongs to states its result.
         if view.certainty.is_some() {
             return lines;
         }
+
         let last = self.cycle.as_ref().map_or(0, |(number, _)| *number);
         for past in
             view.scheduler.history.iter().filter(|past| past.number > last && past.number < cycle.number)
@@ -628,6 +643,7 @@ impl Printed {
                 outcome_text(&past.outcome, decision_in(view, past.number)).trim_end_matches('.')
             ));
         }
+
         let current = format!(
             "Cycle {}, {}: {}.",
             cycle.number,
@@ -638,6 +654,7 @@ impl Printed {
             lines.push(current.clone());
         }
         self.cycle = Some((cycle.number, current));
+
         let watches = view
             .debug
             .watches

@@ -222,42 +222,49 @@ impl<Q, T: Send + Sync> Prepared<Q, T> {
     {
         let JobRequest { mut freshness, stamp, jobs } = request;
         self.jobs = jobs.cloned();
-        if let Some((requested, its_stamp, mut receiver)) = self.in_progress.take() {
+
+        if let Some((requested, requested_stamp, mut receiver)) = self.in_progress.take() {
             match receiver.try_recv() {
-                Ok(Some(value)) => self.replace(Some((requested, its_stamp, Arc::new(value)))),
-                Ok(None) => {
-                    self.in_progress = (requested == *query).then_some((requested, its_stamp, receiver))
+                Ok(Some(value)) => self.replace(Some((requested, requested_stamp, Arc::new(value)))),
+                Ok(None) if requested == *query => {
+                    self.in_progress = Some((requested, requested_stamp, receiver))
                 }
+                // The job is for an earlier query.
+                Ok(None) => {}
                 // The job's thread panicked. Recompute inline so that the panic surfaces here.
                 Err(oneshot::Canceled) => freshness = Freshness::Newest,
             }
         }
+
         let current = self.result.as_ref().filter(|(requested, ..)| requested == query);
         if current.is_none_or(|(_, its_stamp, _)| *its_stamp != stamp) {
             let can_wait =
                 freshness == Freshness::Any || freshness == Freshness::SameQuery && current.is_some();
-            match jobs.filter(|_| can_wait) {
-                Some(_) if self.in_progress.is_some() => {}
-                Some(jobs) => {
-                    let older = self.result.as_ref().filter(|_| is_quick && current.is_none());
+            match jobs {
+                Some(_) if can_wait && self.in_progress.is_some() => {}
+                Some(jobs) if can_wait => {
+                    let older = if is_quick && current.is_none() { self.result.as_ref() } else { None };
                     let priority =
                         if current.is_some() { JobPriority::Background } else { JobPriority::Interactive };
                     let receiver = jobs.submit(priority, capture(self.get().cloned(), older.is_some()));
                     let stamp = older.map_or(stamp, |(_, its_stamp, _)| its_stamp.clone());
                     self.in_progress = Some((query.clone(), stamp, receiver));
                 }
-                None => {
+                _ => {
                     self.in_progress = None;
                     let value = capture(self.get().cloned(), false)();
                     self.replace(Some((query.clone(), stamp, Arc::new(value))));
                 }
             }
         }
+
         self.get().cloned()
     }
 
     fn replace(&mut self, result: Option<(Q, ViewStamp, Arc<T>)>) {
-        if let (Some((_, _, old)), Some(jobs)) = (std::mem::replace(&mut self.result, result), &self.jobs) {
+        if let Some((_, _, old)) = std::mem::replace(&mut self.result, result)
+            && let Some(jobs) = &self.jobs
+        {
             jobs.discard(old);
         }
     }

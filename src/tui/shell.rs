@@ -144,6 +144,7 @@ impl Shell {
         if let Some(preset) = model.appearance.configured_layout {
             workspace.arrangement.set_preset(preset);
         }
+
         Self {
             model,
             workspace,
@@ -216,6 +217,7 @@ impl Shell {
         if let Some(lesson) = &mut self.lesson {
             lesson.set_n_operations(self.model.view.position.end);
         }
+
         if model::is_step(&old, &self.model.view) {
             self.workspace.follow_step(&old, &self.model);
             self.workspace.arrangement.is_stepping = true;
@@ -224,6 +226,7 @@ impl Shell {
         if self.model.view.debug.stopped != old.debug.stopped && self.overlays.is_empty() {
             self.workspace.show_breakpoint_hit(&self.model);
         }
+
         if let Some(jobs) = self.model.jobs() {
             jobs.discard(old);
         }
@@ -357,6 +360,7 @@ impl Shell {
     pub fn on_key(&mut self, key: Key) -> Vec<ShellEffect> {
         self.model.dismiss_notice();
         self.screen.is_outdated |= mem::take(&mut self.model.has_welcome);
+
         let of_lesson = self.lesson.as_ref().and_then(LessonPanel::contexts).unwrap_or_default();
         let of_screen = || [of_lesson, &self.workspace.contexts()].concat();
         let mut contexts = self.overlays.contexts().map_or_else(of_screen, <[_]>::to_vec);
@@ -364,6 +368,7 @@ impl Shell {
         if self.focused() == PaneId::Resources && matches!(key.typed(), Some('A'..='Z')) {
             contexts.retain(|context| *context != Context::Stepper);
         }
+
         match (self.model.appearance.keymap.lookup(&contexts, key).cloned(), key.typed()) {
             (Some(KeyTarget::Action(action)), _) => self.dispatch_key(action),
             // Overlays share the list context with the panes, but commands apply only to the panes.
@@ -374,6 +379,7 @@ impl Shell {
             (None, Some(initial @ 'A'..='Z')) if self.overlays.is_empty() => self.sort_by_initial(initial),
             _ => {}
         }
+
         self.take_effects()
     }
 
@@ -511,10 +517,13 @@ impl Shell {
 
     /// Like `dispatch`, but the lesson panel, which only keys operate, comes before the panes.
     fn dispatch_key(&mut self, action: Action) {
-        let lesson = self.lesson.as_mut().filter(|_| self.overlays.is_empty());
-        match lesson.and_then(|lesson| lesson.handle(action)) {
-            Some(outcome) => self.apply_lesson_outcome(outcome),
-            None => self.dispatch(action),
+        if self.overlays.is_empty()
+            && let Some(lesson) = &mut self.lesson
+            && let Some(outcome) = lesson.handle(action)
+        {
+            self.apply_lesson_outcome(outcome);
+        } else {
+            self.dispatch(action);
         }
     }
 
@@ -524,10 +533,12 @@ impl Shell {
             self.canceled_job = number;
             return self.send(SessionCommand::CancelJob(number));
         }
+
         let is_step = matches!(action, Action::StepCycle | Action::StepPhase) && self.overlays.is_empty();
         if is_step && self.workspace.arrangement.is_in_table && live::steps_cluster(&self.model.view) {
             self.go_to_pane(PaneId::Cycle);
         }
+
         self.lay_out_for(action);
         if let Some(outcome) = self.with_overlay(|overlay, cx| overlay.handle(action, cx)) {
             self.apply_overlay_outcome(outcome);
@@ -582,6 +593,7 @@ impl Shell {
         if outcome != Outcome::Ignored {
             self.workspace.follow_user(id, &self.model);
         }
+
         let Outcome::Request(request) = outcome else { return };
         match request {
             Request::Session(command) => self.send(command),
@@ -672,12 +684,14 @@ impl Shell {
     }
 
     fn execute(&mut self, line: &str) {
-        let (selected, pod) = (self.target(), self.workspace.pod.as_ref());
+        let selected = self.target();
+        let pod = self.workspace.pod.as_ref();
         let cx = CommandCx { view: &self.model.view, selected, pod, themes: &self.model.appearance.themes };
         let command = match commands::parse(line, &cx).map_err(|error| error.to_string()) {
             Ok(command) => command,
             Err(text) => return self.report_error("command failed", text),
         };
+
         match command {
             ParsedCommand::Action(action) => self.dispatch(action),
             ParsedCommand::Session(command) => self.send(command),

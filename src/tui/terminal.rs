@@ -94,15 +94,18 @@ impl Terminal {
         install_panic_hook();
         #[cfg(target_os = "linux")]
         crate::signals::raise_sighup_when_orphaned()?;
+
         // With NO_COLOR, crossterm writes empty color commands, which terminals treat as a full reset. The
         // monochrome theme sends no color commands instead.
         force_color_output(true);
         enter(has_mouse)?;
+
         // From here on, dropping the guard restores the terminal.
         let guard = RestoreOnDrop;
         let inner =
             ratatui::Terminal::new(CrosstermBackend::new(BufWriter::with_capacity(1 << 16, io::stdout())))?;
         std::mem::forget(guard);
+
         Ok(Self {
             inner: ManuallyDrop::new(inner),
             has_mouse,
@@ -117,18 +120,21 @@ impl Terminal {
         if !IS_ACQUIRED.load(Ordering::SeqCst) {
             return Ok(());
         }
+
         queue!(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
         if std::mem::take(&mut self.needs_full_redraw) {
             // Avoid `clear`: it queries the cursor position, and the reply would be mixed into the key input.
             let size = self.inner.size()?;
             self.inner.resize(Rect::new(0, 0, size.width, size.height))?;
         }
+
         self.inner.draw(|frame| {
             draw(frame.buffer_mut());
             if self.has_small_font {
                 glyphs::fit_to_small_font(frame.buffer_mut());
             }
         })?;
+
         queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;
         Ok(())
@@ -227,6 +233,7 @@ fn enter(has_mouse: bool) -> io::Result<()> {
     #[cfg(windows)]
     windows::set_modes()?;
     enable_raw_mode()?;
+
     let mut stdout = io::stdout();
     execute!(stdout, EnterAlternateScreen, DisableLineWrap, cursor::Hide)?;
     // On Windows, crossterm reads keys through the console API, which has no bracketed paste.
@@ -236,6 +243,7 @@ fn enter(has_mouse: bool) -> io::Result<()> {
     if has_mouse {
         report_mouse(true)?;
     }
+
     std::mem::forget(guard);
     Ok(())
 }

@@ -24,6 +24,7 @@ pub(crate) fn fetch<T>(
     let Some(fetcher) = &view.fetcher else {
         return (None, is_watched(view).then(|| format!("{subject} are not watched.")));
     };
+
     match read(fetcher).as_deref() {
         None => (None, Some(format!("{subject} are being read."))),
         Some(Fetched { result: Err(error), .. }) => {

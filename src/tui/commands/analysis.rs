@@ -67,10 +67,15 @@ pub(super) fn capacity(call: &Invocation<'_>) -> ParseResult {
 
 /// A selected plugin or phase is explained by its glossary entry, and a node without a pod by its page.
 pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
-    if let ([], Some(Subject::Plugin { .. } | Subject::Phase(_))) = (call.args, call.selected) {
+    if call.args.is_empty()
+        && let Some(Subject::Plugin { .. } | Subject::Phase(_)) = call.selected
+    {
         return Ok(ParsedCommand::Glossary(None));
     }
-    if let ([], Some(node @ Subject::Node(_)), None) = (call.args, call.selected, call.pod) {
+    if call.args.is_empty()
+        && let Some(node @ Subject::Node(_)) = call.selected
+        && call.pod.is_none()
+    {
         return Ok(ParsedCommand::Open(node.clone()));
     }
     let has_history = predicted::has_real_history(call.view);
@@ -102,15 +107,19 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
 
 /// Returns the workload that the arguments name, or else the selected one.
 fn workload(call: &Invocation<'_>) -> Option<(WorkloadKind, NamespacedName)> {
-    if let ([], Some(Subject::Workload(kind, key) | Subject::WorkloadHistory(kind, key))) =
-        (call.args, call.selected)
+    if call.args.is_empty()
+        && let Some(Subject::Workload(kind, key) | Subject::WorkloadHistory(kind, key)) = call.selected
     {
         return Some((*kind, key.clone()));
     }
+
     let (kind, name) = kind_and_name(call.args)?;
     // A namespace may have the name of a kind.
-    let is_pod = call.view.scheduler.pods.contains_key(&NamespacedName::new(kind, name));
-    Some((workload_kind(kind).filter(|_| !is_pod)?, key_in_any_namespace(name)))
+    if call.view.scheduler.pods.contains_key(&NamespacedName::new(kind, name)) {
+        return None;
+    }
+
+    Some((workload_kind(kind)?, key_in_any_namespace(name)))
 }
 
 /// Parses `[NAMESPACE/]NAME`, and leaves it to the session to find a missing namespace.
@@ -147,6 +156,7 @@ pub(super) fn describe(call: &Invocation<'_>) -> ParseResult {
     if call.args.is_empty() {
         return Ok(ParsedCommand::Action(Action::Describe));
     }
+
     let (kind, name) = kind_and_name(call.args).ok_or(call.usage())?;
     Ok(ParsedCommand::Open(match (kind, kind_named(kind)) {
         ("profile", _) => Subject::Profile(Str::from(name)),

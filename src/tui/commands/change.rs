@@ -176,5 +176,6 @@ fn deletion(call: &Invocation<'_>, edit: &Edit) -> ParseResult<Option<(String, S
         }
         _ => return Ok(None),
     };
+
     Ok(Some((format!("{} {name}", kind.to_lowercase()), detail)))
 }

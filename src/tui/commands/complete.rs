@@ -75,7 +75,8 @@ pub(crate) fn command_names() -> impl Iterator<Item = CompletionItem> {
 }
 
 fn action_candidate(action: Action) -> CompletionItem {
-    let (line, description) = (action.name().to_owned(), action.info().description);
+    let line = action.name().to_owned();
+    let description = action.info().description;
     CompletionItem { line, description, action: Some(action), is_complete: true, ..CompletionItem::default() }
 }
 
@@ -98,30 +99,14 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
     if info.completions == [Arg::Fault] && !rest.starts_with("down ") && !rest.starts_with("up ") {
         return complete_fault(rest);
     }
+
     let (previous, typed) = rest
         .rsplit_once(char::is_whitespace)
         .map_or(("", rest), |(previous, typed)| (previous.trim_end(), typed));
     let given: Vec<&str> = previous.split_whitespace().collect();
     let n_previous = given.len();
-    let kind = match (info.name, given.as_slice()) {
-        ("delete" | "describe" | "edit" | "next" | "previous", ["pod"]) | ("edit", ["workload"]) => {
-            Some(Arg::Pod)
-        }
-        ("delete" | "describe" | "edit", ["node"]) | ("fault", [_]) => Some(Arg::Node),
-        ("describe", ["plugin"]) => Some(Arg::Plugin),
-        ("edit", ["rule"]) => Some(Arg::Rule),
-        ("rule", ["filter" | "score", _, ..]) => Some(Arg::RuleField),
-        ("edit", [_]) => Some(Arg::Editable),
-        ("break" | "watch", _) | ("run" | "back", ["to", ..]) => Some(Arg::Condition),
-        ("whatif", ["drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up"]) => {
-            Some(Arg::Node)
-        }
-        ("whatif", ["add" | "apply"]) => Some(Arg::File),
-        ("create", ["pod", _, ..]) => Some(Arg::PodSetting),
-        ("create", ["node", _, ..]) => Some(Arg::NodeSetting),
-        _ => info.completions.get(n_previous).copied(),
-    };
-    let Some(kind) = kind else { return Vec::new() };
+    let Some(kind) = argument_kind(info, &given) else { return Vec::new() };
+
     let prefix = if previous.is_empty() { info.name.to_owned() } else { format!("{} {previous}", info.name) };
     let matcher = Matcher::new(typed);
     let mut ranked: Vec<(u32, String)> = words(info, kind, &given, typed, cx)
@@ -136,6 +121,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
         .collect();
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.truncate(MAX_COMPLETIONS);
+
     let is_last = n_previous + 1 >= info.completions.len();
     ranked
         .into_iter()
@@ -154,6 +140,28 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
             ..CompletionItem::default()
         })
         .collect()
+}
+
+/// Returns the kind of the argument that follows the words in `given`.
+fn argument_kind(info: &CommandInfo, given: &[&str]) -> Option<Arg> {
+    match (info.name, given) {
+        ("delete" | "describe" | "edit" | "next" | "previous", ["pod"]) | ("edit", ["workload"]) => {
+            Some(Arg::Pod)
+        }
+        ("delete" | "describe" | "edit", ["node"]) | ("fault", [_]) => Some(Arg::Node),
+        ("describe", ["plugin"]) => Some(Arg::Plugin),
+        ("edit", ["rule"]) => Some(Arg::Rule),
+        ("rule", ["filter" | "score", _, ..]) => Some(Arg::RuleField),
+        ("edit", [_]) => Some(Arg::Editable),
+        ("break" | "watch", _) | ("run" | "back", ["to", ..]) => Some(Arg::Condition),
+        ("whatif", ["drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up"]) => {
+            Some(Arg::Node)
+        }
+        ("whatif", ["add" | "apply"]) => Some(Arg::File),
+        ("create", ["pod", _, ..]) => Some(Arg::PodSetting),
+        ("create", ["node", _, ..]) => Some(Arg::NodeSetting),
+        _ => info.completions.get(given.len()).copied(),
+    }
 }
 
 /// Returns whether a placeholder follows `word` in the command's synopsis.
@@ -195,9 +203,9 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::Kind => {
             let others = Kind::ALL.iter().filter(|kind| !matches!(kind, Kind::Pod | Kind::Node));
             let mut kinds: Vec<String> = owned(&["pod", "node"]);
-            kinds.extend(
-                ["plugin", "profile"].map(str::to_owned).into_iter().filter(|_| info.name == "describe"),
-            );
+            if info.name == "describe" {
+                kinds.extend(["plugin", "profile"].map(str::to_owned));
+            }
             kinds.extend(others.map(|kind| kind.as_str().to_lowercase()));
             kinds
         }
@@ -293,6 +301,7 @@ fn next_words(lines: impl Iterator<Item = String>, previous: &[&str]) -> Vec<Str
 fn condition_words(previous: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String> {
     const COMPARISONS: [&str; 8] = ["==", "!=", "~", "!~", "<", "<=", ">", ">="];
     let fields = || Field::ALL.iter().map(|field| field.name());
+
     let words: Vec<&str> = match previous {
         [.., field, operator] if COMPARISONS.contains(operator) => match *field {
             "plugin" => return analysis::plugin_names(&cx.view.scheduler),
@@ -311,6 +320,7 @@ fn condition_words(previous: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<St
         [.., last] if fields().any(|field| field == *last) || last.ends_with(')') => COMPARISONS.into(),
         _ => fields().collect(),
     };
+
     words.into_iter().map(str::to_owned).collect()
 }
 

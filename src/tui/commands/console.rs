@@ -84,12 +84,14 @@ pub(super) fn list(call: &Invocation<'_>) -> ParseResult {
     };
     let kind = ResourceKind::parse(name)
         .ok_or(call.usage_with("pods|deploy|sts|ds|rs|jobs|cronjobs|pvc|pdb|events|ns [NAMESPACE]"))?;
+
     let namespace = match args {
         [] if kind != ResourceKind::Namespaces => return Ok(ParsedCommand::ListInNamespace(kind)),
         [] | ["all" | "-A" | "--all-namespaces"] => None,
         [name] | ["-n" | "--namespace", name] if !name.starts_with('-') => Some((*name).into()),
         _ => return Err(call.usage()),
     };
+
     Ok(match (kind, args) {
         (ResourceKind::Namespaces, [_, ..]) => ParsedCommand::UseNamespace(namespace),
         _ => ParsedCommand::List(ResourceList { kind, namespace, owner: None }),

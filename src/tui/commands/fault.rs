@@ -14,6 +14,7 @@ pub(super) fn fault(call: &Invocation<'_>) -> ParseResult {
     if shows_live_cluster(call.view) {
         return Err(CommandLineError::LiveFault);
     }
+
     match call.args {
         [] => return Ok(ParsedCommand::Faults),
         [verb @ ("down" | "up"), node @ ..] => {
@@ -22,11 +23,13 @@ pub(super) fn fault(call: &Invocation<'_>) -> ParseResult {
         }
         _ => {}
     }
+
     let with_namespace = |word: &&str| match word.strip_prefix("pod=") {
         Some(name) if !name.is_empty() && !name.contains('/') => format!("pod={}", call.pod(name)),
         _ => (*word).to_owned(),
     };
     let words: Vec<String> = call.args.iter().map(with_namespace).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
+
     session(Edit::Fault(FaultChange::parse(&words)?))
 }

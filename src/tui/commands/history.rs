@@ -93,7 +93,8 @@ pub(super) fn branch(call: &Invocation<'_>) -> ParseResult {
 
 /// Without arguments, compares the current branch with its parent.
 pub(super) fn compare(call: &Invocation<'_>) -> ParseResult {
-    let (branches, current) = (&call.view.branches, call.view.position.branch);
+    let branches = &call.view.branches;
+    let current = call.view.position.branch;
     let (a, b) = match (call.args, branches.get(current).and_then(|branch| branch.parent)) {
         ([], Some(parent)) => (parent, current),
         ([], None) if branches.len() <= 1 => return Err(CommandLineError::SingleBranch),

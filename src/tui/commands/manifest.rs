@@ -40,6 +40,7 @@ pub(super) fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, Ma
     let mut image = "registry.k8s.io/pause:3.10";
     let mut priority = None;
     let mut count = 1;
+
     for setting in settings {
         let (name, value) = split(setting)?;
         match name.split_once(':') {
@@ -59,9 +60,11 @@ pub(super) fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, Ma
             },
         }
     }
+
     if !(1..=MAX_COUNT).contains(&count) {
         return Err(ManifestError::CountOutOfRange);
     }
+
     let pod = |name: String| {
         let mut pod = json!({
             "apiVersion": "v1",
@@ -77,6 +80,7 @@ pub(super) fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, Ma
         }
         pod
     };
+
     let items: Vec<Value> = match count {
         1 => vec![pod(key.name.to_string())],
         n => (0..n).map(|index| pod(format!("{}-{index}", key.name))).collect(),
@@ -93,6 +97,7 @@ pub(super) fn node(name: &str, settings: &[&str]) -> Result<String, ManifestErro
     }
     let mut labels = Map::new();
     labels.insert(HOSTNAME.to_owned(), name.into());
+
     for setting in settings {
         let (name, value) = split(setting)?;
         match name.split_once(':') {
@@ -112,6 +117,7 @@ pub(super) fn node(name: &str, settings: &[&str]) -> Result<String, ManifestErro
             },
         }
     }
+
     let node = json!({
         "apiVersion": "v1",
         "kind": "Node",

@@ -22,10 +22,12 @@ pub(super) fn rule(call: &Invocation<'_>) -> ParseResult {
     if call.args.is_empty() {
         return Ok(ParsedCommand::Rules);
     }
+
     let change = RuleChange::parse(call.args).ok_or(call.usage())?;
     if shows_live_cluster(call.view) {
         return Err(CommandLineError::LiveRule);
     }
+
     if let RuleChange::Set(rule) = &change {
         match RulePlugin::new(rule) {
             Err(RuleError::InvalidName) => return Err(CommandLineError::InvalidRuleName(rule.name.clone())),
@@ -40,6 +42,7 @@ pub(super) fn rule(call: &Invocation<'_>) -> ParseResult {
             _ => {}
         }
     }
+
     session(Edit::Rule(change))
 }
 
@@ -54,7 +57,8 @@ pub(super) fn fields(word: &str) -> Vec<String> {
 
 /// Returns lines to append to a message: a part of the expression that fits a dialog, and a caret under `offset`.
 fn excerpt(expression: &str, offset: usize) -> String {
-    let (start, end) = (offset.saturating_sub(EXCERPT.0), offset + EXCERPT.1);
+    let start = offset.saturating_sub(EXCERPT.0);
+    let end = offset + EXCERPT.1;
     let part = |from: usize, to: usize| expression.chars().take(to).skip(from).collect::<String>();
     let ellipsis = |is_cut: bool| if is_cut { "..." } else { "" };
     let before = format!("{}{}", ellipsis(start > 0), part(start, offset));

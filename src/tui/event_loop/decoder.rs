@@ -69,16 +69,19 @@ impl Decoder {
         {
             events.extend(self.expire());
         }
+
         self.time_left = self.time_left.saturating_sub(waited);
         for (index, byte) in bytes.iter().enumerate() {
             let was_in_string = matches!(self.splitter, Splitter::ControlString { .. });
             let may_follow_alt_key = index == 0 && matches!(self.splitter, Splitter::Introduced(_));
             // Alone, BEL is Ctrl+G.
             self.is_after_reply = *byte == BEL && index > 0 && !was_in_string && self.expect == Expect::Text;
+
             self.time_left = match self.splitter {
                 Splitter::Ground | Splitter::Escape => SEQUENCE_TIMEOUT,
                 _ => SEQUENCE_TIMEOUT.min(self.time_left + TIME_PER_BYTE).max(self.time_left),
             };
+
             self.pending.push(*byte);
             events.extend(match self.expect {
                 Expect::Text => self.text(*byte),
@@ -88,6 +91,7 @@ impl Decoder {
             if self.is_after_reply {
                 events.retain(|event| !may_be_reply_text(event));
             }
+
             if matches!(self.splitter, Splitter::ControlString { .. })
                 && !was_in_string
                 && !may_follow_alt_key
@@ -95,6 +99,7 @@ impl Decoder {
                 self.time_left = REPLY_TIMEOUT;
             }
         }
+
         events
     }
 
@@ -188,6 +193,7 @@ fn csi_key(numbers: &[u16], last: char) -> Option<KeyEvent> {
         [number, modifiers] => (number, modifiers.checked_sub(1)?),
         _ => return None,
     };
+
     let key = match (number, last) {
         (_, '~') => numbered_key(u8::try_from(number).ok()?)?.into(),
         (9, 'u') if mask & 1 != 0 => KeyCode::BackTab.into(),
@@ -197,8 +203,10 @@ fn csi_key(numbers: &[u16], last: char) -> Option<KeyEvent> {
         (1, _) if last != 'R' => letter_key(last)?.into(),
         _ => return None,
     };
+
     let bits = [(1, KeyModifiers::SHIFT), (2, KeyModifiers::ALT), (4, KeyModifiers::CONTROL)];
-    Some(bits.into_iter().filter(|(bit, _)| mask & *bit != 0).map(|(_, modifier)| modifier).fold(key, with))
+    let held = bits.into_iter().filter(|(bit, _)| mask & *bit != 0).map(|(_, modifier)| modifier);
+    Some(held.fold(key, with))
 }
 
 const fn letter_key(letter: char) -> Option<KeyCode> {
@@ -246,7 +254,8 @@ fn mouse(report: &[u16]) -> Option<Event> {
         67 => MouseEventKind::ScrollRight,
         _ => return None,
     };
-    let (column, row) = (column.checked_sub(1)?, row.checked_sub(1)?);
+    let column = column.checked_sub(1)?;
+    let row = row.checked_sub(1)?;
     Some(Event::Mouse(MouseEvent { kind, column, row, modifiers: KeyModifiers::NONE }))
 }
 
@@ -279,7 +288,8 @@ mod tests {
 
     /// Decodes reads that are `pause` apart, followed by silence.
     fn decode<'a>(reads: impl IntoIterator<Item = &'a [u8]>, pause: Duration) -> Vec<Event> {
-        let (mut decoder, mut events) = (Decoder::default(), Vec::new());
+        let mut decoder = Decoder::default();
+        let mut events = Vec::new();
         for bytes in reads {
             if decoder.timeout().is_some_and(|timeout| timeout < pause) {
                 events.extend(decoder.expire());

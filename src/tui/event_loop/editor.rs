@@ -103,10 +103,12 @@ impl Editor {
         if session.job().is_some() {
             return Err(EditorError::Busy);
         }
+
         let program = Program::from_environment()?;
         let manifest = request(session, |responder| EditorCommand::Open(target, responder)).await?;
         let suffix = if matches!(manifest.target, EditTarget::Rule(_)) { ".cel" } else { ".yaml" };
         let file = tempfile::Builder::new().prefix("schedscope-edit-").suffix(suffix).tempfile();
+
         Ok(Self {
             program,
             manifest,
@@ -136,11 +138,13 @@ impl Editor {
     ) -> Result<Option<NamespacedName>, EditorError> {
         let file_error = |error| EditorError::File { path: self.path.to_path_buf(), error };
         let write = |draft: &Draft| fs::write(&self.path, draft.text()).map_err(file_error);
+
         let mut draft = Draft::new(&self.manifest);
         loop {
             write(&draft)?;
             self.program.run(&self.path, session, signals).await?;
             let saved = read_regular_text(&self.path).map_err(file_error)?;
+
             if content(&saved).is_empty() {
                 // Restores an earlier attempt, so that it is kept.
                 write(&draft)?;
@@ -152,10 +156,12 @@ impl Editor {
             if content(&saved) == content(&draft.text()) {
                 return Err(EditorError::StillInvalid);
             }
+
             draft.set_saved(&saved);
             // An error in the header moves the lines that it refers to. The second attempt has their final numbers.
             for _ in 0..2 {
-                let (target, selected) = (self.manifest.target.clone(), self.selected.clone());
+                let target = self.manifest.target.clone();
+                let selected = self.selected.clone();
                 let apply =
                     |responder| EditorCommand::Apply { target, text: draft.text(), selected, responder };
                 match request(session, apply).await {

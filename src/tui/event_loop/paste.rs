@@ -28,6 +28,7 @@ pub(super) fn detect_pastes(
                 break;
             }
         }
+
         if burst.iter().filter_map(character).count() >= N_PASTED_MIN {
             let mut until = Instant::now() + GAP;
             while Instant::now() < until
@@ -38,12 +39,15 @@ pub(super) fn detect_pastes(
                 }
                 burst.push(event);
             }
+
             let text = burst.iter().filter_map(character).collect();
             burst.retain(|event| character(event).is_none());
             burst.insert(0, Ok(Event::Paste(text)));
         }
+
         Some((stream::iter(burst), events))
     });
+
     bursts.flatten()
 }
 

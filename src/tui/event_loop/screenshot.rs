@@ -23,7 +23,8 @@ pub(super) struct SaveError {
 /// Writes the screen to a new file, by default the first unused `schedscope-N.svg`, and returns its path.
 pub(super) fn save(shell: &mut Shell, name: Option<&str>) -> Result<PathBuf, SaveError> {
     let (screen, theme) = shell.screenshot();
-    let (columns, rows) = (screen.area.width, screen.area.height);
+    let columns = screen.area.width;
+    let rows = screen.area.height;
     let options = RenderOptions { columns, rows, theme, is_ascii: false, keys: Vec::new() };
     let image = svg::draw(&screen, &options, &clean(&shell.view().source));
     let path = name.map_or_else(unused_path, expand_home);

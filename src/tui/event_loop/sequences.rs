@@ -73,6 +73,7 @@ impl Splitter {
     fn step(self, c: char) -> (Self, Option<Token>) {
         let complete = |token| (Self::Ground, Some(token));
         let string = |is_osc| Self::ControlString { is_osc, is_after_escape: false };
+
         match (self, c) {
             (Self::Introduced('['), '[') => (Self::LinuxFunction, None),
             (Self::Introduced('['), _) => Self::Csi(String::new()).step(c),

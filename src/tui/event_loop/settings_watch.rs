@@ -26,10 +26,12 @@ impl SettingsWatch {
     pub(super) fn new(directories: &[PathBuf]) -> Self {
         let (sender, changes) = unbounded_channel();
         let paths: Vec<PathBuf> = directories.iter().flat_map(|directory| watched_paths(directory)).collect();
+
         // For a path that is not a directory or does not exist yet, watch its nearest ancestor directory.
         let is_directory = |path: &&Path| path.is_dir() && !path.is_symlink();
         let watched: BTreeSet<PathBuf> =
             paths.iter().filter_map(|path| path.ancestors().find(is_directory)).map(Path::to_owned).collect();
+
         let on_event = move |event: Result<notify::Event, notify::Error>| {
             let is_relevant = |path: &PathBuf| {
                 paths.iter().any(|directory| path.starts_with(directory) || directory.starts_with(path))
@@ -41,15 +43,20 @@ impl SettingsWatch {
                 let _ = sender.send(());
             }
         };
-        let watcher = (!directories.is_empty()).then(|| notify::recommended_watcher(on_event));
-        let mut watcher = watcher.and_then(|watcher| watcher.inspect_err(log_watch_error).ok());
-        for directory in &watched {
-            if let Some(Err(error)) =
-                watcher.as_mut().map(|watcher| watcher.watch(directory, RecursiveMode::NonRecursive))
-            {
-                log_watch_error(&error);
+
+        let mut watcher = if directories.is_empty() {
+            None
+        } else {
+            notify::recommended_watcher(on_event).inspect_err(log_watch_error).ok()
+        };
+        if let Some(watcher) = &mut watcher {
+            for directory in &watched {
+                if let Err(error) = watcher.watch(directory, RecursiveMode::NonRecursive) {
+                    log_watch_error(&error);
+                }
             }
         }
+
         Self { _watcher: watcher, directories: directories.to_vec(), changes, due: None }
     }
 

@@ -58,6 +58,7 @@ impl Reader {
         let started = Instant::now();
         let watch = |fd| pollfd { fd, events: POLLIN, revents: 0 };
         let mut watched = [self.terminal.as_raw_fd(), self.stopped.as_raw_fd()].map(watch);
+
         // Unlike poll(2), this function also works with /dev/tty on macOS.
         match poll(&mut watched, self.decoder.timeout()) {
             Ok(_) => {}
@@ -68,10 +69,12 @@ impl Reader {
             }
             Err(error) => return Err(io::Error::other(error)),
         }
+
         let [has_input, is_stopped] = watched.map(|it| it.revents != 0);
         if is_stopped || !has_input {
             return Ok(self.decoder.expire().into_iter().collect());
         }
+
         let mut bytes = [0; BURST_BYTES];
         match self.terminal.read(&mut bytes) {
             Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),

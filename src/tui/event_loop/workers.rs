@@ -59,13 +59,14 @@ impl Workers {
     pub(crate) async fn changed(&mut self) -> JobPriority {
         loop {
             let were_late = self.has_late_job();
-            let due = self.due.first().map(|(_, due)| *due).filter(|_| !were_late);
+            let due = if were_late { None } else { self.due.first().map(|(_, due)| *due) };
             let (id, result) = tokio::select! {
                 Some(done) = self.running.join_next_with_id() => {
                     done.unwrap_or_else(|panic| (panic.id(), Some(JobPriority::Interactive)))
                 }
                 () = until(due) => return JobPriority::Background,
             };
+
             self.due.retain(|(other, _)| *other != id);
             self.start_background_job();
             if result.is_some() || were_late {
@@ -82,7 +83,8 @@ mod tests {
 
     #[tokio::test]
     async fn interactive_job_runs_first_and_background_job_runs_even_if_it_hangs() {
-        let (jobs, mut workers) = (Jobs::default(), Workers::default());
+        let jobs = Jobs::default();
+        let mut workers = Workers::default();
         let (_hold, held) = std::sync::mpsc::channel::<()>();
         jobs.discard(());
         // Real time: the delay is only checked against a lower bound, which a slow machine cannot fail.

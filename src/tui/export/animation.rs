@@ -40,6 +40,7 @@ pub fn animation(
         Frames { options, console: None, elements: BTreeMap::new(), starts: Vec::new(), millis: 0 };
     let mut n_notices = 0;
     let mut latest: Option<Candidate> = None;
+
     play_range(outline, reader, registry, &options.range, &mut |point| {
         let cycle = point.scheduler().counts().cycles;
         let mut since = point.now();
@@ -49,10 +50,12 @@ pub fn animation(
             Some(last) => frames.push(last.view, since - last.since)?,
             None => {}
         }
+
         let view = session_view(point, RunState::Paused, Speed::Times(1), &mut n_notices);
         latest = Some(Candidate { view, cycle, since, is_marked: !point.marks.is_empty() });
         Ok(())
     })?;
+
     if let Some(last) = latest {
         frames.push(last.view, Duration::MAX)?;
     }
@@ -85,6 +88,7 @@ impl Frames<'_> {
         if self.starts.len() == MAX_FRAMES {
             return Err(ExportError::TooManyFrames);
         }
+
         let render = &self.options.render;
         let mut console = match self.console.take() {
             Some(mut console) => {
@@ -93,11 +97,13 @@ impl Frames<'_> {
             }
             None => OffscreenConsole::new(view, render, true),
         };
+
         for (layer, elements) in svg::layers(console.draw(), render).into_iter().enumerate() {
             for element in elements {
                 self.elements.entry((layer, element)).or_default().push(self.starts.len());
             }
         }
+
         self.starts.push(self.millis);
         self.millis = self.millis.saturating_add(self.options.pacing.frame_millis(recorded).max(1));
         self.console = Some(console);
@@ -106,7 +112,8 @@ impl Frames<'_> {
 
     /// Returns the CSS keyframes of elements that are shown in these frames, which are in ascending order.
     fn keyframes(&self, frames: &[usize]) -> String {
-        let (mut text, mut previous) = (String::new(), None);
+        let mut text = String::new();
+        let mut previous = None;
         for (frame, start) in self.starts.iter().enumerate() {
             let opacity = u8::from(frames.binary_search(&frame).is_ok());
             if previous.replace(opacity) != Some(opacity) {
@@ -122,7 +129,9 @@ impl Frames<'_> {
         for ((layer, element), frames) in &self.elements {
             groups.entry((*layer, frames.as_slice())).or_default().push_str(element);
         }
-        let (mut style, mut body) = (String::new(), String::new());
+
+        let mut style = String::new();
+        let mut body = String::new();
         for (number, ((_, frames), elements)) in groups.into_iter().enumerate() {
             let keyframes = self.keyframes(frames);
             style.push_str(&format!(
@@ -131,6 +140,7 @@ impl Frames<'_> {
             let opacity = u8::from(frames.first() == Some(&0));
             body.push_str(&format!("<g id=\"g{number}\" opacity=\"{opacity}\">\n{elements}</g>\n"));
         }
+
         let render = &self.options.render;
         format!(
             "{}<style>\ng{{animation:{}ms step-end infinite}}\n{style}\

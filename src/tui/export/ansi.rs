@@ -27,16 +27,21 @@ pub fn difference(before: &Buffer, after: &Buffer) -> String {
     let mut out = String::new();
     let mut cell_style: Option<CellStyle> = None;
     let mut cursor = None;
+
     for y in 0..after.area.height {
         // Cells before `stale_to` are rewritten unconditionally. Cells before `covered_to` are covered by a
         // wide character.
-        let (mut stale_to, mut covered_to) = (0, 0);
+        let mut stale_to = 0;
+        let mut covered_to = 0;
         for x in 0..after.area.width {
-            let (Some(old), Some(cell)) = (before.cell((x, y)), after.cell((x, y))) else { continue };
+            let Some(old) = before.cell((x, y)) else { continue };
+            let Some(cell) = after.cell((x, y)) else { continue };
+
             let is_stale = old != cell || x < stale_to;
             if is_stale {
                 stale_to = stale_to.max(x + columns(old).max(columns(cell)));
             }
+
             if x < covered_to {
                 continue;
             }
@@ -44,6 +49,7 @@ pub fn difference(before: &Buffer, after: &Buffer) -> String {
             if !is_stale {
                 continue;
             }
+
             if cursor != Some((x, y)) {
                 // Writing to a String cannot fail.
                 let _ = write!(out, "\x1b[{};{}H", y + 1, x + 1);
@@ -53,10 +59,12 @@ pub fn difference(before: &Buffer, after: &Buffer) -> String {
                 select(&mut out, style);
                 cell_style = Some(style);
             }
+
             out.push_str(cell.symbol());
             cursor = Some((covered_to, y));
         }
     }
+
     if !out.is_empty() {
         out.push_str("\x1b[0m");
     }

@@ -64,6 +64,7 @@ pub fn cast(
         n_notices: 0,
         last_cycle: None,
     };
+
     asciicast.header(outline)?;
     play_range(outline, reader, registry, &options.range, &mut |point| asciicast.playback_point(point))?;
     asciicast.event("o", ansi::END)?;
@@ -96,6 +97,7 @@ impl Asciicast<'_> {
         let theme = json!({"fg": hex(fg), "bg": hex(bg), "palette": palette});
         let timestamp = outline.header.start.as_nanos() / 1_000_000_000;
         let title = format!("schedscope: {}", clean(&outline.header.source));
+
         let header = match self.options.version {
             CastVersion::V3 => json!({
                 "version": 3,
@@ -113,6 +115,7 @@ impl Asciicast<'_> {
                 "theme": theme,
             }),
         };
+
         Ok(writeln!(self.out, "{header}")?)
     }
 
@@ -134,6 +137,7 @@ impl Asciicast<'_> {
             Speed::Times(self.options.pacing.speed.max(1)),
             &mut self.n_notices,
         );
+
         let marks: Vec<String> = point
             .marks
             .iter()
@@ -142,6 +146,7 @@ impl Asciicast<'_> {
                 Mark::Note(text) => format!("note: {}", clean(text)),
             })
             .collect();
+
         // Skip cycles that finished before the range.
         let cycles: Vec<(u64, String)> = match self.last_cycle {
             None => Vec::new(),
@@ -159,6 +164,7 @@ impl Asciicast<'_> {
         };
         let newest = view.scheduler.history.back().map_or(0, |line| line.number);
         self.last_cycle = Some(self.last_cycle.unwrap_or(newest).max(newest));
+
         match &mut self.console {
             None => {
                 self.event("o", ansi::BEGIN)?;
@@ -166,6 +172,7 @@ impl Asciicast<'_> {
             }
             Some(console) => console.show(view, Elapsed::from_millis(self.at)),
         }
+
         for label in cycles.into_iter().map(|(_, label)| label).chain(marks) {
             self.event("m", &label)?;
         }
@@ -186,18 +193,21 @@ impl Asciicast<'_> {
     fn hold(&mut self, point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
         let recorded = point.next_at.map_or(Duration::ZERO, |next| next - point.now());
         let until = self.at + self.options.pacing.frame_millis(recorded);
+
         loop {
             let deadline = self.console.as_ref().and_then(OffscreenConsole::deadline).map(|at| {
                 // Round the deadline up to a whole millisecond.
                 u64::try_from(at.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
             });
             let Some(deadline) = deadline.filter(|at| *at > self.at && *at < until) else { break };
+
             self.at = deadline;
             if let Some(console) = &mut self.console {
                 console.wait(Elapsed::from_millis(deadline));
             }
             self.draw()?;
         }
+
         self.at = until;
         Ok(())
     }

@@ -57,6 +57,7 @@ pub fn markdown(
         summary: Vec::new(),
     };
     report.header(outline)?;
+
     let mut cycles = None;
     play_range(outline, reader, registry, &options.range, &mut |point| {
         let now = point.scheduler().counts().cycles;
@@ -69,6 +70,7 @@ pub fn markdown(
         cycles = Some(now);
         Ok(())
     })?;
+
     Ok(report.finish()?)
 }
 
@@ -394,9 +396,9 @@ fn verdict_text(verdict: &NodeVerdict) -> String {
 fn capitalized(text: &str) -> String {
     let is_word = ["only ", "preemption "].iter().any(|word| text.starts_with(word));
     let mut chars = text.chars();
-    match chars.next().filter(|_| is_word) {
-        Some(first) => first.to_uppercase().chain(chars).collect(),
-        None => text.to_owned(),
+    match chars.next() {
+        Some(first) if is_word => first.to_uppercase().chain(chars).collect(),
+        _ => text.to_owned(),
     }
 }
 

@@ -101,31 +101,34 @@ fn play_range(
     range: &Range,
     observer: &mut dyn FnMut(&PlaybackPoint<'_>) -> Result<(), ExportError>,
 ) -> Result<(), ExportError> {
-    let mut begun = false;
-    let mut ended = false;
+    let mut has_begun = false;
+    let mut has_ended = false;
     let mut is_whole = false;
     let mut cycles = 0;
     let mut failure = None;
+
     outline.play(reader, registry, &mut |point| {
         cycles = point.scheduler().counts().cycles;
         let is_last = point.has_reached(&range.to);
-        begun |= point.has_reached(&range.from);
-        if begun && let Err(error) = observer(point) {
+        has_begun |= point.has_reached(&range.from);
+        if has_begun && let Err(error) = observer(point) {
             failure = Some(error);
             return ControlFlow::Break(());
         }
-        ended |= is_last;
+
+        has_ended |= is_last;
         is_whole |= point.next_at.is_none();
         if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
     if let Some(error) = failure {
         return Err(error);
     }
+
     let missing = |position: &PositionSpec| ExportError::PositionNotFound {
         position: position.clone(),
         there: available_positions(outline, position, cycles),
     };
-    match (begun, ended) {
+    match (has_begun, has_ended) {
         (true, true) => Ok(()),
         // If the replay reached the end of the recording, the start position does not exist.
         (false, true) if !is_whole => {

@@ -82,10 +82,12 @@ impl Outline {
             group_starts: Vec::new(),
             marks: BTreeMap::new(),
         };
+
         // Maps each input that follows a rewind to the input that it continues from.
         let mut forks: BTreeMap<u64, u64> = BTreeMap::new();
         let mut previous = 0;
-        let (mut group_starts, mut group) = (Vec::new(), None::<InputGroup>);
+        let mut group_starts = Vec::new();
+        let mut group = None::<InputGroup>;
         loop {
             let record = match reader.next_entry() {
                 Ok(Some(entry)) => entry.record,
@@ -96,6 +98,7 @@ impl Outline {
                 }
                 Err(error) => return Err(error),
             };
+
             if matches!(record, Record::Rewind { .. } | Record::Marker { .. } | Record::Note { .. }) {
                 group = None;
             }
@@ -108,6 +111,7 @@ impl Outline {
                     if previous != outline.inputs {
                         forks.insert(outline.inputs + 1, previous);
                     }
+
                     outline.last = outline.last.max(at);
                     outline.inputs += 1;
                     previous = outline.inputs;
@@ -129,6 +133,8 @@ impl Outline {
                 Record::Digest { .. } => {}
             }
         }
+
+        // Follow the forks back from the last input to find the ranges of the final branch.
         while previous > 0 {
             let fork = forks.range(..=previous).next_back();
             let (first, before) = fork.map_or((1, 0), |(child, parent)| (*child, *parent));
@@ -136,6 +142,7 @@ impl Outline {
             previous = before;
         }
         outline.final_branch.reverse();
+
         group_starts.retain(|input| outline.is_on_final_branch(*input));
         outline.group_starts = group_starts;
         Ok(outline)
@@ -177,6 +184,7 @@ impl Outline {
         let mut replay = Replayer::new(reader.header(), registry, true)?;
         let timeline = TimelineBuilder::default();
         let mut player = Player { outline: self, timeline, at: 0, last_observed: None, has_started: false };
+
         while let Some(record) = reader.next_record()? {
             let (next, next_number) = match &record {
                 Record::Input { at, input, .. } => {
@@ -188,9 +196,11 @@ impl Outline {
                 }
                 _ => (None, reader.inputs_read() + 1),
             };
+
             if next.is_some() && player.observe(&replay, next, observer).is_break() {
                 return Ok(());
             }
+
             if let Record::Input { at, input, .. } = &record {
                 player.at = next_number;
                 if replay.scheduler().observed_periods().is_observing() {
@@ -200,6 +210,7 @@ impl Outline {
             replay.skip_to(next_number);
             replay.apply(record)?;
         }
+
         let _ = player.observe(&replay, None, observer);
         Ok(())
     }
@@ -227,6 +238,7 @@ impl Player<'_> {
         let marks: Vec<&Mark> =
             self.outline.marks.range(from..self.at + 1).flat_map(|(_, marks)| marks).collect();
         let is_first_step = !self.has_started && next.is_none_or(|(_, is_command)| is_command);
+
         self.timeline.observe(replay.scheduler(), self.outline.header.start, replay.now());
         let point = PlaybackPoint {
             timeline: &self.timeline,
@@ -238,6 +250,7 @@ impl Player<'_> {
             is_before_steps: is_first_step,
             is_setup: !self.has_started && !is_first_step,
         };
+
         self.last_observed = Some(self.at);
         self.has_started |= is_first_step;
         observer(&point)
@@ -314,6 +327,7 @@ impl PlaybackPoint<'_> {
         let inventory = Arc::new(self.outline.header.inventory());
         let view =
             SessionView::new(Str::from(self.outline.header.source.as_str()), Arc::new(scheduler.view()));
+
         SessionView {
             position: Position { index, end: index, ..view.position },
             timeline,

@@ -53,6 +53,7 @@ pub fn svg(
             there: "it ends earlier".to_owned(),
         });
     };
+
     let mut console = OffscreenConsole::new(view, options, true);
     Ok(draw(console.draw(), options, &format!("{} at {at}", clean(&outline.header.source))))
 }
@@ -66,7 +67,8 @@ pub fn draw(buffer: &Buffer, options: &RenderOptions, title: &str) -> String {
 
 /// Returns the start of an image of this many columns and rows, up to its background.
 pub(super) fn header((columns, rows): (u16, u16), options: &RenderOptions, title: &str) -> String {
-    let (width, height) = (u32::from(columns) * CELL.0 + 2 * MARGIN, u32::from(rows) * CELL.1 + 2 * MARGIN);
+    let width = u32::from(columns) * CELL.0 + 2 * MARGIN;
+    let height = u32::from(rows) * CELL.1 + 2 * MARGIN;
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" \
          viewBox=\"0 0 {width} {height}\" font-family=\"'DejaVu Sans Mono', 'Cascadia Mono', Menlo, Consolas, \
@@ -80,12 +82,15 @@ pub(super) fn header((columns, rows): (u16, u16), options: &RenderOptions, title
 /// Returns the elements that draw a screen, one per line: the backgrounds, and the text on top of them.
 pub(super) fn layers(buffer: &Buffer, options: &RenderOptions) -> [Vec<String>; 2] {
     let (fg, bg) = options.colors();
-    let (mut backgrounds, mut texts) = (Vec::new(), Vec::new());
+    let mut backgrounds = Vec::new();
+    let mut texts = Vec::new();
     for y in 0..buffer.area.height {
         let top = MARGIN + u32::from(y) * CELL.1;
         for run in runs(buffer, y) {
             let (run_fg, run_bg) = run.colors(fg, bg);
-            let (x, length) = (MARGIN + run.x * CELL.0, run.columns * CELL.0);
+            let x = MARGIN + run.x * CELL.0;
+            let length = run.columns * CELL.0;
+
             if run_bg != bg {
                 backgrounds.push(format!(
                     "<rect x=\"{x}\" y=\"{top}\" width=\"{length}\" height=\"{}\" fill=\"{}\"/>\n",
@@ -93,6 +98,7 @@ pub(super) fn layers(buffer: &Buffer, options: &RenderOptions) -> [Vec<String>; 
                     hex(run_bg)
                 ));
             }
+
             if run.text.trim().is_empty() && !run.modifier.contains(Modifier::UNDERLINED) {
                 continue;
             }
@@ -107,6 +113,7 @@ pub(super) fn layers(buffer: &Buffer, options: &RenderOptions) -> [Vec<String>; 
             ));
         }
     }
+
     [backgrounds, texts]
 }
 
@@ -153,13 +160,15 @@ fn runs(buffer: &Buffer, y: u16) -> Vec<Run> {
                 && columns == 1
                 && cell.symbol().chars().count() == 1
         };
-        match runs.last_mut().filter(|run| is_alike(run)) {
-            Some(run) => {
+
+        match runs.last_mut() {
+            Some(run) if is_alike(run) => {
                 run.text.push_str(cell.symbol());
                 run.columns += u32::from(columns);
             }
-            None => runs.push(new_run(x, columns, cell)),
+            _ => runs.push(new_run(x, columns, cell)),
         }
+
         x += columns;
     }
     runs

@@ -129,6 +129,7 @@ impl Key {
             }
             rest = after;
         }
+
         key.code = parse_code(rest)?;
         Ok(key.normalized())
     }
@@ -155,11 +156,13 @@ impl Key {
             KeyCode::PageDown => Code::PageDown,
             _ => return None,
         };
+
         // Windows reports AltGr, with which many keyboards type `[`, `|` and `@`, as control and alt.
         let is_sign = matches!(code, Code::Char(c) if !c.is_ascii_alphanumeric());
         let is_alt_gr =
             cfg!(windows) && is_sign && event.modifiers.contains(KeyModifiers::CONTROL | KeyModifiers::ALT);
         let held = if is_alt_gr { KeyModifiers::NONE } else { event.modifiers };
+
         let key = Self {
             code,
             ctrl: held.contains(KeyModifiers::CONTROL),
@@ -195,12 +198,15 @@ impl Key {
 
 fn parse_code(text: &str) -> Result<Code, KeyError> {
     let mut chars = text.chars();
-    if let (Some(c), None) = (chars.next(), chars.next()) {
+    if let Some(c) = chars.next()
+        && chars.next().is_none()
+    {
         if c.is_control() || c == ' ' {
             return Err(KeyError::Unprintable(c));
         }
         return Ok(Code::Char(c));
     }
+
     if let Some((_, code)) = NAMES.iter().find(|(name, _)| *name == text) {
         return Ok(*code);
     }
@@ -209,6 +215,7 @@ fn parse_code(text: &str) -> Result<Code, KeyError> {
     {
         return Ok(Code::Function(number));
     }
+
     Err(KeyError::UnknownKey(text.to_owned()))
 }
 

@@ -89,6 +89,7 @@ impl Reader<'_> {
             self.error(error.span().unwrap_or_default(), error.message().to_owned());
             return Vec::new();
         }
+
         let mut found = Vec::new();
         for (name, value) in table.get_ref() {
             let Some(context) = Context::parse(name.get_ref()) else {
@@ -103,8 +104,10 @@ impl Reader<'_> {
                 );
                 continue;
             };
+
             found.extend(entries.iter().filter_map(|entry| self.read_binding(context, entry)));
         }
+
         // TOML tables are sorted by name; restore the file order.
         found.sort_by_key(|(_, span)| span.start);
         found
@@ -118,6 +121,7 @@ impl Reader<'_> {
         let Some(table) = entry.get_ref().as_table() else {
             return self.fail(entry.span(), "expected a table with \"on\" and \"run\"".to_owned());
         };
+
         let mut bound_key = None;
         let mut target = None;
         let mut description = None;
@@ -142,6 +146,7 @@ impl Reader<'_> {
                 }
             }
         }
+
         match (bound_key, target) {
             (Some((key, span)), Some(target)) => Some((Binding { context, key, target, description }, span)),
             (None, _) => self.fail(entry.span(), "missing field \"on\" (the key to bind)".to_owned()),
@@ -155,6 +160,7 @@ impl Reader<'_> {
         if line == "none" {
             return Some(None);
         }
+
         let (target, contexts) = match Action::parse(line) {
             Some(action) => (KeyTarget::Action(action), action.info().contexts),
             None => match check_name(line) {
@@ -162,11 +168,13 @@ impl Reader<'_> {
                 Err(error) => return self.fail(span, error.to_string()),
             },
         };
+
         if !can_be_bound(contexts, context) {
             let valid = contexts.iter().map(|context| context.as_str()).collect::<Vec<_>>().join(", ");
             return self
                 .fail(span, format!("{line:?} has no effect in {context}; it can be bound in {valid}"));
         }
+
         Some(Some(target))
     }
 

@@ -113,12 +113,15 @@ impl Keymap {
                     None => rows.push((keys, vec![context.as_str()])),
                 }
             }
+
             for (keys, contexts) in rows {
-                let (keys, contexts) = (keys.join(" "), contexts.join(", "));
+                let keys = keys.join(" ");
+                let contexts = contexts.join(", ");
                 table
                     .push_str(&format!("| {keys} | `{}` | {contexts} | {} |\n", info.name, info.description));
             }
         }
+
         table
     }
 }

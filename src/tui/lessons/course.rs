@@ -181,6 +181,7 @@ impl Course {
     ) -> Result<Self, CourseError> {
         let lesson = lessons.get(at).ok_or(CourseError::NotFound)?;
         let played = Rc::new(play(lesson, &registry)?);
+
         Ok(Self {
             lessons,
             registry,
@@ -300,9 +301,8 @@ impl Course {
 
     /// Returns the step that moves the session to the point at which the answer is visible.
     fn answer_step(&self) -> CourseStep {
-        let (Some(question), Some(played)) = (self.question(), self.played_question()) else {
-            return CourseStep::default();
-        };
+        let Some(question) = self.question() else { return CourseStep::default() };
+        let Some(played) = self.played_question() else { return CourseStep::default() };
         let pod = question.answer.call().argument("POD").map(object_name);
         let look = question.look.clone().or_else(|| self.lesson()?.look.clone());
         let evidence = question.evidence.clone();
@@ -315,17 +315,18 @@ impl Course {
     /// Returns an error, and leaves the state unchanged, if the input is not a valid answer or the question
     /// is already answered.
     pub fn answer(&mut self, typed: &str) -> Result<CourseStep, CourseError> {
-        let (Some(question), Some(played)) = (self.question(), self.played_question()) else {
-            return Err(CourseError::NoQuestion);
-        };
+        let Some(question) = self.question() else { return Err(CourseError::NoQuestion) };
+        let Some(played) = self.played_question() else { return Err(CourseError::NoQuestion) };
         if self.is_revealed() {
             return Err(CourseError::AlreadyAnswered);
         }
+
         let typed = match question.choices.iter().find(|choice| normalize(choice) == normalize(typed)) {
             Some(choice) => choice.clone(),
             None if question.choices.is_empty() => typed.trim().to_owned(),
             None => return Err(CourseError::NotAChoice(typed.to_owned(), question.choices.clone())),
         };
+
         match played.answer.is(&typed) {
             None => Err(CourseError::WrongType(typed, played.answer.kind())),
             Some(true) => {
@@ -453,17 +454,17 @@ impl Course {
 
     /// Returns the content to display for the current lesson.
     pub fn blocks(&self) -> Vec<LessonBlock> {
-        let (Some(lesson), Some(question), Some(played)) =
-            (self.lesson(), self.question(), self.played_question())
-        else {
-            return Vec::new();
-        };
+        let Some(lesson) = self.lesson() else { return Vec::new() };
+        let Some(question) = self.question() else { return Vec::new() };
+        let Some(played) = self.played_question() else { return Vec::new() };
+
         let mut blocks: Vec<LessonBlock> = Vec::new();
         if self.question == 0 && !self.is_revealed() {
             blocks.extend(lesson.text.split("\n\n").map(|text| LessonBlock::Text(text.to_owned())));
         }
-        let n = lesson.questions.len();
-        blocks.push(LessonBlock::Question(self.question + 1, n, question.ask.clone()));
+        let n_questions = lesson.questions.len();
+        blocks.push(LessonBlock::Question(self.question + 1, n_questions, question.ask.clone()));
+
         let Some(is_found) = self.state.revealed else {
             // Hints and the last incorrect answer are in chronological order.
             let mut hints = question.hints.iter().take(self.state.n_hints).cloned().map(LessonBlock::Hint);
@@ -471,11 +472,14 @@ impl Course {
                 blocks.extend(hints.by_ref().take(wrong.n_hints));
                 let reason = if self.is_reason_withheld() { Vec::new() } else { wrong.reason.clone() };
                 blocks.push(LessonBlock::Incorrect(wrong.typed.clone(), reason));
-                blocks.extend(self.is_reason_withheld().then(|| LessonBlock::Actions(self.actions(played))));
+                if self.is_reason_withheld() {
+                    blocks.push(LessonBlock::Actions(self.actions(played)));
+                }
             }
             blocks.extend(hints);
             return blocks;
         };
+
         let result = if is_found { LessonBlock::Correct } else { LessonBlock::Revealed };
         let evidence = feedback::explain_correct(&question.answer, &played.lesson_state);
         blocks.push(result(played.answer.to_string(), evidence));
@@ -483,16 +487,17 @@ impl Course {
             blocks.push(LessonBlock::Because(question.because.clone()));
         }
         if self.is_done() {
-            blocks.push(LessonBlock::Done(self.n_correct, n));
+            blocks.push(LessonBlock::Done(self.n_correct, n_questions));
         }
+
         blocks
     }
 
     /// Returns what the learner can do now, the most likely item first.
     pub(crate) fn menu(&self) -> Vec<MenuItem> {
-        let (Some(question), Some(played)) = (self.question(), self.played_question()) else {
-            return vec![MenuItem::List];
-        };
+        let Some(question) = self.question() else { return vec![MenuItem::List] };
+        let Some(played) = self.played_question() else { return vec![MenuItem::List] };
+
         if self.is_revealed() {
             return match (self.is_done(), self.has_next()) {
                 (false, _) => vec![MenuItem::NextQuestion, MenuItem::Restart, MenuItem::List],
@@ -500,6 +505,7 @@ impl Course {
                 (true, false) => vec![MenuItem::List, MenuItem::Restart],
             };
         }
+
         let choices = question.choices.iter().map(|text| MenuItem::Choice {
             text: text.clone(),
             is_incorrect: self.state.wrong.iter().any(|wrong| wrong.typed == *text),
@@ -511,6 +517,7 @@ impl Course {
         if self.state.n_hints < question.hints.len() {
             items.push(MenuItem::Hint);
         }
+
         items.extend([MenuItem::Reveal, MenuItem::List]);
         items
     }

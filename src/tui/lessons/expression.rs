@@ -110,6 +110,7 @@ impl Expression {
                 (&text[..start.len() + left.len()], Some((relation, right)))
             }
         };
+
         Ok(Self { text: text.trim().to_owned(), left: call(left)?, compared })
     }
 
@@ -145,10 +146,12 @@ impl Expression {
     pub fn evaluate(&self, state: &LessonState) -> Result<Answer, EvalError> {
         let left = self.left.evaluate(state)?;
         let Some((relation, right)) = &self.compared else { return Ok(left) };
+
         let right = match right {
             Operand::Call(call) => call.evaluate(state)?.to_string(),
             Operand::Literal(literal) => literal.clone(),
         };
+
         let is_equal = || left.is(&right).ok_or_else(|| EvalError::TypeMismatch(right.clone(), left.kind()));
         let yes = match relation {
             Relation::Equal => is_equal()?,

@@ -198,7 +198,8 @@ impl Reader<'_> {
 
     fn error(&mut self, offset: usize, field: impl Into<String>, reason: impl fmt::Display) {
         let (line, column) = self.place(offset);
-        let (field, reason) = (field.into(), reason.to_string());
+        let field = field.into();
+        let reason = reason.to_string();
         self.errors.push(LessonError { file: self.file.to_owned(), line, column, field, reason });
     }
 
@@ -221,9 +222,11 @@ impl Reader<'_> {
     fn question(&mut self, number: usize, document: RawQuestion) -> Option<Question> {
         let field = |name: &str| format!("question {number}, {name}");
         let ask = self.non_empty(&document.ask, &field("ask"));
+
         let answer_at = document.answer.span().start;
         let answer = Expression::parse(document.answer.get_ref());
         let answer = answer.map_err(|reason| self.error(answer_at, field("answer"), reason)).ok();
+
         let until = match &document.until {
             None => Until::default(),
             Some(text) => Until::parse(text.get_ref()).unwrap_or_else(|reason| {
@@ -231,6 +234,7 @@ impl Reader<'_> {
                 Until::default()
             }),
         };
+
         let mut script_steps = Vec::new();
         for text in &document.script_steps {
             let source = format!("{}: {}", self.file, field("do"));
@@ -239,6 +243,7 @@ impl Reader<'_> {
                 Err(reason) => self.error(text.span().start, field("do"), reason),
             }
         }
+
         let mut choices: Vec<String> = Vec::new();
         for choice in &document.choices {
             if choices.contains(choice.get_ref()) {
@@ -254,15 +259,18 @@ impl Reader<'_> {
             let at = document.choices.first().map_or(0, |choice| choice.span().start);
             self.error(at, field("choices"), "must have 2 to 9 entries, or be omitted");
         }
+
         let place = self.place(document.expect.span().start);
         let expect = match document.expect.into_inner() {
             Expected::Text(text) => text,
             Expected::Number(number) => number.to_string(),
             Expected::YesNo(yes) => if yes { "yes" } else { "no" }.to_owned(),
         };
+
         let look = self.pane(document.look, &field("look"));
         let row = |text| EvidenceRow::new(&self.non_empty(text, &field("evidence")));
         let evidence = document.evidence.iter().map(row).collect();
+
         Some(Question {
             ask,
             answer: answer?,
@@ -302,10 +310,12 @@ impl Lesson {
                 return Err(reader.errors);
             }
         };
+
         let title = reader.non_empty(&document.title, "title");
         let topic = reader.non_empty(&document.topic, "topic");
         let description = reader.non_empty(&document.text, "text");
         let look = reader.pane(document.look, "look");
+
         let mut source = |name: &Text, field: &str| match read(name.get_ref()) {
             Ok(text) => Some(Source { name: name.get_ref().clone(), text }),
             Err(reason) => {
@@ -313,24 +323,30 @@ impl Lesson {
                 None
             }
         };
+
         let mut manifests: Vec<Source> = Vec::new();
         if let Some(cluster) = &document.cluster {
             manifests.push(Source { name: format!("{file}: cluster"), text: cluster.get_ref().clone() });
         }
         manifests.extend(document.files.iter().filter_map(|name| source(name, "files")));
+
         let mut config = document.config_file.as_ref().and_then(|name| source(name, "config-file"));
-        if let (Some(config), Some(_)) = (&document.config, &document.config_file) {
+        if let Some(config) = &document.config
+            && document.config_file.is_some()
+        {
             reader.error(config.span().start, "config", "cannot be combined with config-file");
         }
         if let Some(text) = &document.config {
             config = Some(Source { name: format!("{file}: config"), text: text.get_ref().clone() });
         }
+
         if manifests.is_empty() && reader.errors.is_empty() {
             reader.error(0, "cluster", "either cluster or files is required");
         }
         if document.questions.is_empty() {
             reader.error(0, "question", "at least one is required: add a [[question]]");
         }
+
         let mut questions = Vec::new();
         for (i, question) in document.questions.into_iter().enumerate() {
             questions.extend(reader.question(i + 1, question.into_inner()));
@@ -338,6 +354,7 @@ impl Lesson {
         if !reader.errors.is_empty() {
             return Err(reader.errors);
         }
+
         Ok(Self {
             id: id.to_owned(),
             course: "",

@@ -355,7 +355,8 @@ functions! {
         count(state.objects.count(*existing.ok_or_else(|| EvalError::UnknownKind(kind.to_owned()))?))
     };
     "calls" ("METHOD", "PLUGIN") Calls "the number of calls of the plugin's method in the last cycle" => |state, args| {
-        let (name, plugin) = (argument(args, 0)?, argument(args, 1)?);
+        let name = argument(args, 0)?;
+        let plugin = argument(args, 1)?;
         let method = Method::ALL.into_iter().find(|method| method.as_str() == name);
         let method = method.ok_or_else(|| EvalError::NotFound("method", name.to_owned()))?;
         let counts = state.call_log()?.counts();
@@ -386,7 +387,8 @@ functions! {
         Ok(names(internals::copied_keys(state.call_log()?)))
     };
     "field" ("KEY", "FIELD") Entry "the value of a row of that entry; FIELD is the labels that lead to it, separated by spaces" => |state, args| {
-        let ((_, entry), field) = (entry(state, args)?, argument(args, 1)?);
+        let (_, entry) = entry(state, args)?;
+        let field = argument(args, 1)?;
         let row = internals::fields(&entry).find(|(path, _)| path == field);
         let (_, value) = row.ok_or_else(|| EvalError::NotFound("field", field.to_owned()))?;
         // A note in parentheses is not part of the value.
@@ -507,7 +509,8 @@ fn permit_code(verdicts: &[PluginVerdict]) -> &'static str {
 
 fn points(state: &LessonState, args: &[String], take: fn(i64, i64, i64) -> i64) -> Evaluated {
     let trace = last_attempt(state, args)?;
-    let (plugin, node) = (argument(args, 1)?, argument(args, 2)?);
+    let plugin = argument(args, 1)?;
+    let node = argument(args, 2)?;
     let score = trace.score.as_ref().ok_or(EvalError::ScoreDidNotRun)?;
     let of_plugin = score.of_plugin(plugin);
     let of_plugin = of_plugin.ok_or_else(|| EvalError::NoPluginScores(plugin.to_owned()))?;

@@ -113,6 +113,7 @@ pub struct PlayedQuestion {
 fn build_sandbox(setup: &Setup, registry: &Registry) -> Result<Sandbox, SetupError> {
     let gates =
         FeatureGates::parse_for(Release::fallback(), setup.gates.trim()).map_err(SetupError::Gates)?;
+
     let mut config = match &setup.config {
         None => SchedulerConfig::default_for_gates(&gates),
         Some(source) => {
@@ -122,12 +123,15 @@ fn build_sandbox(setup: &Setup, registry: &Registry) -> Result<Sandbox, SetupErr
         }
     };
     config.drop_unavailable_plugins(&|name| registry.contains(name));
+
     let loaded = load(&setup.manifests).map_err(SetupError::Manifests)?;
     let (api, _) =
         SandboxApi::from_manifests(loaded, &setup.manifests, START).map_err(SetupError::Manifests)?;
+
     let profiles = build_profiles(&config.profiles, registry, &gates)?;
     let options = SchedulerOptions { seed: setup.seed, is_tracing: true, ..SchedulerOptions::default() };
     let options = options.configured(&config);
+
     let sandbox = Sandbox::new(profiles.into_values().collect(), options, api, START)?;
     Ok(if setup.controllers { sandbox.with_controllers(Controllers::new(setup.seed)) } else { sandbox })
 }
@@ -142,6 +146,7 @@ fn store_latest_traces(attempts: &mut Vec<Arc<CycleTrace>>, sandbox: &Sandbox) {
             |placement: &&PlacementTrace| run.chosen.as_ref().is_none_or(|name| *name == placement.name);
         run.placements.iter().filter(is_match)
     });
+
     let members =
         placements.flat_map(|placement| &placement.members).filter_map(|member| member.trace.as_ref());
     for trace in members {
@@ -149,6 +154,7 @@ fn store_latest_traces(attempts: &mut Vec<Arc<CycleTrace>>, sandbox: &Sandbox) {
             store_trace(attempts, Arc::clone(trace));
         }
     }
+
     if let Some(trace) = sandbox.scheduler().newest_trace() {
         store_trace(attempts, Arc::new(trace.clone()));
     }
@@ -260,6 +266,7 @@ impl Run {
                 self.advance_to(to)?;
             }
         }
+
         Ok(())
     }
 
@@ -294,10 +301,12 @@ impl Run {
         {
             attempts[at] = Arc::clone(trace);
         }
+
         let mut debugger = Debugger::new(self.initial.clone());
         for op in &self.ops {
             debugger.apply(op.clone());
         }
+
         LessonState {
             calls: call_log(&debugger).map(Arc::new),
             start: self.sandbox.start(),
@@ -321,13 +330,17 @@ impl Run {
                 reason.to_string(),
             )
         };
+
         for script_step in &question.script_steps {
             self.script_step(script_step).map_err(|reason| error("do", &reason))?;
         }
-        let (posed_at, posed) = (self.ops.len(), self.sandbox.scheduler().digest());
+        let posed_at = self.ops.len();
+        let posed = self.sandbox.scheduler().digest();
+
         self.run_until(&question.until).map_err(|reason| error("until", &reason))?;
         let lesson_state = self.state();
         let answer = question.answer.evaluate(&lesson_state).map_err(|reason| error("answer", &reason))?;
+
         let digests = [posed, self.sandbox.scheduler().digest()];
         Ok(PlayedQuestion { posed_at, answered_at: self.ops.len(), digests, answer, lesson_state })
     }

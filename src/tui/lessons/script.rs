@@ -125,6 +125,7 @@ impl ScriptStep {
         if text.contains("kind:") || text.trim_start().starts_with('{') {
             return Ok(Self::Edit(Edit::Apply { source: source.to_owned(), text: text.to_owned() }));
         }
+
         let words = schedscope_sandbox::edit::command_words(text);
         let invalid = || ScriptError::Step(text.to_owned());
         let edit = match words.as_slice() {
@@ -151,6 +152,7 @@ impl ScriptStep {
             ["fault", arguments @ ..] => Edit::Fault(FaultChange::parse(arguments)?),
             _ => return Err(invalid()),
         };
+
         Ok(Self::Edit(edit))
     }
 }

@@ -67,6 +67,7 @@ impl Arm {
             true => "starts paused, in the present; asks before each decision",
             false => "starts paused, in the present; a step or :run writes",
         };
+
         let mut lines = vec![
             ("context", live.target.context.clone(), Role::Strong),
             ("server", live.target.server.clone(), Role::Strong),
@@ -78,6 +79,7 @@ impl Arm {
         if live.target.is_insecure {
             lines.push(("TLS", "the server's certificate is NOT verified".to_owned(), Role::Danger));
         }
+
         match &operator.preflight {
             None => lines.push(("others", "querying the API server".to_owned(), Role::Muted)),
             Some(preflight) if !preflight.holders.is_empty() => {
@@ -96,6 +98,7 @@ impl Arm {
                 lines.push(("others", text, role));
             }
         }
+
         lines
     }
 }
@@ -118,6 +121,7 @@ fn describe_others(preflight: &PreflightCheck, live: &LiveView) -> (String, Role
         ),
         _ => return ("no other scheduler holds a lease for these names".to_owned(), Role::Text),
     };
+
     (warning, Role::Warning)
 }
 
@@ -166,6 +170,7 @@ impl Overlay for Arm {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let Some(live) = &cx.view.live else { return };
+
         let width = WIDTH.min(screen.width.saturating_sub(4));
         let inside = usize::from(width.saturating_sub(LABEL)).max(1);
         let lines = self.lines(live);
@@ -173,8 +178,10 @@ impl Overlay for Arm {
         let n_question = text::wrap(EFFECTS, usize::from(width)).len();
         let height = text::length(n_lines + n_question + 6);
         let mut area = dialog(screen, (width + 2, height), 30, &Line::from(TITLE), buf, cx);
-        let n = put_wrapped(area, buf, EFFECTS, 0, Role::Danger, cx);
-        area = below(area, n + 1);
+
+        let n_written = put_wrapped(area, buf, EFFECTS, 0, Role::Danger, cx);
+        area = below(area, n_written + 1);
+
         for (label, value, role) in lines {
             let style = cx.theme.style(Role::Label);
             if area.is_empty() {
@@ -183,19 +190,22 @@ impl Overlay for Arm {
             text::put(buf, area.x, area.y, LABEL, label, style, cx.glyphs);
             let value_area =
                 Rect { x: area.x.saturating_add(LABEL), width: area.width.saturating_sub(LABEL), ..area };
-            let n = put_wrapped(value_area, buf, &value, 0, role, cx);
-            area = below(area, n);
+            let n_written = put_wrapped(value_area, buf, &value, 0, role, cx);
+            area = below(area, n_written);
         }
+
         area = below(area, 1);
         if area.is_empty() {
             return;
         }
+
         let (instruction, role) = self.instruction(live);
-        let n = put_wrapped(area, buf, &instruction, 0, role, cx);
-        area = below(area, n);
+        let n_written = put_wrapped(area, buf, &instruction, 0, role, cx);
+        area = below(area, n_written);
         if area.is_empty() {
             return;
         }
+
         put_prompt(Rect { height: 1, ..area }, buf, &self.editor, cx);
         area = below(area, 1);
         if !area.is_empty() {

@@ -41,7 +41,8 @@ impl Item for Row<'_> {
     fn row(&self, cx: &Cx<'_>) -> grid::Row {
         let problem = &self.1.problem;
         let role = if problem.harm < Harm::Degraded { Role::StatusError } else { Role::Warning };
-        let (workload, occasions) = (sentences::subject(problem), sentences::occasions(self.1));
+        let workload = sentences::subject(problem);
+        let occasions = sentences::occasions(self.1);
         let cells = [
             (problem.harm.code(), role),
             (&workload, Role::Name),
@@ -108,26 +109,29 @@ impl Overlay for AuditOverlay {
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let Some(report) = finished_audit(cx.view) else { return };
         let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
+
         let width = WIDTH.min(screen.width.saturating_sub(4));
-        let (headline, notes) = (
-            format!("{} {}.", sentences::summary(report), sentences::removable(&report.removal)),
-            notes(report),
-        );
+        let headline = format!("{} {}.", sentences::summary(report), sentences::removable(&report.removal));
+        let notes = notes(report);
+
         let [n_headline, n_notes] = [&headline, &notes]
             .map(|it| text::length(text::wrap(it, usize::from(width.saturating_sub(2))).len()));
         let n_rows = text::length(rows.len()).max(1).saturating_add(1);
         let n_detail = if rows.is_empty() { 0 } else { DETAIL_ROWS };
-        let (n_text, n_map) = (n_headline + n_detail + n_notes + 1, map_height(&self.map, screen, width, cx));
+        let n_text = n_headline + n_detail + n_notes + 1;
+        let n_map = map_height(&self.map, screen, width, cx);
         let size = (width, n_rows.saturating_add(n_text + n_map));
         let inner = result_dialog(screen, size, 20, &Line::from("audit"), &report.warnings, buf, cx);
+
         let left = inner.height.saturating_sub(n_text);
-        let n_map = Some(n_map.min(left.saturating_sub(n_rows.min(FIRST_ROWS))))
-            .filter(|n| *n >= MIN_MAP_ROWS)
-            .unwrap_or(0);
+        let n_map = n_map.min(left.saturating_sub(n_rows.min(FIRST_ROWS)));
+        let n_map = if n_map >= MIN_MAP_ROWS { n_map } else { 0 };
         let [top, table, detail, map, bottom, hints] =
             Layout::vertical([n_headline, left - n_map, n_detail, n_map, n_notes, 1]).areas(inner);
+
         put_wrapped(top, buf, &headline, 0, verdict_role(report.verdict()), cx);
         put_table(table, buf, &mut self.table, (&COLUMNS, &rows), "No findings.", cx);
+
         let mut actions = vec![(Action::ShowReport, "report"), (Action::Close, "close")];
         if let Some(Row(rank, Exposure { problem, .. })) = self.table.selected(&rows) {
             let advice = sentences::advice(problem).unwrap_or_default();
@@ -136,6 +140,7 @@ impl Overlay for AuditOverlay {
             put_wrapped(detail, buf, &body, 0, Role::Text, cx);
             actions.insert(0, (Action::Accept, "show its what-if"));
         }
+
         put_map(map, buf, &mut self.map, cx);
         put_wrapped(bottom, buf, &notes, 0, Role::Muted, cx);
         put_hints(hints, buf, &actions, CONTEXTS, cx);

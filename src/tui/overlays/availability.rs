@@ -40,8 +40,10 @@ pub(super) fn render(area: Rect, buf: &mut Buffer, workloads: &[Availability], c
     if area.height < MIN_HEIGHT {
         return;
     }
+
     let (shown, hidden) = workloads.split_at(workloads.len().min(usize::from(area.height - 2)));
     let end = shown.iter().filter_map(|it| Some(it.ready.steps.last()?.0)).max().unwrap_or_default();
+
     cx.with_pane_cx(|cx| {
         let rows: Vec<Row> = shown.iter().map(|workload| row(workload, end, cx)).collect();
         // The grid has a margin of its own.
@@ -52,6 +54,7 @@ pub(super) fn render(area: Rect, buf: &mut Buffer, workloads: &[Availability], c
             grid.draw_row(row, y, 1, buf, cx);
         }
     });
+
     if let Some(worst) = hidden.first() {
         let [impact, ..] = availability_cells(worst);
         let more = format!("and {}, at worst: {impact}", counted(hidden.len(), "more workload"));
@@ -78,9 +81,12 @@ fn chart(workload: &Availability, end: Duration, cx: &Cx<'_>) -> Vec<Span<'stati
     if workload.impact() == Impact::Unknown {
         return Vec::new();
     }
+
     let period = end.max(Duration::from_secs(1)) / N_PERIODS;
     let during = (0..N_PERIODS).map(|n| ready.lowest_between(period * n, period * (n + 1)));
-    let (levels, full) = (cx.glyphs.levels(), ready.before.max(ready.after()).max(1));
+
+    let levels = cx.glyphs.levels();
+    let full = ready.before.max(ready.after()).max(1);
     let column = |count: usize| {
         let level = levels[count.min(full) * (levels.len() - 1) / full];
         let (glyph, role) = match count {
@@ -90,5 +96,6 @@ fn chart(workload: &Availability, end: Duration, cx: &Cx<'_>) -> Vec<Span<'stati
         };
         Span::styled(glyph, cx.theme.style(role))
     };
+
     [ready.before].into_iter().chain(during).chain([ready.after()]).map(column).collect()
 }

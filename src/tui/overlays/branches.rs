@@ -97,11 +97,13 @@ impl Overlay for BranchesOverlay {
         let rows = rows(&cx.view.branches);
         let current = cx.view.position.branch;
         self.sync(&rows, current);
+
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = text::length(rows.len()).max(3);
         let title = Line::from(title(cx));
         let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
         let Some(height) = inner.height.checked_sub(2) else { return };
+
         let body = Rect { height, ..inner };
         if rows.is_empty() {
             put_wrapped(body, buf, IF_EMPTY, 0, Role::Muted, cx);
@@ -109,6 +111,7 @@ impl Overlay for BranchesOverlay {
         for (area, (depth, branch)) in visible_rows(body, buf, &mut self.cursor, &rows, cx) {
             put_branch(area, buf, *depth, branch, branch.number == current, cx);
         }
+
         let hints = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..inner };
         let hint = [(Action::Accept, "switch"), (Action::CompareBranch, "compare"), (Action::Close, "close")];
         put_hints(hints, buf, &hint, CONTEXTS, cx);
@@ -147,6 +150,7 @@ fn put_branch(
     let end = totals(branch);
     let end_width = u16::try_from(text::width(&end)).unwrap_or(0).min(area.width / 2);
     let available = |x: u16| area.right().saturating_sub(x + end_width + 2);
+
     let indent = "  ".repeat(depth.min(DEPTH_MAX).saturating_sub(1));
     let connector = if depth == 0 {
         String::new()
@@ -154,13 +158,16 @@ fn put_branch(
         format!("{indent}{} ", if cx.glyphs.is_ascii { "`-" } else { "└─" })
     };
     let x = cx.put(buf, area.x, area.y, available(area.x), &connector, Role::Muted);
+
     let role = if is_current { Role::Accent } else { Role::Number };
     let number = format!("{} ", branch.number);
     let x = cx.put(buf, x, area.y, available(x), &number, role);
+
     let label = label(branch, is_current);
     let role = if is_current { Role::Strong } else { Role::Text };
     let x = cx.put(buf, x, area.y, available(x), &label, role);
     let x = cx.put(buf, x, area.y, available(x), &origin(branch), Role::Muted);
+
     let start = area.right().saturating_sub(end_width).max(x);
     cx.put(buf, start, area.y, area.right().saturating_sub(start), &end, Role::Muted);
 }

@@ -54,6 +54,7 @@ fn entries(view: &DebugView) -> Vec<BreakpointRow<'_>> {
             detail.push_str(&format!("ignores {}; ", hits_text(breakpoint.n_ignored)));
         }
         detail.push_str(breakpoint.last_hit.as_deref().unwrap_or("not hit yet"));
+
         let state = if breakpoint.is_enabled { "on" } else { "off" };
         BreakpointRow {
             number: breakpoint.number,
@@ -64,6 +65,7 @@ fn entries(view: &DebugView) -> Vec<BreakpointRow<'_>> {
             detail,
         }
     });
+
     let watches = view.watches.iter().map(|watch| {
         let before = watch.previous.as_deref();
         let before = before.map(|old| format!("; before cycle {}: {old}", watch.changed_in));
@@ -77,6 +79,7 @@ fn entries(view: &DebugView) -> Vec<BreakpointRow<'_>> {
             detail,
         }
     });
+
     breakpoints.chain(watches).collect()
 }
 
@@ -117,15 +120,18 @@ impl Overlay for BreakpointsOverlay {
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let entries = entries(&cx.view.debug);
         self.cursor.sync(entries.len(), |index| entries.get(index).map_or(0, |entry| entry.number));
+
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = text::length(entries.len()).saturating_mul(LINES).max(3);
         let title = Line::from(title(entries.len(), cx));
         let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
         let Some(body_height) = inner.height.checked_sub(2) else { return };
+
         let body = Rect { height: body_height, ..inner };
         if entries.is_empty() {
             put_wrapped(body, buf, IF_EMPTY, 0, Role::Muted, cx);
         }
+
         self.cursor.set_height(usize::from(body.height / LINES));
         let visible = entries.iter().enumerate().skip(self.cursor.offset());
         for ((index, entry), slot) in visible.zip(0..body.height / LINES) {
@@ -135,6 +141,7 @@ impl Overlay for BreakpointsOverlay {
             }
             put_entry(area, buf, entry, cx);
         }
+
         let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
         let hint =
             [(Action::ToggleBreak, "on or off"), (Action::DeleteBreak, "delete"), (Action::Close, "close")];

@@ -50,6 +50,7 @@ impl Item for &PodDifference {
             Some(None) => styled("pending", Role::StatusUnschedulable),
             None => styled("absent", Role::Muted),
         });
+
         let causes = self.causes();
         let is_indirect = matches!(causes[..], [DifferenceCause::TieBreak | DifferenceCause::EarlierCycles]);
         let causes: Vec<String> = causes.iter().map(ToString::to_string).collect();
@@ -60,6 +61,7 @@ impl Item for &PodDifference {
             [Some(_), None] => styled("deleted or replaced", Role::Muted),
             [None, _] => styled("new pod", Role::Muted),
         };
+
         let attempt = styled(&self.attempt.to_string(), Role::Number);
         Row::new(vec![styled(&self.pod.to_string(), Role::Name), a, b, attempt, cause])
     }
@@ -69,7 +71,8 @@ impl Item for &PodDifference {
 fn explanation(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
     let mut lines = Vec::new();
     for (side, (decision, name)) in difference.decisions.iter().zip(names).enumerate() {
-        let (Some(decision), Some(other)) = (decision, difference.node(1 - side)) else { continue };
+        let Some(decision) = decision else { continue };
+        let Some(other) = difference.node(1 - side) else { continue };
         lines.push(match &decision.other_node {
             Some(NodeResult::Rejected { plugin, reason }) => {
                 format!("{name}: {plugin} rejects {other}: {reason}")
@@ -82,8 +85,10 @@ fn explanation(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
             Some(NodeResult::Feasible(_)) | None => continue,
         });
     }
-    if let (Some(scores), Some(first), Some(second)) =
-        (difference.scores(), difference.node(0), difference.node(1))
+
+    if let Some(scores) = difference.scores()
+        && let Some(first) = difference.node(0)
+        && let Some(second) = difference.node(1)
     {
         let [a, b] = names;
         for ScoreShift { plugin, margins: [in_a, in_b] } in
@@ -91,11 +96,13 @@ fn explanation(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
         {
             lines.push(format!("{plugin}: {first} against {second} is {in_a:+} in {a}, {in_b:+} in {b}"));
         }
+
         let totals = scores.map(|[first, second]| Some(format!("{} and {}", first.total?, second.total?)));
         if let [Some(in_a), Some(in_b)] = totals {
             lines.push(format!("totals of {first} and {second}: {in_a} in {a}, {in_b} in {b}"));
         }
     }
+
     for ((decision, end), name) in difference.decisions.iter().zip(&difference.ends).zip(names) {
         if decision.is_none() {
             lines.push(match end.as_ref().map(|end| &end.node) {
@@ -105,6 +112,7 @@ fn explanation(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
             });
         }
     }
+
     lines
 }
 
@@ -156,6 +164,7 @@ impl Overlay for CompareOverlay {
         let Some((_, comparison)) = &cx.view.comparison else { return };
         let rows = cx.with_pane_cx(|cx| self.table.arrange(&comparison.difference.pods, cx));
         let names = names(comparison);
+
         let width = screen.width.saturating_sub(6);
         let n_rows = text::length(comparison.difference.pods.len()).max(1);
         let title = Line::from(title(&names));
@@ -166,15 +175,20 @@ impl Overlay for CompareOverlay {
         if inner.height < 3 {
             return;
         }
+
         let summary = summary(comparison);
-        let n = put_wrapped(Rect { height: inner.height.min(3), ..inner }, buf, &summary, 0, Role::Text, cx);
-        let top = u16::try_from(n).unwrap_or(1).min(3) + 1;
+        let n_summary =
+            put_wrapped(Rect { height: inner.height.min(3), ..inner }, buf, &summary, 0, Role::Text, cx);
+        let top = u16::try_from(n_summary).unwrap_or(1).min(3) + 1;
+
         let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
         put_hints(hints, buf, &[(Action::Close, "close")], CONTEXTS, cx);
+
         let Some(available) = inner.height.checked_sub(top + 2) else { return };
         let n_reasons = REASONS.min(available / 2);
         let table = Rect { y: inner.y + top, height: available - n_reasons, ..inner };
         put_table(table, buf, &mut self.table, (&COLUMNS, &rows), "", cx);
+
         if let Some(difference) = self.table.selected(&rows) {
             let area = Rect { y: table.bottom() + 1, height: n_reasons, ..inner };
             let lines = explanation(difference, &names);

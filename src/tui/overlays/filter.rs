@@ -75,6 +75,7 @@ impl Overlay for Filter {
         let Some(y) = screen.bottom().checked_sub(1) else { return };
         let line = Rect { y, height: 1, ..screen };
         clear(line, buf, cx);
+
         if let Some(error) = self.find.error(cx.pane.has_labels()) {
             let width = line.width.saturating_sub(2);
             let message = text::wrap(&format!("{} {error}", cx.glyphs.error), usize::from(width));
@@ -83,13 +84,16 @@ impl Overlay for Filter {
                 cx.put(buf, line.x + 1, y, width, part, Role::Warning);
             }
         }
+
         let label = format!(" find in {} ", cx.pane.as_str());
         let x = cx.put(buf, line.x, y, line.width, &label, Role::KeyLabel);
         let x = cx.put(buf, x, y, line.right() - x, "/", Role::Accent);
+
         let rest = line.right().saturating_sub(x);
         let hints_width = if rest > 60 { 26 } else { 0 };
         let field = Rect { x, width: rest - hints_width, ..line };
         self.editor.render(field, buf, cx.theme, cx.glyphs);
+
         let hints = Rect { x: field.right(), width: hints_width, ..line };
         put_hints(hints, buf, &[(Action::Accept, "keep"), (Action::Cancel, "clear")], CONTEXTS, cx);
     }

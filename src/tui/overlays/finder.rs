@@ -167,6 +167,7 @@ impl<'a> Prefilter<'a> {
         // Leave non-ASCII names to the matcher, which normalizes them.
         let has_letters =
             || self.words.iter().all(|word| commands::contains_subsequence(name, word)) || !name.is_ascii();
+
         let quality = match [entry.bare(), name].into_iter().find(|name| self.is_prefix_of(name)) {
             Some(name) if name.len() == self.typed.len() => MatchQuality::Exact,
             Some(_) => MatchQuality::Prefix,
@@ -180,6 +181,7 @@ impl<'a> Prefilter<'a> {
             None if beats_cutoff(MatchQuality::Subsequence) && has_letters() => MatchQuality::Subsequence,
             None => return None,
         };
+
         beats_cutoff(quality).then_some(quality)
     }
 }
@@ -200,12 +202,17 @@ impl Search {
             let best = items.with_letters("").take(MAX_RESULTS).map(SearchCandidate::to_item).collect();
             return Self { n_found: items.len(), is_truncated: false, best };
         }
+
         let mut pattern = Pattern::parse(typed, CaseMatching::Ignore, Normalization::Smart);
         // Atoms that can still reject a name after the prefilter go first.
         pattern.atoms.sort_by_key(|atom| atom.kind == AtomKind::Fuzzy);
         let prefilter = Prefilter::new(typed, &pattern.atoms);
-        let (mut matcher, mut chars) = (Matcher::new(Config::DEFAULT), Vec::new());
-        let (mut ranked, mut n_by_quality) = (Vec::new(), [0; MatchQuality::Subsequence as usize + 1]);
+
+        let mut matcher = Matcher::new(Config::DEFAULT);
+        let mut chars = Vec::new();
+        let mut ranked = Vec::new();
+        let mut n_by_quality = [0; MatchQuality::Subsequence as usize + 1];
+
         for entry in items.with_letters(&prefilter.words.concat()) {
             let Some(quality) = prefilter.quality(entry, cutoff) else { continue };
             let name = entry.name();
@@ -217,15 +224,18 @@ impl Search {
                 }
             };
             let Some(score) = score else { continue };
+
             // Exact and prefix matches rank first. Ties prefer the shorter name, then the earlier item.
             let rank = (quality.min(MatchQuality::Substring), Reverse(score), name.len(), ranked.len());
             ranked.push((rank, entry));
+
             n_by_quality[quality as usize] += 1;
             // With this many matches at one level, the user will refine the query.
             if n_by_quality[quality as usize] == N_SCORED {
                 cutoff = Some(quality);
             }
         }
+
         ranked.sort_unstable_by_key(|(rank, _)| *rank);
         let best = ranked.iter().take(MAX_RESULTS).map(|(_, entry)| entry.to_item()).collect();
         Self { n_found: ranked.len(), is_truncated: cutoff.is_some(), best }
@@ -260,7 +270,8 @@ impl Finder {
     fn search(&mut self, freshness: Freshness, cx: &OverlayCx<'_>) -> Option<Arc<Search>> {
         let typed = self.editor.text().trim().to_owned();
         self.search.update(&typed, cx.job_request(freshness), |_| {
-            let (items, typed) = (Arc::clone(&self.items), typed.clone());
+            let items = Arc::clone(&self.items);
+            let typed = typed.clone();
             move || Search::new(&items, &typed, None)
         })
     }
@@ -272,7 +283,8 @@ impl Finder {
     }
 
     fn accept(&mut self, cx: &OverlayCx<'_>) -> OverlayOutcome {
-        let (typed, selected_row) = (self.editor.text().trim(), self.selected_row);
+        let typed = self.editor.text().trim();
+        let selected_row = self.selected_row;
         let target = |search: &Search| Some(search.best.get(selected_row)?.subject.clone());
         // If Enter arrives before the search finishes, do not wait: prefix matches rank first anyway.
         let is_stale = self.search.query().is_none_or(|query| query != typed);
@@ -345,17 +357,20 @@ impl Overlay for Finder {
         if inner.height == 0 {
             return;
         }
+
         let line = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: 1, ..inner };
         let prompt = format!("{} ", cx.glyphs.prompt);
         let x = cx.put(buf, line.x, line.y, line.width, &prompt, Role::Accent);
+
         let search = self.search(Freshness::Any, cx);
-        let count = search.as_ref().map_or_else(
-            || String::from("searching"),
-            |search| match (search.n_found, self.items.len()) {
-                (n, all) if search.is_truncated => format!("at least {n} of {all} (partial)"),
-                (n, all) => format!("{n} of {all}"),
-            },
-        );
+        let count = match &search {
+            None => String::from("searching"),
+            Some(search) if search.is_truncated => {
+                format!("at least {} of {} (partial)", search.n_found, self.items.len())
+            }
+            Some(search) => format!("{} of {}", search.n_found, self.items.len()),
+        };
+
         let count_width = u16::try_from(text::width(&count)).unwrap_or(0);
         let has_room = line.width > count_width + 20;
         let end = if has_room { line.right() - count_width - 1 } else { line.right() };
@@ -363,9 +378,11 @@ impl Overlay for Finder {
         if has_room {
             cx.put(buf, end + 1, line.y, count_width, &count, Role::Muted);
         }
+
         let list = below(inner, 2);
         let height = usize::from(list.height);
         self.offset = self.offset.min(self.selected_row).max((self.selected_row + 1).saturating_sub(height));
+
         let Some(search) = search else { return };
         for ((index, item), y) in search.best.iter().enumerate().skip(self.offset).zip(list.y..list.bottom())
         {

@@ -66,6 +66,7 @@ impl Overlay for FixesOverlay {
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
         let Some(report) = report(cx.view) else { return OverlayOutcome::Close };
         let rows = cx.with_pane_cx(|cx| self.table.arrange(report.fixes.iter().enumerate(), cx));
+
         match (action, self.table.selected(&rows).map(Item::key)) {
             (Action::Close, _) => OverlayOutcome::Close,
             (Action::ShowReport, _) => OverlayOutcome::ShowContents,
@@ -73,12 +74,12 @@ impl Overlay for FixesOverlay {
             (Action::Accept, Some(index)) => {
                 OverlayOutcome::Session(SessionCommand::Analyze(AnalysisCommand::TryFix(index)))
             }
-            (Action::PageDown | Action::PageUp, _) => {
-                self.offset = if action == Action::PageDown {
-                    self.offset + SCROLL_ROWS
-                } else {
-                    self.offset.saturating_sub(SCROLL_ROWS)
-                };
+            (Action::PageDown, _) => {
+                self.offset += SCROLL_ROWS;
+                OverlayOutcome::Changed
+            }
+            (Action::PageUp, _) => {
+                self.offset = self.offset.saturating_sub(SCROLL_ROWS);
                 OverlayOutcome::Changed
             }
             _ if self.table.handle(action, &rows) => {

@@ -145,7 +145,8 @@ impl Help {
     fn search(&mut self, query: &str, width: usize, cx: &OverlayCx<'_>) -> Arc<Vec<HelpLine>> {
         let lines = self.lines.update(&(query.to_owned(), width), cx.job_request(Freshness::Any), |_| {
             let mut lines = matching_controls(query, width, cx);
-            let (query, view) = (query.to_owned(), Arc::clone(&cx.view.scheduler));
+            let query = query.to_owned();
+            let view = Arc::clone(&cx.view.scheduler);
             move || {
                 push_terms(&mut lines, &query, width, &view);
                 if lines.is_empty() {
@@ -177,11 +178,18 @@ fn overview(width: u16, cx: &OverlayCx<'_>) -> Vec<Vec<HelpLine>> {
         let in_pane = cx.keymap.key_for(*action, cx.pane_contexts);
         // The keys of other panes are listed too, so that the overview is the same everywhere.
         let of_other_pane = action.info().contexts.iter().all(|context| !cx.pane_contexts.contains(context));
-        in_pane.or_else(|| cx.keymap.key_for(*action, action.info().contexts).filter(|_| of_other_pane))
+        match in_pane {
+            None if of_other_pane => cx.keymap.key_for(*action, action.info().contexts),
+            key => key,
+        }
     };
+
     let mut columns = vec![Vec::new()];
     for (index, (title, rows)) in LEFT.iter().chain(&RIGHT).enumerate() {
-        columns.extend((index == LEFT.len() && width >= 2 * COLUMN_WIDTH).then(Vec::new));
+        if index == LEFT.len() && width >= 2 * COLUMN_WIDTH {
+            columns.push(Vec::new());
+        }
+
         let rows = rows.iter().filter_map(|(actions, label)| {
             let keys: Vec<String> = actions.iter().filter_map(key).collect();
             (!keys.is_empty()).then(|| entry((key_range(&keys), (*label).to_owned())))
@@ -190,6 +198,7 @@ fn overview(width: u16, cx: &OverlayCx<'_>) -> Vec<Vec<HelpLine>> {
             push_section(column, title, rows.collect());
         }
     }
+
     let is_listed = |action| {
         LEFT.iter().chain(&RIGHT).flat_map(|(_, rows)| *rows).any(|(actions, _)| actions.contains(&action))
     };
@@ -198,6 +207,7 @@ fn overview(width: u16, cx: &OverlayCx<'_>) -> Vec<Vec<HelpLine>> {
     if let Some(column) = columns.last_mut() {
         push_section(column, "OTHER", entries(&others).into_iter().map(entry).collect());
     }
+
     columns
 }
 
@@ -224,6 +234,7 @@ fn matching_controls(query: &str, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpL
         ("SYMBOLS", symbols(cx.glyphs)),
         ("CONDITIONS", conditions()),
     ];
+
     let indent = usize::from(KEYS_WIDTH) + 2;
     let mut lines = Vec::new();
     for (title, mut entries) in sections {
@@ -232,6 +243,7 @@ fn matching_controls(query: &str, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpL
                 keys.to_lowercase().contains(query) || text.to_lowercase().contains(query)
             });
         }
+
         let mut section = Vec::new();
         for (mut keys, description) in entries {
             if text::width(&keys) > usize::from(KEYS_WIDTH) {
@@ -242,6 +254,7 @@ fn matching_controls(query: &str, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpL
         }
         push_section(&mut lines, title, section);
     }
+
     lines
 }
 
@@ -334,6 +347,7 @@ impl Overlay for Help {
             _ => return OverlayOutcome::Ignored,
         }
         .min(last);
+
         OverlayOutcome::Changed
     }
 

@@ -86,16 +86,19 @@ impl Overlay for LessonList {
         let height = text::length(self.lessons.len() + 3);
         let title = Line::from(self.title(cx));
         let inner = boxed(screen, (width + 2, height), 30, &title, buf, cx);
+
         let Some(available) = inner.height.checked_sub(3) else { return };
         let area =
             Rect { x: inner.x + 1, y: inner.y + 1, width: inner.width.saturating_sub(2), height: available };
         self.height = usize::from(available).max(1);
+
         let titles = self.lessons.iter().map(|lesson| text::width(&lesson.title));
         let title_width = titles.max().unwrap_or(0).min(usize::from(area.width).saturating_sub(13));
         let row = |number: &str, correct: &str, title: &str, topic: &str| {
             format!("{number:2}  {correct:7}  {}  {topic}", text::left(title, title_width, cx.glyphs))
         };
         cx.put(buf, area.x, inner.y, area.width, &row("#", "CORRECT", "TITLE", "TOPIC"), Role::Muted);
+
         let offset = (self.at + 1).saturating_sub(self.height);
         for ((i, lesson), line) in self.lessons.iter().enumerate().skip(offset).zip(area.rows()) {
             let row = row(&(i + 1).to_string(), &lesson.score(), &lesson.title, &lesson.topic);
@@ -104,11 +107,13 @@ impl Overlay for LessonList {
                 buf.set_style(line, cx.theme.style(Role::Selection));
             }
         }
+
         let n_below = self.lessons.len().saturating_sub(offset + self.height);
         if n_below > 0 {
             let more = format!("{} {n_below} more", cx.glyphs.ellipsis);
             cx.put(buf, area.x, area.bottom(), area.width, &more, Role::Muted);
         }
+
         let hints = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..area };
         put_hints(hints, buf, &[(Action::Accept, "open"), (Action::Close, "close")], LIST_CONTEXTS, cx);
     }

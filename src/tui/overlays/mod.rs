@@ -256,9 +256,11 @@ fn boxed(
     let width = size.0.saturating_add(2).min(screen.width.saturating_sub(2));
     let rows_above_hints = screen.height.saturating_sub(1);
     let height = size.1.saturating_add(2).min(rows_above_hints);
+
     let spare = u32::from(rows_above_hints - height);
     let y = screen.y + u16::try_from(spare * u32::from(top) / 100).unwrap_or(0);
     let area = Rect { x: screen.x + (screen.width - width) / 2, y, width, height };
+
     clear(area, buf, cx);
     let title = title.clone().style(cx.theme.style(Role::TitleFocused));
     frame::frame(area, buf, &title, cx.theme.style(Role::OverlayBorder), cx.glyphs)
@@ -291,15 +293,18 @@ fn result_dialog(
     if warnings.relevant().next().is_none() {
         return dialog(screen, size, top, title, buf, cx);
     }
+
     let (share, role) = if warnings.headline().is_some() { (4, Role::Warning) } else { (12, Role::Muted) };
     let body = crate::input::result_warnings(warnings);
     let width = size.0.min(screen.width.saturating_sub(4)).saturating_sub(2);
     let n_lines = text::length(text::wrap(&body, usize::from(width)).len());
     let n_rows = n_lines.min(screen.height / share).max(1);
+
     let mut title = title.clone();
     if warnings.is_inconclusive() {
         title.push_span(Span::styled(" (inconclusive)", cx.theme.style(Role::Warning)));
     }
+
     let inner = dialog(screen, (size.0, size.1.saturating_add(n_rows + 1)), top, &title, buf, cx);
     put_wrapped(below(inner, usize::from(inner.height.saturating_sub(n_rows))), buf, &body, 0, role, cx);
     Rect { height: inner.height.saturating_sub(n_rows + 1), ..inner }
@@ -382,6 +387,7 @@ fn put_hints(
         if key.is_empty() || needed > usize::from(area.right().saturating_sub(x)) {
             continue;
         }
+
         x = cx.put(buf, x, area.y, area.right() - x, &key, Role::Key);
         x = cx.put(buf, x + 1, area.y, area.right() - x, label, Role::KeyLabel) + 2;
     }

@@ -36,10 +36,13 @@ impl Palette {
     }
 
     fn sync(&mut self, freshness: Freshness, cx: &OverlayCx<'_>) {
-        let (typed, features) = (self.editor.text().to_owned(), self.features);
+        let typed = self.editor.text().to_owned();
+        let features = self.features;
         self.candidates.update(&typed, cx.job_request(freshness), |_| {
-            let (typed, view, selected, themes) =
-                (typed.clone(), cx.view.clone(), cx.selected.cloned(), cx.themes.clone());
+            let typed = typed.clone();
+            let view = cx.view.clone();
+            let selected = cx.selected.cloned();
+            let themes = cx.themes.clone();
             move || {
                 let cx = CommandCx { view: &view, selected: selected.as_ref(), pod: None, themes: &themes };
                 let mut candidates = complete(&typed, &cx);
@@ -79,11 +82,13 @@ impl Palette {
         if typed.is_empty() && self.selected_row.is_none() {
             return OverlayOutcome::Close;
         }
+
         // Only what the user typed in full or selected is run: a partial name is completed, because its best
         // match may be a different command that changes the cluster.
         let is_name = !self.editor.text().trim_start().contains(char::is_whitespace);
         let Some(candidate) = self.candidate() else { return OverlayOutcome::Command(typed.to_owned()) };
         let is_chosen = self.selected_row.is_some() || (is_name && candidate.line == typed);
+
         if is_chosen && candidate.is_complete {
             OverlayOutcome::Command(candidate.line.clone())
         } else if is_chosen || (is_name && is_partial_name(typed, candidate)) {
@@ -122,8 +127,11 @@ impl Palette {
     fn render_synopsis(&self, field: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let typed = self.editor.text();
         let name = typed.split_whitespace().next().unwrap_or_default();
-        let exact = CommandInfo::find(name);
-        let Some(info) = exact.filter(|_| typed.trim() == name && self.editor.is_at_end()) else { return };
+        let Some(info) = CommandInfo::find(name) else { return };
+        if typed.trim() != name || !self.editor.is_at_end() {
+            return;
+        }
+
         let x = field.x.saturating_add(text::length(text::width(typed) + 1));
         let available = field.right().saturating_sub(x);
         cx.put(buf, x, field.y, available, info.arguments, Role::Muted);
@@ -142,9 +150,12 @@ impl Palette {
         let keys_width = u16::try_from(text::width(&keys)).unwrap_or(0);
         let name_width = if row.width < 60 || candidate.description.is_empty() {
             row.width.saturating_sub(keys_width + 3)
+        } else if row.width < 90 {
+            row.width / 4
         } else {
-            if row.width < 90 { row.width / 4 } else { 38 }
+            38
         };
+
         let name = Line::from(vec![
             text::span(&candidate.line, style(Role::Name)),
             Span::raw(" "),
@@ -153,11 +164,14 @@ impl Palette {
         let x = row.x + 1;
         let end =
             text::put_line(buf, x, row.y, name_width.min(row.width.saturating_sub(1)), &name, cx.glyphs);
+
         let x = end.max(x + name_width) + 1;
         let available = row.right().saturating_sub(x).saturating_sub(keys_width + 2);
         cx.put(buf, x, row.y, available, candidate.description, Role::Muted);
-        let at = row.right().saturating_sub(keys_width + 1);
-        cx.put(buf, at, row.y, keys_width, &keys, Role::Key);
+
+        let keys_x = row.right().saturating_sub(keys_width + 1);
+        cx.put(buf, keys_x, row.y, keys_width, &keys, Role::Key);
+
         if is_selected {
             buf.set_style(row, style(Role::Selection));
         }
@@ -180,6 +194,7 @@ impl Overlay for Palette {
         if accepts_name || matches!(action, Action::Complete | Action::HistoryNext | Action::PageDown) {
             self.sync(Freshness::SameQuery, cx);
         }
+
         let last = self.candidates().len().saturating_sub(1);
         match action {
             Action::Accept => return self.accept(),
@@ -206,6 +221,7 @@ impl Overlay for Palette {
             }
             _ => return OverlayOutcome::Ignored,
         }
+
         OverlayOutcome::Changed
     }
 
@@ -222,6 +238,7 @@ impl Overlay for Palette {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         self.sync(Freshness::Any, cx);
+
         let n_rows = text::length(self.candidates().len()).min(N_VISIBLE);
         let width = WIDTH.min(screen.width.saturating_sub(4));
         let title = match self.candidates().len() {
@@ -235,15 +252,18 @@ impl Overlay for Palette {
         if inner.height == 0 {
             return;
         }
+
         let line = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: 1, ..inner };
         let x = cx.put(buf, line.x, line.y, line.width, ":", Role::Accent);
         let field = Rect { x, width: line.right().saturating_sub(x), ..line };
         self.editor.render(field, buf, cx.theme, cx.glyphs);
         self.render_synopsis(field, buf, cx);
+
         let list = below(inner, 2);
         let height = usize::from(list.height.min(n_rows)).max(1);
         let row = self.selected_row.unwrap_or(0);
         self.offset = self.offset.clamp((row + 1).saturating_sub(height), row);
+
         let rows = self.candidates().iter().enumerate().skip(self.offset);
         for ((index, candidate), y) in rows.zip(list.y..list.bottom()) {
             self.render_row(
@@ -254,6 +274,7 @@ impl Overlay for Palette {
                 cx,
             );
         }
+
         if self.candidates.get().is_some_and(|candidates| candidates.is_empty()) {
             let message = self.empty_message();
             cx.put(buf, line.x, list.y, line.width, &message, Role::Muted);

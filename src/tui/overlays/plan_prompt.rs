@@ -158,9 +158,15 @@ fn sentences(plan: &Plan, view: &SessionView) -> Vec<(String, Role)> {
     };
     let mut lines: Vec<(String, Role)> =
         plan.changes.iter().map(|change| (change.to_string(), role(change))).collect();
+
     let is_own_cycle = plan.group.is_none() && view.fork_view.is_none();
-    let trace = view.scheduler.cycle.as_ref().filter(|_| is_own_cycle);
-    lines.extend(trace.and_then(|trace| explain::selection(trace)).map(|why| (why, Role::Muted)));
+    if is_own_cycle
+        && let Some(trace) = &view.scheduler.cycle
+        && let Some(why) = explain::selection(trace)
+    {
+        lines.push((why, Role::Muted));
+    }
+
     if plan.is_partial {
         lines.push((
             "The cycle then continues, and asks again before any other write.".to_owned(),
@@ -169,6 +175,7 @@ fn sentences(plan: &Plan, view: &SessionView) -> Vec<(String, Role)> {
     } else if matches!(plan.changes.last(), Some(PlannedChange::Evict { .. })) {
         lines.push(("The binding is a separate plan, once the victims are gone.".to_owned(), Role::Muted));
     }
+
     lines
 }
 

@@ -78,6 +78,7 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
         PodOutcome::Added => ("new", Role::StatusSuccess),
         PodOutcome::Removed => ("removed", Role::Muted),
     };
+
     let to = match (effect.outcome, effect.to.as_deref()) {
         (PodOutcome::ReplacementUnknown | PodOutcome::NotEvaluated, _) => "unknown",
         (_, Some(node)) => node,
@@ -85,6 +86,7 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
         (PodOutcome::Preempted, None) if effect.replacement.is_none() => "gone",
         (_, None) => "pending",
     };
+
     let mut details = sentences::details(effect);
     details.extend(sentences::scheduler_message(effect));
     if effect.outcome == PodOutcome::Blocked {
@@ -96,6 +98,7 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
             ]);
         }
     }
+
     Row {
         outcome,
         pod: &effect.pod,
@@ -165,12 +168,14 @@ impl WhatIfOverlay {
             .selected(&rows)
             .map(|row| format!("{}: {}. {}", row.name, row.outcome, row.detail))
             .unwrap_or_default();
+
         let [n_headline, n_message, n_totals] = [&headline, &message, &totals]
             .map(|it| text::length(text::wrap(it, usize::from(width.saturating_sub(2))).len()));
         let n_rows = text::length(rows.len()).max(1).saturating_add(1);
         let has_moves = report.pods.iter().any(|effect| effect.from.is_some() || effect.to.is_some());
         let n_map = if has_moves { map_height(&self.map, screen, width, cx) } else { 0 };
         let n_workloads = availability::height(&report.workloads).min(screen.height / 3);
+
         let size = (
             width,
             [n_headline, n_workloads, n_rows, n_message, n_totals, n_map]
@@ -181,6 +186,7 @@ impl WhatIfOverlay {
         if inner.height < 3 {
             return;
         }
+
         let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
         put_hints(
             hints,
@@ -193,20 +199,25 @@ impl WhatIfOverlay {
             CONTEXTS,
             cx,
         );
+
         // Lines are handed out in the order of importance.
         let mut left = inner.height - 1;
         let mut take = |wanted: u16, least: u16| {
-            let n = Some(wanted.min(left)).filter(|n| *n >= least).unwrap_or(0);
-            left -= n;
-            n
+            let available = wanted.min(left);
+            let granted = if available >= least { available } else { 0 };
+            left -= granted;
+            granted
         };
+
         let n_headline = take(n_headline.min((inner.height / 3).max(1)), 0);
         let mut n_pods = take(n_rows.min(3), 0);
         let n_message = take(n_message, 0);
         let n_workloads = take(n_workloads, availability::MIN_HEIGHT);
         n_pods += take(n_rows.min(FIRST_POD_ROWS) - n_pods, 0);
-        let (n_map, n_totals) = (take(n_map, MIN_MAP_ROWS), take(n_totals, n_totals));
+        let n_map = take(n_map, MIN_MAP_ROWS);
+        let n_totals = take(n_totals, n_totals);
         n_pods += take(n_rows - n_pods, 0);
+
         let [top, workloads, pods, below, map, bottom] =
             Layout::vertical([n_headline, n_workloads, n_pods, n_message, n_map, n_totals]).areas(inner);
         put_wrapped(top, buf, &headline, 0, verdict_role(report.verdict()), cx);
@@ -215,6 +226,7 @@ impl WhatIfOverlay {
         put_wrapped(below, buf, &message, 0, Role::Text, cx);
         put_map(map, buf, &mut self.map, cx);
         put_wrapped(bottom, buf, &totals, 0, Role::Muted, cx);
+
         if n_pods < n_rows && !rows.is_empty() {
             let hidden = format!(
                 " {} of {} rows hidden",

@@ -164,6 +164,7 @@ fn details(entry: &AgreementRow<'_>) -> Vec<(String, Role)> {
         Decision::Unschedulable(message) if !message.is_empty() => Some(message.to_string()),
         _ => None,
     };
+
     match entry {
         AgreementRow::Comparison(row) => {
             let ours =
@@ -172,6 +173,7 @@ fn details(entry: &AgreementRow<'_>) -> Vec<(String, Role)> {
                 format!("{}: this scheduler {ours}; {}.", row.pod, describe_actual(&row.theirs)),
                 Role::Strong,
             ));
+
             lines.push((meaning(row.agreement).to_owned(), role_of(row.agreement)));
             if !row.explanation.is_empty() {
                 lines.push((row.explanation.to_string(), Role::Text));
@@ -179,7 +181,9 @@ fn details(entry: &AgreementRow<'_>) -> Vec<(String, Role)> {
             if let Some(text) = row.ours.as_ref().and_then(reason) {
                 lines.push((format!("this scheduler: {text}"), Role::Muted));
             }
-            lines.extend(reason(&row.theirs).map(|text| (format!("cluster scheduler: {text}"), Role::Muted)));
+            if let Some(text) = reason(&row.theirs) {
+                lines.push((format!("cluster scheduler: {text}"), Role::Muted));
+            }
         }
         AgreementRow::Open((pod, decision, age)) => {
             let age = human_duration(*age);
@@ -188,13 +192,16 @@ fn details(entry: &AgreementRow<'_>) -> Vec<(String, Role)> {
                 Role::Strong,
             ));
             lines.push(("The cluster has not decided. Nothing is written.".to_owned(), Role::Text));
-            lines.extend(reason(decision).map(|text| (text, Role::Muted)));
+            if let Some(text) = reason(decision) {
+                lines.push((text, Role::Muted));
+            }
         }
         AgreementRow::Mutation(row) => {
             let (word, role) = describe_outcome(&row.outcome);
             lines.push((format!("{}: {word}", row.mutation.summary), role));
-            if let (Some(undo), MutationOutcome::Done | MutationOutcome::Unknown) =
-                (&row.mutation.undo, &row.outcome)
+
+            if let Some(undo) = &row.mutation.undo
+                && let MutationOutcome::Done | MutationOutcome::Unknown = &row.outcome
             {
                 match &undo.command {
                     Some(command) => lines.push((format!("to revert: {command}"), Role::Strong)),
@@ -204,6 +211,7 @@ fn details(entry: &AgreementRow<'_>) -> Vec<(String, Role)> {
             }
         }
     }
+
     lines
 }
 
@@ -221,14 +229,15 @@ fn describe_outcome(outcome: &MutationOutcome) -> (String, Role) {
 fn summary(live: &LiveView, mode: Mode, cx: &Cx<'_>) -> Vec<Span<'static>> {
     let muted = cx.theme.style(Role::Muted);
     if mode == Mode::Mutations {
-        let audit = match &live.operator.audit {
+        let (audit, role) = match &live.operator.audit {
             Some((path, None)) => (format!("audit file {path}"), Role::Muted),
             Some((path, Some(failure))) => (format!("audit file {path}: {failure}"), Role::Error),
             None if live.control.is_armed() => ("no audit file".to_owned(), Role::Warning),
             None => (format!("read-only; {} writes skipped", live.n_withheld), Role::Muted),
         };
-        return vec![text::span(audit.0, cx.theme.style(audit.1))];
+        return vec![text::span(audit, cx.theme.style(role))];
     }
+
     let mut line = Vec::new();
     for (agreement, n) in
         live.counts.iter().filter(|(agreement, n)| *n > 0 || *agreement == Agreement::Different)
@@ -240,20 +249,23 @@ fn summary(live: &LiveView, mode: Mode, cx: &Cx<'_>) -> Vec<Span<'static>> {
         line.push(Span::styled(format!("{} ", agreement.as_str()), muted));
         line.push(Span::styled(n.to_string(), cx.theme.style(role)));
     }
+
     line
 }
 
 /// Draws the settings that match the cluster better, if they fit in half of `area`. Returns the number of rows used.
 fn put_best_match(live: &LiveView, mode: Mode, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) -> u16 {
-    let Some(best) = live.best_match.as_ref().filter(|_| matches!(mode, Mode::Compared | Mode::Differing))
-    else {
+    let Some(best) = &live.best_match else { return 0 };
+    if !matches!(mode, Mode::Compared | Mode::Differing) {
         return 0;
-    };
+    }
+
     let text = input::best_match_sentence(best);
     let height = text::wrap(&text, usize::from(area.width.saturating_sub(2))).len();
     let Some(height) = u16::try_from(height).ok().filter(|height| *height <= area.height / 2) else {
         return 0;
     };
+
     put_details(Rect { height, ..area }, buf, &[(text, Role::Warning)], cx);
     height
 }
@@ -267,6 +279,7 @@ impl Pane for AgreementPane {
         let Some(live) = &cx.view.live else { return Line::from("agreement") };
         let number = cx.theme.style(Role::Strong);
         let dot = cx.glyphs.dot;
+
         let mut spans = vec![Span::raw("agreement")];
         if let Some(rate) = live.rate {
             spans.push(Span::styled(format!(" {:.1}%", rate.percent()), number));
@@ -274,10 +287,12 @@ impl Pane for AgreementPane {
         }
         spans.push(Span::raw(format!(" {dot} open")));
         spans.push(Span::styled(format!(" {}", live.open.len()), number));
+
         if live.operator.n_mutations > 0 {
             spans.push(Span::raw(format!(" {dot} written")));
             spans.push(Span::styled(format!(" {}", live.operator.n_mutations), number));
         }
+
         spans.push(Span::styled(format!(" {dot} {}", self.mode(live).as_str()), cx.theme.style(Role::Muted)));
         Line::from(spans)
     }
@@ -298,14 +313,19 @@ impl Pane for AgreementPane {
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
         let Some(live) = &cx.view.live else { return Outcome::Ignored };
         let mode = self.mode(live);
+
         match action {
-            Action::NextMode => (self.mode, self.table.query.sort) = (Some(mode.next()), None),
+            Action::NextMode => {
+                self.mode = Some(mode.next());
+                self.table.query.sort = None;
+            }
             Action::Open => self.is_open = !self.is_open,
             Action::Back if self.is_open => self.is_open = false,
             action => {
                 let entries = self.entries(live, cx);
                 let entry = self.table.selected(&entries);
-                if let (Action::CopyName, Some(AgreementRow::Mutation(row))) = (action, entry)
+                if action == Action::CopyName
+                    && let Some(AgreementRow::Mutation(row)) = entry
                     && let Some(command) = row.mutation.undo.as_ref().and_then(|undo| undo.command.clone())
                 {
                     return Outcome::Request(Request::Copy(command));
@@ -313,6 +333,7 @@ impl Pane for AgreementPane {
                 return Outcome::changed_if(self.table.handle(action, &entries));
             }
         }
+
         Outcome::Changed
     }
 
@@ -322,14 +343,17 @@ impl Pane for AgreementPane {
             frame::empty(area, buf, "Requires a live cluster: run schedscope live.", cx);
             return;
         };
+
         let mode = self.mode(live);
         let entries = self.entries(live, cx);
         let lines = self.table.selected(&entries).map(details).unwrap_or_default();
+
         if self.is_open && !lines.is_empty() {
             self.table.clear();
             put_details(area, buf, &lines, cx);
             return;
         }
+
         let head = u16::from(area.height > 2);
         if head > 0 {
             let line = Line::from(summary(live, mode, cx));
@@ -337,6 +361,7 @@ impl Pane for AgreementPane {
         }
         let area = frame::below(area, head.into());
         let area = frame::below(area, put_best_match(live, mode, area, buf, cx).into());
+
         let list = self.table.cursor.key().map_or(area, |(_, name)| {
             put_details_below(area, buf, entries.len() + 1, &name.to_string(), &lines, cx)
         });
@@ -373,8 +398,10 @@ impl Pane for AgreementPane {
 }
 
 fn columns(mode: Mode) -> Vec<GridColumn> {
-    let (pod, predicted, age) =
-        (GridColumn::name("POD"), GridColumn::name("PREDICTED"), GridColumn::right("AGE").optional(1));
+    let pod = GridColumn::name("POD");
+    let predicted = GridColumn::name("PREDICTED");
+    let age = GridColumn::right("AGE").optional(1);
+
     match mode {
         Mode::Compared | Mode::Differing => {
             vec![

@@ -163,12 +163,15 @@ impl CyclePane {
                 self.tree.open(vec![RowId::Phase(Phase::PostFilter), RowId::Candidate(node_name.clone())]);
             }
         }
+
         if !self.tree.selected().is_empty() || self.find.is_on() {
             return;
         }
+
         for phase in FOLD_ORDER {
             self.tree.open(vec![RowId::Phase(phase)]);
         }
+
         // Only the number of rows matters here.
         let items = self.items(tally, &[], cx);
         for phase in FOLD_ORDER.into_iter().filter(|phase| *phase != main) {
@@ -219,6 +222,7 @@ impl Pane for CyclePane {
         let number = predicted::cycle_name(cx.view, trace.number);
         let priority = format!("prio {}", names::priority(trace.pod_info.pod.priority()));
         let pod = text::clean(&trace.pod_key().to_string()).into_owned();
+
         // Truncate the pod name so that the rest of the title stays visible. The frame also holds two spaces
         // and the pane number.
         let fixed = text::width(&number) + text::width(&priority) + 3 * text::width(&dot) + 6;
@@ -227,16 +231,19 @@ impl Pane for CyclePane {
         if self.area.width != 0 && full_width > usize::from(self.area.width) {
             attempt = format!("att. {}", trace.attempt);
         }
+
         let others = fixed + text::width(&attempt);
         let available = match usize::from(self.area.width) {
             0 => POD_WIDTH,
             width => width.saturating_sub(others).max(POD_WIDTH_MIN),
         };
         let pod = text::truncate(&pod, available, cx.glyphs).into_owned();
+
         // Show the profile if it fits in the remaining space, ignoring the pane number.
         let profile = trace.profile.to_string();
         let with_profile = text::width(&pod) + text::width(&dot) + text::width(&profile);
         let has_profile = self.area.width == 0 || with_profile <= available + NUMBER_WIDTH;
+
         let mut spans = vec![
             Span::raw(number),
             Span::styled(dot.clone(), muted),
@@ -248,15 +255,20 @@ impl Pane for CyclePane {
             spans.push(Span::styled(dot.clone(), muted));
             spans.push(text::span(part, muted));
         }
+
         Line::from(spans)
     }
 
     fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         if let Some(trace) = &cx.view.scheduler.cycle {
             // While the session runs, each verdict would move the panes below.
-            let tally = self.tally.get().filter(|_| cx.view.run_state == RunState::Paused);
-            let n_verdict = tally
-                .map_or(0, |tally| text::wrap(&tally.verdict, usize::from(width.saturating_sub(2))).len());
+            let n_verdict = match self.tally.get() {
+                Some(tally) if cx.view.run_state == RunState::Paused => {
+                    text::wrap(&tally.verdict, usize::from(width.saturating_sub(2))).len()
+                }
+                _ => 0,
+            };
+
             let n_group = u16::from(group_of(trace, cx).is_some());
             // The pipeline is the first line.
             Content::AtLeast(1 + text::length(n_verdict).clamp(2, MAX_VERDICT_LINES) + n_group)
@@ -278,6 +290,7 @@ impl Pane for CyclePane {
         let Some(trace) = &cx.view.scheduler.cycle else { return Outcome::Ignored };
         let page = usize::from(self.area.height.saturating_sub(1).max(1));
         let tree = &mut self.tree;
+
         match action {
             Action::SelectNext => tree.key_down(),
             Action::SelectPrevious => tree.key_up(),
@@ -297,11 +310,13 @@ impl Pane for CyclePane {
                     tree.open(vec![RowId::Phase(phase)]);
                     tree.open(vec![RowId::Phase(phase), RowId::Skipped(phase)]);
                 }
+
                 tree.open(vec![RowId::Group]);
                 let group = group_of(trace, cx).and_then(|group| group.schedule_run());
                 for index in 0..group.map_or(0, |run| run.placements.len()) {
                     tree.open(vec![RowId::Group, RowId::Placement(index)]);
                 }
+
                 for candidate in candidates(trace) {
                     let id = RowId::Candidate(candidate.node_name.clone());
                     tree.open(vec![RowId::Phase(Phase::PostFilter), id]);
@@ -318,6 +333,7 @@ impl Pane for CyclePane {
             }
             _ => return Outcome::Ignored,
         };
+
         self.tree.scroll_selected_into_view();
         Outcome::Changed
     }
@@ -335,6 +351,7 @@ impl Pane for CyclePane {
             frame::empty(rest, buf, &no_cycle_message(cx), cx);
             return;
         };
+
         let tally = self.tally.update(&(), cx.job_request(Freshness::Any), |_| {
             let trace = Arc::clone(trace);
             let decision = predicted::cycle_decision(trace.number, cx);
@@ -345,16 +362,21 @@ impl Pane for CyclePane {
         if area.width < MIN_WIDTH || area.height == 0 {
             return;
         }
+
         let mut rest = render_pipeline(area, buf, Some(trace), cx);
         render_verdict(&mut rest, buf, tally, cx);
         // Keep the group's status visible regardless of the scroll position.
-        if let Some(group) = group_of(trace, cx).filter(|_| rest.height > 1) {
+        if let Some(group) = group_of(trace, cx)
+            && rest.height > 1
+        {
             group::render_status(take_line(&mut rest), buf, group, cx);
         }
+
         self.area = Rect { x: rest.x + 1, width: rest.width - 2, ..rest };
         if rest.is_empty() {
             return;
         }
+
         self.unfold_new_placement(trace, cx);
         let position = Some((trace.number, trace.phase, rest.height));
         let has_moved = std::mem::replace(&mut self.last_drawn, position) != position;
@@ -364,6 +386,7 @@ impl Pane for CyclePane {
         if has_moved {
             self.fold_to_fit(main, tally, cx);
         }
+
         let is_open = |phase: &Phase| self.tree.opened().contains([RowId::Phase(*phase)].as_slice());
         let open_phases: Vec<Phase> = Phase::ALL.into_iter().filter(is_open).collect();
         let items = self.items(tally, &open_phases, cx);
@@ -376,14 +399,17 @@ impl Pane for CyclePane {
             );
             return;
         }
+
         // Sibling identifiers are unique by construction.
         let Ok(tree) = Tree::new(&items) else { return };
-        let (open, closed) = (format!("{} ", cx.glyphs.unfolded), format!("{} ", cx.glyphs.folded));
+        let open = format!("{} ", cx.glyphs.unfolded);
+        let closed = format!("{} ", cx.glyphs.folded);
         let tree = tree
             .node_open_symbol(&open)
             .node_closed_symbol(&closed)
             .node_no_children_symbol("  ")
             .highlight_style(selection(cx));
+
         if has_moved {
             // The widget only scrolls to rows that it has rendered, so render them off-screen first.
             let offscreen = Rect { width: 1, ..self.area };
@@ -391,7 +417,9 @@ impl Pane for CyclePane {
             let has_next = !trace.outcome.is_final() || trace.unreserve.is_some();
             show_phase(&mut self.tree, &items, main, has_next, usize::from(rest.height));
         }
+
         StatefulWidget::render(tree, self.area, buf, &mut self.tree);
+
         let n_rows = self.tree.flatten(&items).len();
         let beside_frame = Rect { width: self.area.width + 1, ..self.area };
         self.n_hidden = n_rows.saturating_sub(beside_frame.height.into());
@@ -423,27 +451,29 @@ impl Pane for CyclePane {
         let path = match subject {
             Subject::Phase(phase) => vec![RowId::Phase(*phase)],
             Subject::Plugin { plugin, phase } => {
-                let is_folded = folded_plugins(trace, *phase).contains(&&**plugin) && !self.find.is_on();
-                let fold = is_folded.then_some(RowId::Skipped(*phase));
-                [RowId::Phase(*phase)]
-                    .into_iter()
-                    .chain(fold)
-                    .chain([RowId::Plugin(*phase, plugin.clone())])
-                    .collect()
+                let mut path = vec![RowId::Phase(*phase)];
+                if folded_plugins(trace, *phase).contains(&&**plugin) && !self.find.is_on() {
+                    path.push(RowId::Skipped(*phase));
+                }
+                path.push(RowId::Plugin(*phase, plugin.clone()));
+                path
             }
             _ => return false,
         };
+
         let is_reached = match path.first() {
             Some(RowId::Phase(phase)) => *phase <= trace.phase,
             _ => false,
         };
-        if is_reached {
-            for depth in 1..=path.len() {
-                self.tree.open(path[..depth].to_vec());
-            }
-            self.tree.select(path);
+        if !is_reached {
+            return false;
         }
-        is_reached
+
+        for depth in 1..=path.len() {
+            self.tree.open(path[..depth].to_vec());
+        }
+        self.tree.select(path);
+        true
     }
 
     fn selected(&self, cx: &Cx<'_>) -> Option<Subject> {
@@ -459,7 +489,8 @@ fn no_cycle_message(cx: &Cx<'_>) -> String {
     } else if cx.view.scheduler.active_q.is_empty() && cx.view.live.is_some() && cx.view.fork_view.is_none() {
         format!("{}, and activeQ is empty.", why_no_cycle(cx))
     } else if cx.view.scheduler.active_q.is_empty() {
-        let (add, advance) = (cx.key(Action::AddPod), cx.key(Action::AdvanceToTimeout));
+        let add = cx.key(Action::AddPod);
+        let advance = cx.key(Action::AdvanceToTimeout);
         format!("{}, and activeQ is empty. {add} adds a pod, {advance} advances the clock.", why_no_cycle(cx))
     } else {
         step_hint(cx)
@@ -468,7 +499,8 @@ fn no_cycle_message(cx: &Cx<'_>) -> String {
 
 /// Returns the message that says how to run the first cycle.
 pub(super) fn step_hint(cx: &Cx<'_>) -> String {
-    let (phase, cycle) = (cx.key(Action::StepPhase), cx.key(Action::StepCycle));
+    let phase = cx.key(Action::StepPhase);
+    let cycle = cx.key(Action::StepCycle);
     format!("{}. Press {phase} for one phase, {cycle} for a whole cycle.", why_no_cycle(cx))
 }
 
@@ -506,16 +538,19 @@ fn render_verdict(area: &mut Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>)
         Role::Text => Role::Strong,
         role => role,
     };
+
     let next = match explain::next_phase(trace) {
         Some(phase) => format!("{} next: {phase}", cx.glyphs.next),
         None => String::new(),
     };
+
     let available = area.width.saturating_sub(2);
     let next_width = text::length(text::width(&next));
     if !next.is_empty() && usize::from(next_width) + text::width(&tally.verdict) < usize::from(available) {
         let x = area.right() - 1 - next_width;
         cx.put(buf, x, area.y, next_width, &next, Role::Accent);
     }
+
     let verdict = Line::from(text::span(&tally.verdict, cx.theme.style(role)));
     for line in text::wrap_line(&verdict, usize::from(available), usize::from(area.height)) {
         let Rect { x, y, .. } = take_line(area);
@@ -580,7 +615,11 @@ impl TreeDrawer<'_> {
     /// Returns the row that follows the failed phase of an assumed pod.
     fn unreserve(&self) -> Option<Item> {
         const NAME: &str = "Unreserve";
-        let plugins = self.trace.unreserve.as_ref().filter(|_| self.find.matches([NAME]))?;
+        let plugins = self.trace.unreserve.as_ref()?;
+        if !self.find.matches([NAME]) {
+            return None;
+        }
+
         let plugins = if plugins.is_empty() { "no plugins".to_owned() } else { plugins.join(", ") };
         let mut spans = self.find.spans(NAME, self.style(Role::Strong), self.cx);
         spans.push(Span::raw(" ".repeat(PHASE_WIDTH - NAME.len())));
@@ -594,6 +633,7 @@ impl TreeDrawer<'_> {
         if self.find.is_on() && !is_found && children.is_empty() {
             return None;
         }
+
         let is_done = phase <= self.trace.phase;
         let is_next = explain::next_phase(self.trace) == Some(phase);
         let name_style = self.style(match (is_next, is_done) {
@@ -602,12 +642,14 @@ impl TreeDrawer<'_> {
             (false, false) => Role::Muted,
         });
         let mut spans = self.find.spans(phase.as_str(), name_style, self.cx);
+
         let summary = if is_done { self.summary(phase) } else { None };
         let next = || is_next.then(|| (format!("{} next", self.cx.glyphs.next), Role::Accent));
         if let Some((text, role)) = summary.or_else(next) {
             spans.push(Span::raw(" ".repeat(PHASE_WIDTH.saturating_sub(text::width(phase.as_str())))));
             spans.push(text::span(text, self.style(role)));
         }
+
         let line = self.line(spans, 0, self.cx.is_phase_highlighted(phase));
         TreeItem::new(RowId::Phase(phase), line, children).ok()
     }
@@ -619,6 +661,7 @@ impl TreeDrawer<'_> {
         let mut out: Vec<Span<'static>> = Vec::with_capacity(spans.len());
         let mut left = available;
         let whole: usize = spans.iter().map(|span| text::width(&span.content)).sum();
+
         for span in spans {
             let width = text::width(&span.content);
             if whole > available && width >= left {
@@ -635,6 +678,7 @@ impl TreeDrawer<'_> {
             left -= width.min(left);
             out.push(span);
         }
+
         if !is_highlighted {
             return Line::from(out);
         }
@@ -772,9 +816,11 @@ impl TreeDrawer<'_> {
         if skipped.is_empty() || self.find.is_on() {
             return rows;
         }
+
         let is_skipped =
             |row: &Item| matches!(row.identifier(), RowId::Plugin(_, plugin) if skipped.contains(&&**plugin));
         let (folded, mut rows): (Vec<Item>, Vec<Item>) = rows.into_iter().partition(is_skipped);
+
         let names = names::plugins(&skipped, self.width.saturating_sub(16));
         let label = text::span(
             format!("{} {} skip: {names}", self.cx.glyphs.skip, skipped.len()),
@@ -799,15 +845,18 @@ impl TreeDrawer<'_> {
         if !self.find.matches([plugin, phase.as_str(), note]) {
             return None;
         }
+
         let id = RowId::Plugin(phase, Str::from(plugin));
         if !self.labeled.contains(&phase) {
             return Some(TreeItem::new_leaf(id, Text::default()));
         }
+
         let is_skipped = matches!(code, Code::Skip);
         let name_style = self.style(if is_skipped { Role::Muted } else { Role::Text });
         // A long name may exceed its column if the row has room for that.
         let room = self.width.saturating_sub(8 + text::width(count) + text::width(note)).max(name_width);
         let name = names::plugin(plugin, room);
+
         let mut spans = Vec::with_capacity(5);
         spans.push(Span::styled([self.cx.glyphs.code(code), " "].concat(), self.cx.theme.code(code)));
         spans.extend(self.find.spans(
@@ -815,6 +864,7 @@ impl TreeDrawer<'_> {
             name_style,
             self.cx,
         ));
+
         let used = text::width(name).min(name_width);
         if !count.is_empty() || !note.is_empty() {
             spans.push(Span::raw(" ".repeat(name_width - used + 1)));
@@ -830,6 +880,7 @@ impl TreeDrawer<'_> {
             };
             spans.push(text::span(note, role));
         }
+
         let line = self.line(spans, 1, self.cx.is_phase_highlighted(phase));
         Some(TreeItem::new_leaf(id, line))
     }
@@ -854,6 +905,7 @@ impl TreeDrawer<'_> {
     fn filters(&self, filter: &FilterTrace) -> Vec<Item> {
         let rejections = &self.tally.rejections;
         let count_width = rejections.iter().map(|it| it.n.to_string().len()).max().unwrap_or(1);
+
         filter
             .plugins
             .iter()

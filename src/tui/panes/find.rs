@@ -72,6 +72,7 @@ impl Find {
     pub fn new(text: &str) -> Self {
         let selector = text.strip_prefix("-l").filter(|rest| rest.starts_with(' ') || rest.contains('='));
         let pattern = text.strip_prefix('!').unwrap_or(text);
+
         let (rule, error) = match selector.map(Selector::parse) {
             Some(Ok(selector)) => (Rule::Labels(selector), None),
             Some(Err(error)) => (Rule::Everything, Some(FilterError::Selector(error))),
@@ -85,6 +86,7 @@ impl Find {
                 }
             }
         };
+
         Self { text: text.to_owned(), rule, error }
     }
 
@@ -145,8 +147,10 @@ impl Find {
     /// Highlights the matches in a line of sanitized spans.
     pub(crate) fn highlight(&self, line: &mut Line<'static>, cx: &Cx<'_>) {
         let Rule::Containing(regex) = &self.rule else { return };
+
         let whole = line.to_string();
-        let (mut spans, mut end) = (Vec::new(), 0);
+        let mut spans = Vec::new();
+        let mut end = 0;
         // A `.` can match a part of a character.
         let is_text = |range: &Range<usize>| whole.get(range.clone()).is_some_and(|part| !part.is_empty());
         for range in regex.find_iter(whole.as_bytes()).map(|found| found.range()).filter(is_text) {
@@ -155,6 +159,7 @@ impl Find {
             let found = text::slice(line, range).into_iter();
             spans.extend(found.map(|span| span.patch_style(cx.theme.style(Role::Match))));
         }
+
         if end > 0 {
             spans.extend(text::slice(line, end..whole.len()));
             *line = Line::from(spans);
@@ -209,6 +214,7 @@ impl Haystack {
             text: String::with_capacity(before.text.len()),
             rows: Vec::with_capacity(rows.size_hint().0),
         };
+
         let positions = LazyCell::new(|| {
             before
                 .rows
@@ -217,6 +223,7 @@ impl Haystack {
                 .zip(0..)
                 .collect::<FxHashMap<_, usize>>()
         });
+
         let mut next = 0;
         let mut batch = Vec::new();
         for (row_version, row) in rows {
@@ -237,6 +244,7 @@ impl Haystack {
                 }
             }
         }
+
         haystack.read(&mut batch, &texts);
         haystack
     }
@@ -251,9 +259,11 @@ impl Haystack {
         if rows.is_empty() {
             return;
         }
+
         let pieces = || rows.iter().flat_map(|(_, row)| texts(row));
         black_box(pieces().map(str::len).sum::<usize>());
         black_box(pieces().filter_map(|piece| piece.bytes().next_back()).max());
+
         for (row_version, row) in rows.drain(..) {
             let start = self.text.len();
             self.text.extend(texts(row));
@@ -274,13 +284,15 @@ impl VisibleRows {
     pub fn matching(find: &Find, haystack: &Haystack) -> Self {
         let Some(word) = find.word() else {
             let lines = haystack.rows.iter().map(|(_, line)| haystack.text[line.clone()].trim_end());
-            return Self::Some(
-                lines.zip(0..).filter(|(line, _)| find.matches([*line])).map(|it| it.1).collect(),
-            );
+            let matches = lines.zip(0..).filter(|(line, _)| find.matches([*line]));
+            return Self::Some(matches.map(|(_, row)| row).collect());
         };
+
         let finder = memmem::Finder::new(&word);
         let find_from = |start: usize| Some(start + finder.find(haystack.text.as_bytes().get(start..)?)?);
-        let (mut visible, mut found) = (Vec::new(), find_from(0));
+
+        let mut visible = Vec::new();
+        let mut found = find_from(0);
         for (row, (_, line)) in haystack.rows.iter().enumerate() {
             if found.is_some_and(|at| at < line.end) {
                 visible.push(row);

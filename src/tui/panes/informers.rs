@@ -55,6 +55,7 @@ impl Item for &InformerRow {
             0 => self.state.as_str().to_owned(),
             n => format!("{}, {n} unreadable", self.state.as_str()),
         };
+
         let number = cx.theme.style(Role::Number);
         Row::new(vec![
             cell(self.kind.resource(), cx.theme.style(Role::Name)),
@@ -97,6 +98,7 @@ fn details(row: &InformerRow, cx: &Cx<'_>) -> Vec<(String, Role)> {
     let now = cx.view.scheduler.now;
     let mut lines = Vec::new();
     let resource = row.kind.resource();
+
     match &row.state {
         InformerState::Starting => lines.push((format!("{resource}: no data received yet."), Role::Text)),
         InformerState::Listing => lines.push((format!("{resource}: listing."), Role::Text)),
@@ -125,6 +127,7 @@ fn details(row: &InformerRow, cx: &Cx<'_>) -> Vec<(String, Role)> {
             lines.push((format!("Error from server: {message}"), Role::Muted));
         }
     }
+
     if let Some(namespace) = &row.namespace {
         lines.push((
             format!("Forbidden cluster-wide: only namespace {namespace} is requested."),
@@ -132,14 +135,18 @@ fn details(row: &InformerRow, cx: &Cx<'_>) -> Vec<(String, Role)> {
         ));
     }
     if row.n_unreadable > 0 {
-        let n = row.n_unreadable;
-        let objects = if n == 1 { "object cannot" } else { "objects cannot" };
-        lines.push((format!("{n} {objects} be decoded; keeping the last known state:"), Role::Warning));
+        let n_unreadable = row.n_unreadable;
+        let objects = if n_unreadable == 1 { "object cannot" } else { "objects cannot" };
+        lines.push((
+            format!("{n_unreadable} {objects} be decoded; keeping the last known state:"),
+            Role::Warning,
+        ));
         lines.extend(row.unreadable.iter().map(|(key, error)| (format!("{key}: {error}"), Role::Text)));
-        if n > row.unreadable.len() {
-            lines.push((format!("and {} more", n - row.unreadable.len()), Role::Muted));
+        if n_unreadable > row.unreadable.len() {
+            lines.push((format!("and {} more", n_unreadable - row.unreadable.len()), Role::Muted));
         }
     }
+
     lines
 }
 
@@ -157,6 +164,7 @@ pub(super) fn put_details(area: Rect, buf: &mut Buffer, lines: &[(String, Role)]
                 .map(move |part| (format!("{head}{part}"), *role))
         })
         .collect();
+
     let n_lines = usize::from(area.height);
     for (index, (y, (line, role))) in (area.y..area.bottom()).zip(&wrapped).enumerate() {
         if index + 1 == n_lines && wrapped.len() > n_lines {
@@ -176,6 +184,7 @@ impl Pane for InformersPane {
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let mut spans = vec![Span::raw("informers")];
         let Some(live) = &cx.view.live else { return Line::from(spans) };
+
         let count = |word: &str| live.informers.iter().filter(|row| row.state.as_str() == word).count();
         for (word, role) in [
             ("synced", Role::Strong),
@@ -190,6 +199,7 @@ impl Pane for InformersPane {
                 spans.push(Span::styled(n.to_string(), cx.theme.style(role)));
             }
         }
+
         Line::from(spans)
     }
 
@@ -257,10 +267,12 @@ pub(super) fn put_details_below(
     if area.height < 7 {
         return area;
     }
+
     let width = usize::from(area.width.saturating_sub(2));
     let n_lines: usize = lines.iter().map(|(line, _)| text::wrap(line, width).len()).sum();
     let spare = area.height.saturating_sub(text::length(n_rows + 1));
     let height = text::length(n_lines + 1).min(spare.max(area.height * 3 / 5));
+
     let y = area.bottom() - height;
     frame::divider(area, y, buf, &Line::from(text::span(title, cx.theme.style(Role::Title))), cx);
     put_details(Rect { y: y + 1, height: height - 1, ..area }, buf, lines, cx);

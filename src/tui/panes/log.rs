@@ -207,16 +207,23 @@ impl LogPane {
         let view = &cx.view.scheduler;
         let mut entries = Vec::new();
         let mut add = |kind: Kind, lines: &mut dyn Iterator<Item = (Time, Source<'v>)>| {
+            if !self.mode.shows(kind) {
+                return;
+            }
+
+            // The last part of a key distinguishes the entries of one kind that have the same time.
             let mut key = (Time::ZERO, kind, 0);
-            for (at, source) in lines.take_while(|_| self.mode.shows(kind)) {
+            for (at, source) in lines {
                 key = (at, kind, if at == key.0 { key.2 + 1 } else { 0 });
                 entries.push(Entry { key, source });
             }
         };
+
         add(Kind::Attempt, &mut view.history.iter().map(|line| (line.started, Source::Attempt(line))));
         add(Kind::Move, &mut view.moves.iter().map(|line| (line.at, Source::Move(line))));
         add(Kind::Event, &mut view.events.iter().map(|event| (event.at, Source::Event(event))));
         add(Kind::Program, &mut cx.log.lines.iter().map(|line| (line.seen, Source::Program(line))));
+
         // Each list is already sorted, so this is a merge. At equal times, causes sort before their effects.
         entries.sort_by_key(|entry| (entry.key.0, entry.key.1));
         entries

@@ -392,8 +392,13 @@ impl Cx<'_> {
     /// Wraps `job` to run on another thread with a snapshot of the view, theme and keymap. Its context has
     /// no highlights, selection or log lines.
     pub fn job<T, F: FnOnce(&Cx<'_>) -> T + Send>(&self, job: F) -> impl FnOnce() -> T + Send + use<T, F> {
-        let (view, theme, keymap) = (self.view.clone(), self.theme.clone(), self.keymap.clone());
-        let (glyphs, focused, now) = (*self.glyphs, self.focused, self.now);
+        let view = self.view.clone();
+        let theme = self.theme.clone();
+        let keymap = self.keymap.clone();
+        let glyphs = *self.glyphs;
+        let focused = self.focused;
+        let now = self.now;
+
         move || {
             job(&Cx {
                 view: &view,

@@ -113,6 +113,7 @@ impl NodeRow {
         if self.is_cordoned() {
             parts.push((String::from("cordoned"), Role::StatusUnresolvable));
         }
+
         for taint in self.taints() {
             let (sign, role) = match taint.effect.as_str() {
                 "PreferNoSchedule" => ("~", Role::Muted),
@@ -128,6 +129,7 @@ impl NodeRow {
             };
             parts.push((label, role));
         }
+
         for used in explain::resource_uses(&self.info).iter().skip(3) {
             let name = used.resource.rsplit('/').next().unwrap_or(&used.resource);
             let short = |value| amount::short(&used.resource, value);
@@ -136,6 +138,7 @@ impl NodeRow {
                 count_role(used),
             ));
         }
+
         let dot = Span::styled(format!(" {} ", cx.glyphs.dot), cx.theme.style(Role::Muted));
         let parts = parts
             .into_iter()
@@ -197,6 +200,7 @@ fn in_column_unit(used: &ResourceUse) -> String {
         resources::MEMORY => (1 << 30, "Gi"),
         _ => (1, ""),
     };
+
     // About three significant figures, rounded down, except that a request never looks like none.
     let number = |amount: i64| {
         let hundredths = (i128::from(amount) * 100 / unit).max(i128::from(amount > 0));
@@ -207,6 +211,7 @@ fn in_column_unit(used: &ResourceUse) -> String {
         };
         text.trim_end_matches('0').trim_end_matches('.').to_owned()
     };
+
     format!("{}/{}{suffix}", number(used.requested), number(used.allocatable))
 }
 
@@ -242,10 +247,14 @@ impl Pane for NodesPane {
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let Some(rows) = self.rows.get() else { return Line::from("nodes") };
         let count = if rows.n_all() == 0 { input::count(cx.view, Kind::Node, 0) } else { rows.count() };
+
         let mut title =
             Line::from(vec![Span::raw("nodes "), Span::styled(count, cx.theme.style(Role::Strong))]);
-        let pod = cx.pod.filter(|_| cx.focused).map(|pod| format!(" {} for {pod}", cx.glyphs.dot));
-        title.extend(pod.map(|pod| text::span(pod, cx.theme.style(Role::Muted))));
+        if cx.focused
+            && let Some(pod) = cx.pod
+        {
+            title.push_span(text::span(format!(" {} for {pod}", cx.glyphs.dot), cx.theme.style(Role::Muted)));
+        }
         title
     }
 

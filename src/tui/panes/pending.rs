@@ -96,19 +96,27 @@ struct Group {
 
 impl Listing {
     fn new(report: &PendingReport, at: Time) -> Self {
-        let (mut groups, mut folded, mut simple) = (Vec::new(), Vec::new(), Vec::new());
+        let mut groups = Vec::new();
+        let mut folded = Vec::new();
+        let mut simple = Vec::new();
         let mut n_groups = BTreeMap::new();
         for group in &report.groups {
             let nth = *n_groups.entry(&group.workload).and_modify(|n| *n += 1).or_insert(0);
             let is_simple = group.reason.simply_fits();
             let group = Arc::new(Group::new(group, nth, at));
-            if is_simple { &mut simple } else { &mut folded }.push(Arc::clone(&group));
+            if is_simple {
+                simple.push(Arc::clone(&group));
+            } else {
+                folded.push(Arc::clone(&group));
+            }
             groups.push(group);
         }
+
         match simple.as_slice() {
             [first, _, ..] => folded.push(Arc::new(Group::sum(first, &simple))),
             _ => folded.extend(simple),
         }
+
         let count =
             |test: fn(&&PendingGroup) -> bool| report.groups.iter().filter(test).map(|it| it.count).sum();
         Self {
@@ -130,9 +138,11 @@ impl Listing {
             Some(ForkView::Past { .. }) => " at this position",
             None => "",
         };
+
         let verb = if self.n_pods == 1 { "is" } else { "are" };
         let pending = format!("{} {verb} Pending{place}", counted(self.n_pods, "pod"));
         let mut clauses = vec![if self.n_pods == 0 { format!("No pod is Pending{place}") } else { pending }];
+
         let further = [
             (self.n_fitting, "fits in the simulation", "fit in the simulation"),
             (self.n_fitting_alone, "more fits alone", "more fit alone and were not tried together"),
@@ -141,13 +151,21 @@ impl Listing {
         for (n, singular, plural) in further.into_iter().filter(|(n, ..)| *n > 0) {
             clauses.push(format!("{n} {}", if n == 1 { singular } else { plural }));
         }
-        let answer = clauses.join("; ") + ".";
+        let mut lines = vec![(clauses.join("; ") + ".", Role::Strong)];
+
         // The header already has the warnings about the input as a whole.
         let header = input::headline(view).unwrap_or_default();
-        let warning = self.warning.as_ref().filter(|warning| !header.contains(*warning));
-        let warning = warning.map(|warning| (format!("Warning: {warning}"), Role::Warning));
-        let gap = unwatched::supplement_gap(view).filter(|_| view.fetcher.is_some());
-        [(answer, Role::Strong)].into_iter().chain(warning).chain(gap.map(|gap| (gap, Role::Muted))).collect()
+        if let Some(warning) = &self.warning
+            && !header.contains(warning)
+        {
+            lines.push((format!("Warning: {warning}"), Role::Warning));
+        }
+        if view.fetcher.is_some()
+            && let Some(gap) = unwatched::supplement_gap(view)
+        {
+            lines.push((gap, Role::Muted));
+        }
+        lines
     }
 }
 
@@ -199,10 +217,12 @@ impl Item for Arc<Group> {
         let age = self.age.map(|age| age.saturating_add(cx.view.now - self.at));
         let pod = self.pods.first().and_then(|pod| cx.view.scheduler.pods.get(pod));
         let pod = pod.filter(|pod| !(self.fits && pod.is_assigned()));
+
         let workload = match self.key {
             Some(_) => cell(&self.workload, style(Role::Strong)),
             None => cell(format!("{} {}", cx.glyphs.folded, self.workload), style(Role::Muted)),
         };
+
         Row::new(vec![
             cell(&self.namespace, style(Role::Muted)),
             workload,
@@ -226,21 +246,25 @@ impl Item for Arc<Group> {
 impl PendingPane {
     /// Requests the report for the latest view without waiting for it, and applies the filter.
     fn sync(&mut self, cx: &Cx<'_>) {
-        let (before, branch) = (self.listing.get().cloned(), cx.view.position.branch);
+        let before = self.listing.get().cloned();
+        let branch = cx.view.position.branch;
         // The pods of a fork must not be shown as those of the cluster while its report is computed.
         if self.listing.query().is_some_and(|shown| *shown != branch) {
             self.listing = Prepared::default();
         }
-        match cx.view.diagnoser.as_ref().filter(|_| why_unknown(cx.view).is_none()) {
-            Some(diagnoser) => {
+
+        match &cx.view.diagnoser {
+            Some(diagnoser) if why_unknown(cx.view).is_none() => {
                 let stamp = ViewStamp::of_diagnoser(diagnoser);
                 self.listing.update(&branch, JobRequest { stamp, ..cx.job_request(Freshness::Any) }, |_| {
-                    let (diagnoser, at) = (Arc::clone(diagnoser), cx.view.now);
+                    let diagnoser = Arc::clone(diagnoser);
+                    let at = cx.view.now;
                     move || diagnoser.pending().map(|report| Listing::new(&report, at))
                 });
             }
-            None => self.listing = Prepared::default(),
+            _ => self.listing = Prepared::default(),
         }
+
         if self.is_current() && before.as_ref().map(Arc::as_ptr) == self.listing.get().map(Arc::as_ptr) {
             return;
         }
@@ -308,18 +332,33 @@ impl Pane for PendingPane {
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let Some((_, rows)) = &self.shown else { return Line::from("pending") };
+
+        let mut notes = Vec::new();
         let visible = self.table.cursor.visible();
         let n_hidden = rows.len().saturating_sub(visible.len());
-        let range = (n_hidden > 0).then(|| {
-            format!("rows {}-{} of {}, {n_hidden} hidden", visible.start + 1, visible.end, rows.len())
-        });
-        let filtered = (rows.len() < rows.n_all()).then(|| format!("{} match", rows.count()));
+        if n_hidden > 0 {
+            notes.push(format!(
+                "rows {}-{} of {}, {n_hidden} hidden",
+                visible.start + 1,
+                visible.end,
+                rows.len()
+            ));
+        }
+        if rows.len() < rows.n_all() {
+            notes.push(format!("{} match", rows.count()));
+        }
+
         // A fast simulation leaves the report behind.
         let is_fast = cx.view.run_state != RunState::Paused && cx.view.speed != Speed::Times(1);
-        let age = self.listing().filter(|_| is_fast).and_then(|it| names::ago(it.at, cx.view.now));
-        let notes = range.into_iter().chain(filtered).chain(age.map(|ago| format!("as of {ago}")));
-        let notes =
-            notes.map(|note| Span::styled(format!(" {} {note}", cx.glyphs.dot), cx.theme.style(Role::Muted)));
+        if is_fast
+            && let Some(listing) = self.listing()
+            && let Some(ago) = names::ago(listing.at, cx.view.now)
+        {
+            notes.push(format!("as of {ago}"));
+        }
+
+        let muted = cx.theme.style(Role::Muted);
+        let notes = notes.into_iter().map(|note| Span::styled(format!(" {} {note}", cx.glyphs.dot), muted));
         [Span::raw("pending")].into_iter().chain(notes).collect()
     }
 
@@ -341,8 +380,10 @@ impl Pane for PendingPane {
         if !self.is_current() {
             self.sync(cx);
         }
+
         let group = self.selected_group();
-        let (pod, key) = (group.and_then(|it| it.pods.first()).cloned(), group.map(|it| it.key.clone()));
+        let pod = group.and_then(|it| it.pods.first()).cloned();
+        let key = group.map(|it| it.key.clone());
         match (action, pod, key) {
             (Action::Open | Action::ScrollRight, _, Some(None)) => self.set_unfolded(true, cx),
             (Action::ScrollLeft, ..) if self.is_unfolded => self.set_unfolded(false, cx),
@@ -377,6 +418,7 @@ impl Pane for PendingPane {
         let mut area = area.intersection(buf.area);
         self.sync(cx);
         self.table.clear();
+
         let Some(result) = self.listing.get().cloned() else {
             let why = why_unknown(cx.view).unwrap_or_else(|| "Diagnosing the Pending pods...".to_owned());
             return frame::empty(area, buf, &why, cx);
@@ -385,7 +427,9 @@ impl Pane for PendingPane {
             Ok(listing) => listing,
             Err(error) => return frame::empty(area, buf, &format!("Cannot diagnose the pods: {error}"), cx),
         };
-        let (x, width) = (area.x + 1, area.width.saturating_sub(2));
+
+        let x = area.x + 1;
+        let width = area.width.saturating_sub(2);
         let footnote = footnote(cx.view, width);
         // A part of a command could select another cluster, so all lines are shown or none.
         if !footnote.is_empty()
@@ -396,6 +440,7 @@ impl Pane for PendingPane {
                 cx.put(buf, x, area.bottom(), width, line, Role::Muted);
             }
         }
+
         for (sentence, role) in listing.preamble(cx.view) {
             // The table keeps at least half of the lines.
             let room = if listing.groups.is_empty() { area.height } else { area.height / 2 };
@@ -404,6 +449,7 @@ impl Pane for PendingPane {
                 area = frame::below(area, 1);
             }
         }
+
         if let Some((_, rows)) = &self.shown {
             let is_compact =
                 rows.len() > 1 && table::height(&COLUMNS, rows, area.width, cx) > usize::from(area.height);
@@ -431,7 +477,11 @@ impl Pane for PendingPane {
     }
 
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
-        self.selected_group().filter(|_| self.is_current())?.pods.first().cloned().map(Subject::Pod)
+        if !self.is_current() {
+            return None;
+        }
+
+        self.selected_group()?.pods.first().cloned().map(Subject::Pod)
     }
 }
 
@@ -460,5 +510,5 @@ fn footnote(view: &SessionView, width: u16) -> Vec<String> {
 
 /// Returns why there is no report, if no pod has been listed.
 fn why_unknown(view: &SessionView) -> Option<String> {
-    input::why_unknown(view, Kind::Pod).filter(|_| view.scheduler.pods.is_empty())
+    if view.scheduler.pods.is_empty() { input::why_unknown(view, Kind::Pod) } else { None }
 }

@@ -32,9 +32,11 @@ pub(crate) fn cycle_name(view: &SessionView, number: u64) -> String {
 
 /// Returns the name of a cycle that reconstructs a decision of the cluster's scheduler, with its certainty.
 pub(super) fn real_name(view: &SessionView, number: u64) -> Option<String> {
-    view.certainty
-        .filter(|_| number == RECONSTRUCTED_CYCLE)
-        .map(|certainty| format!("real decision, {certainty}"))
+    if number != RECONSTRUCTED_CYCLE {
+        return None;
+    }
+
+    view.certainty.map(|certainty| format!("real decision, {certainty}"))
 }
 
 /// Returns the part of a title that marks a history of cycles as predicted, if no cycle was applied.

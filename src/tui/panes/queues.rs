@@ -102,6 +102,7 @@ impl Rows {
         } else {
             previous
         };
+
         let visible = match &haystacks {
             Some(haystacks) if find.is_on() && !find.selects_labels() => {
                 haystacks.each_ref().map(|haystack| VisibleRows::matching(find, haystack))
@@ -112,19 +113,27 @@ impl Rows {
                     .map(VisibleRows::All)
             }
         };
+
         let causes = sort.filter(|sort| sort.column == REASON).map(|_| {
             let queued = view.unschedulable_pods.iter().chain(&view.backoff_q).chain(&view.active_q);
             Arc::new(Causes::of(queued, before.and_then(|before| before.causes.as_deref()), cx))
         });
         let mut rows = Self { view, visible, sort: *sort, causes, haystacks, located: None };
-        for section in Section::ALL.into_iter().filter(|_| sort.is_some() || find.selects_labels()) {
+        if sort.is_none() && !find.selects_labels() {
+            return rows;
+        }
+
+        for section in Section::ALL {
             let pod =
                 |local| Some((rows.visible[section as usize].get(local)?, &**rows.pod(section, local)?));
             let mut pods: Vec<(usize, &Pod)> = (0..rows.len(section)).filter_map(pod).collect();
             if find.selects_labels() {
                 pods.retain(|(_, pod)| find.matches_object(|| Some(&pod.metadata.labels), || false));
             }
-            if let (Some(sort), Some(causes)) = (sort, &rows.causes) {
+
+            if let Some(sort) = sort
+                && let Some(causes) = &rows.causes
+            {
                 let builder = RowBuilder { find, causes, cx };
                 sort.apply(&mut pods, |&(at, _)| {
                     rows.build(section, at, true, &builder).map(|row| row.cells[REASON].line.to_string())
@@ -134,6 +143,7 @@ impl Rows {
                     sort_key(sort.column, at, pod, rows.queue(section).get(at))
                 });
             }
+
             let positions = pods.into_iter().map(|(at, _)| at).collect();
             rows.visible[section as usize] = VisibleRows::Some(positions);
         }
@@ -152,12 +162,14 @@ impl Rows {
                 plugins.map(|plugin| &**plugin).chain(row.message.as_deref().map(reason::rejections));
             pod_texts(&row.pod).into_iter().chain(reasons.flat_map(|reason| ["\n", reason]))
         }
+
         fn versioned(row: &QueueRow) -> (RowVersion, &QueueRow) {
             let texts = row.unschedulable_plugins.iter().chain(&row.gated_by).chain(&row.message);
             let mut hasher = FxHasher::default();
             texts.for_each(|text| hasher.write_usize(text.as_ptr().addr()));
             (RowVersion { row: Arc::as_ptr(&row.pod).addr(), version: hasher.finish() }, row)
         }
+
         let waiting = view.waiting.iter().map(|row| &row.pod);
         let in_flight = waiting.chain(view.binding.iter().map(|row| &row.pod));
         [
@@ -229,9 +241,12 @@ impl Rows {
 
     /// Returns a pod's index across all sections.
     fn find(&self, key: &NamespacedName) -> Option<usize> {
-        if let Some((_, at)) = self.located.as_ref().filter(|(pod, _)| pod == key) {
-            return *at;
+        if let Some((pod, index)) = &self.located
+            && pod == key
+        {
+            return *index;
         }
+
         let view = &self.view;
         let (section, position) = match explain::locate_pod(view, key)? {
             PodLocation::Active(_, row) => (Section::Active, view.active_q.element_offset(row)?),
@@ -271,6 +286,7 @@ impl Rows {
             }
             _ => builder.queued(self.queue(section).get(at)?),
         };
+
         let theme = builder.cx.theme;
         if !has_sections {
             row.cells[0] = cell(name, theme.style(role));
@@ -305,16 +321,19 @@ impl QueuesPane {
             &self.table.query,
             cx.job_request(freshness),
             |before, reuses_view| {
-                let (query, selected) = (self.table.query.clone(), self.table.cursor.key().cloned());
-                let view = Arc::clone(
-                    before.as_ref().filter(|_| reuses_view).map_or(&cx.view.scheduler, |rows| &rows.view),
-                );
+                let query = self.table.query.clone();
+                let selected = self.table.cursor.key().cloned();
+                let view = match &before {
+                    Some(rows) if reuses_view => Arc::clone(&rows.view),
+                    _ => Arc::clone(&cx.view.scheduler),
+                };
                 cx.job(move |cx| {
                     let rows = Rows::new(view, &query, before.as_deref(), cx);
                     Rows { located: selected.map(|pod| (pod.clone(), rows.find(&pod))), ..rows }
                 })
             },
         )?;
+
         self.table.follow_sort(rows.sort);
         self.table.cursor.sync_by(rows.total(), |index| rows.key_at(index), |key| rows.find(key));
         Some(rows)
@@ -505,25 +524,30 @@ impl QueuesPane {
         // No row is lower than one line, so these windows contain all rows that can be visible.
         let heights = section_heights(available, rows.visible.iter().map(VisibleRows::len));
         let windows = Section::ALL.map(|section| self.scroll(section, heights[section as usize], rows));
+
         let mut built = self.build(&windows, rows, cx);
         let grid = row::grid(true, built.iter().flatten(), area);
         row::wrap(&mut built, &grid, usize::from(available).saturating_sub(rows.total()));
+
         let row_heights: Vec<Vec<usize>> =
             built.iter().map(|section| section.iter().map(|row| grid.height(row)).collect()).collect();
         let needs = Section::ALL.map(|section| match &row_heights[section as usize] {
             heights if heights.len() == rows.len(section) => heights.iter().sum(),
             _ => usize::MAX,
         });
+
         if rows.total() == 0 {
             frame::empty(Rect { height: 1, ..area }, buf, &self.empty_message(cx), cx);
         } else {
             self.table.draw_headings(&grid, area.y, buf, cx);
         }
+
         let mut y = area.y;
         for (section, height) in Section::ALL.into_iter().zip(section_heights(available, needs.into_iter())) {
             if section != Section::Active {
                 frame::divider(area, y, buf, &section_title(section, rows, cx), cx);
             }
+
             let at = section as usize;
             let body = Rect { y: y + 1, height: u16::try_from(height).unwrap_or(0), ..area };
             let mut first = windows[at].start;
@@ -533,6 +557,7 @@ impl QueuesPane {
                 let n_lines = rows.len(section).saturating_mul(tallest).max(height + 1);
                 frame::scrollbar(body, buf, (first - rows.start(section)) * tallest, n_lines, cx);
             }
+
             let mut rest = body;
             for row in windows[at].clone().zip(&built[at]).skip_while(|(index, _)| *index < first) {
                 let height = self.draw_row(row, &grid, rest, buf, cx);
@@ -547,10 +572,12 @@ impl QueuesPane {
         let viewport = &mut self.viewports[section as usize];
         // A scrolled viewport follows its pod by pointer, which avoids comparing very many names. An
         // unscrolled one stays at the top, where the highest-priority pod appears.
-        let anchor = self.anchors[section as usize].take().filter(|_| viewport.offset() > 0);
+        let anchor = self.anchors[section as usize].take();
+        let anchor = if viewport.offset() > 0 { anchor } else { None };
         let find = |_: &NamespacedName| anchor.as_ref().and_then(|pod| rows.find_object_in(section, pod));
         viewport.sync_by(rows.len(section), |local| rows.key(section, local), find);
         viewport.set_height(n_rows);
+
         let selected = self.table.cursor.index().and_then(|index| rows.locate(index));
         if let Some((_, local)) = selected.filter(|(at, _)| *at == section) {
             viewport.select(local, |local| rows.key(section, local));
@@ -559,9 +586,12 @@ impl QueuesPane {
         } else {
             viewport.select(0, |local| rows.key(section, local));
         }
+
         self.anchors[section as usize] =
             viewport.index().and_then(|local| rows.pod(section, local)).map(Arc::clone);
-        let (start, visible) = (rows.start(section), viewport.visible());
+
+        let start = rows.start(section);
+        let visible = viewport.visible();
         start + visible.start..start + visible.end
     }
 }
@@ -582,6 +612,7 @@ fn section_title(section: Section, rows: &Rows, cx: &Cx<'_>) -> Line<'static> {
     let (name, role) = section.name();
     let number = cx.theme.style(Role::Strong);
     let muted = cx.theme.style(Role::Muted);
+
     let mut spans = vec![Span::styled(name, cx.theme.style(role))];
     if section == Section::InFlight {
         spans.push(Span::styled(format!(" {}", view.waiting.len()), number));
@@ -592,6 +623,7 @@ fn section_title(section: Section, rows: &Rows, cx: &Cx<'_>) -> Line<'static> {
         }
         return Line::from(spans);
     }
+
     let n_all = rows.queue(section).len();
     let n_shown = rows.len(section);
     if n_shown < n_all {

@@ -102,6 +102,7 @@ impl TimelinePane {
             height >= NOTES_FROM && !self.shows_lanes && timeline.marks.iter().any(|mark| mark.is_note);
         let notes = if has_notes { (height / 3).min(10) } else { 0 };
         let mut rest = height.saturating_sub(1 + marks + notes);
+
         let lanes = match text::length(n_lanes) {
             0 if !self.shows_lanes => 0,
             n if self.shows_lanes && rest.saturating_sub(n) > 8 => n.max(1) + 1,
@@ -109,12 +110,14 @@ impl TimelinePane {
             n => n.saturating_add(1).min(rest / 3),
         };
         rest -= lanes;
+
         let mut tracks = Track::of(&timeline.total);
         tracks.truncate(usize::from(rest.saturating_sub(2) / 2));
         tracks.sort_unstable();
         let n_tracks = u16::try_from(tracks.len()).unwrap_or(0);
         let per_track = (rest / (2 * n_tracks + 3)).clamp(1, 5);
         let queues = (rest - n_tracks * per_track).min(if self.is_flat(view) { FLAT_ROWS } else { u16::MAX });
+
         Rows { queues, tracks, per_track, lanes, marks, notes }
     }
 
@@ -127,7 +130,9 @@ impl TimelinePane {
         height: u16,
         workload: &Workload<'_>,
     ) {
-        let (cx, all) = (chart.cx, &workload.lanes);
+        let cx = chart.cx;
+        let all = &workload.lanes;
+
         let key_at = |index: usize| all.get(index).map(|(key, _)| (*key).clone()).unwrap_or_default();
         self.cursor.sync(all.len(), key_at);
         let selected = cx.selected.and_then(Subject::pod);
@@ -137,9 +142,11 @@ impl TimelinePane {
                 self.cursor.select_key(pod, key_at);
             }
         }
+
         let first = y + u16::from(height > 1);
         self.cursor.set_height(usize::from(y + height - first));
         let visible = self.cursor.visible();
+
         let subject = match workload.name {
             Some(name) => text::clean(name).into_owned(),
             None if cx.view.timeline.lanes.len() == LANES_MAX => format!("{LANES_MAX} recent pods"),
@@ -152,6 +159,7 @@ impl TimelinePane {
         if first > y {
             lanes::draw_legend(chart, buf, y, if all.is_empty() { "no pods" } else { "POD" });
         }
+
         for (y, (key, lane)) in (first..y + height).zip(all.iter().skip(visible.start)) {
             let role = match self.cursor.key() == Some(*key) {
                 true if self.shows_lanes && cx.focused => Role::Selection,
@@ -206,22 +214,22 @@ fn peak(axis: Axis, view: &SessionView) -> String {
 
 /// Describes the charts for a screen reader.
 fn sentences(axis: Axis, view: &SessionView) -> Vec<String> {
-    let (timeline, counts) = (&view.timeline, &view.scheduler.counts);
+    let timeline = &view.timeline;
+    let counts = &view.scheduler.counts;
     let depths = QUEUES.iter().zip([counts.active, counts.backoff, counts.unschedulable]);
     let depths: Vec<String> = depths.map(|((name, _), n)| format!("{n} {name}")).collect();
     let subject = if is_all_predicted(view) { "Predicted queues" } else { "Queues" };
     let queues = format!("{subject}: {}; {}.", depths.join(", "), peak(axis, view));
+
     let tracks = Track::of(&timeline.total).into_iter();
     let tracks = tracks.map(|track| format!("{}: {}.", track.name(), track.summary(view)));
-    let marks = timeline
-        .edits
-        .iter()
-        .rev()
-        .take(SPOKEN_MAX)
-        .rev()
-        .chain(timeline.marks.iter().rev().take(SPOKEN_MAX).rev());
-    let marks = marks
+
+    let edits = timeline.edits.iter().rev().take(SPOKEN_MAX).rev();
+    let markers = timeline.marks.iter().rev().take(SPOKEN_MAX).rev();
+    let marks = edits
+        .chain(markers)
         .map(|mark| format!("At {}: {}", moment(origin(view), mark.at.elapsed), text::clean(&mark.text)));
+
     std::iter::once(queues).chain(tracks).chain(marks).collect()
 }
 
@@ -231,6 +239,7 @@ fn draw_notes(area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
     let positions = marks.iter().map(|mark| mark.at.position);
     let reached = positions.filter(|position| *position <= cx.view.position.index).max();
     let marks = marks.iter().skip_while(|mark| Some(mark.at.position) < reached);
+
     let mut paragraphs: Vec<(usize, Line<'static>)> = Vec::new();
     for mark in marks.take(usize::from(area.height) * 2) {
         let role = match (Some(mark.at.position) == reached, mark.is_note) {
@@ -250,6 +259,7 @@ fn draw_notes(area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
             }
         }
     }
+
     let mut y = area.y;
     for (_, paragraph) in &paragraphs {
         if y >= area.bottom() {
@@ -268,11 +278,13 @@ impl Pane for TimelinePane {
     }
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
-        let (view, dot) = (cx.view, cx.glyphs.dot);
+        let view = cx.view;
+        let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("timeline")];
         if view.timeline.end.position == 0 {
             return Line::from(spans);
         }
+
         let axis = self.axis(view);
         let [at, end] = [current(view), end(view)].map(|point| match axis {
             Axis::Time => human_duration(point.elapsed),
@@ -283,7 +295,10 @@ impl Pane for TimelinePane {
         if view.position.is_past() {
             spans.push(Span::raw(format!(" of {end}")));
         }
-        spans.extend(is_all_predicted(view).then(|| Span::raw(format!(" {dot} predicted queues"))));
+        if is_all_predicted(view) {
+            spans.push(Span::raw(format!(" {dot} predicted queues")));
+        }
+
         if let Some(replay) = &view.replay {
             if replay.divergence.is_some() {
                 spans.push(Span::styled(format!(" {dot} replay diverges here"), cx.theme.style(Role::Error)));
@@ -293,19 +308,27 @@ impl Pane for TimelinePane {
                 Ending::Truncated(_) => Some("truncated"),
                 Ending::Corrupt(_) => Some("damaged at the end"),
             };
-            let warning = cx.theme.style(Role::Warning);
-            spans.extend(defect.map(|defect| Span::styled(format!(" {dot} {defect}"), warning)));
+            if let Some(defect) = defect {
+                spans.push(Span::styled(format!(" {dot} {defect}"), cx.theme.style(Role::Warning)));
+            }
             if replay.percent_scanned < 100 {
                 spans.push(Span::raw(format!(" {dot} indexed to {} %", replay.percent_scanned)));
             }
         }
+
         // Below the axis, the next marker can cut the name.
         let mut marks = view.timeline.marks.iter();
-        let marker = marks.rfind(|mark| !mark.is_note && mark.at.position == view.position.index);
-        spans
-            .extend(marker.map(|it| text::span(format!(" {dot} {}", it.text), cx.theme.style(Role::Strong))));
-        let peak = (!self.shows_lanes).then(|| peak(axis, view));
-        spans.extend(peak.iter().chain(&self.lanes_title).map(|part| Span::raw(format!(" {dot} {part}"))));
+        if let Some(marker) = marks.rfind(|mark| !mark.is_note && mark.at.position == view.position.index) {
+            spans.push(text::span(format!(" {dot} {}", marker.text), cx.theme.style(Role::Strong)));
+        }
+
+        if !self.shows_lanes {
+            spans.push(Span::raw(format!(" {dot} {}", peak(axis, view))));
+        }
+        if let Some(lanes) = &self.lanes_title {
+            spans.push(Span::raw(format!(" {dot} {lanes}")));
+        }
+
         Line::from(spans)
     }
 
@@ -327,9 +350,11 @@ impl Pane for TimelinePane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
-        let (timeline, index) = (&cx.view.timeline, cx.view.position.index);
+        let timeline = &cx.view.timeline;
+        let index = cx.view.position.index;
         let marks = timeline.marks.iter().chain(&timeline.edits).map(|mark| mark.at.position);
         let columns = self.positions.iter().copied();
+
         let to = match action {
             Action::NextMode => {
                 self.is_axis_switched ^= self.shows_lanes;
@@ -349,12 +374,15 @@ impl Pane for TimelinePane {
     }
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
-        let (view, area) = (cx.view, area.intersection(buf.area));
-        (self.plot, self.lanes_title) = (Rect::default(), None);
+        let view = cx.view;
+        let area = area.intersection(buf.area);
+        self.plot = Rect::default();
+        self.lanes_title = None;
         self.sentences.clear();
         if area.width <= 2 || area.height == 0 {
             return;
         }
+
         if view.timeline.end.position == 0 {
             let step = cx.key(Action::StepCycle);
             let why = match view.scheduler.counts.active {
@@ -363,18 +391,23 @@ impl Pane for TimelinePane {
             };
             return frame::empty(area, buf, &why, cx);
         }
+
         let area = Rect { x: area.x + 1, width: area.width - 2, ..area };
         let may_have_lanes = self.shows_lanes || area.height >= LANES_FROM;
         let workload = may_have_lanes.then(|| Workload::selected(&self.find, cx));
         let workload = workload.filter(|it| self.shows_lanes || it.name.is_some() || self.find.is_on());
         let rows = self.rows(area.height, workload.as_ref().map_or(0, |it| it.lanes.len()), view);
+
         let has_predictions = Track::of(&view.timeline.total).into_iter().any(Track::is_predicted);
         let least = if has_predictions { PREDICTED_LABELS } else { LABELS };
         let labels =
             if rows.lanes > 0 { (area.width / 6).clamp(least, 32) } else { least }.min(area.width / 3);
         let remarks = if area.width >= 3 * REMARKS { REMARKS } else { 0 };
-        let (axis, width) = (self.axis(view), area.width - labels - remarks);
+
+        let axis = self.axis(view);
+        let width = area.width - labels - remarks;
         let scale = Scale { timeline: &view.timeline, axis, end: end(view), width, origin: origin(view) };
+
         let chart =
             Chart { scale, columns: scale.columns(), area, x: area.x + labels, current: current(view), cx };
         self.positions = chart.columns.iter().map(|column| column.bin.position).collect();
@@ -389,10 +422,13 @@ impl Pane for TimelinePane {
             chart.track(buf, y, rows.per_track, track);
             y += rows.per_track;
         }
-        if let Some(workload) = workload.filter(|_| rows.lanes > 0) {
+        if rows.lanes > 0
+            && let Some(workload) = workload
+        {
             self.draw_lanes(&chart, buf, y, rows.lanes, &workload);
         }
         y += rows.lanes;
+
         chart.axis(buf, y);
         y += rows.marks;
         chart.marks(buf, y, rows.marks > 0);

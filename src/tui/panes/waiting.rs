@@ -85,17 +85,20 @@ impl WaitingPane {
             .assumptions
             .iter()
             .filter(|assumption| {
-                let (kind, key) = (assumption.kind.as_str(), assumption.object.to_string());
+                let kind = assumption.kind.as_str();
+                let key = assumption.object.to_string();
                 self.table.query.find.matches([kind, key.as_str(), assumption.change.as_str()])
             })
             .collect();
         let n_assumptions = text::length(assumptions.len());
+
         // Pods have priority: they keep up to two thirds of the height.
         let needed = text::length(n_entries).saturating_add(2);
         let available = area.height.saturating_sub(needed.min(area.height * 2 / 3));
         if n_assumptions == 0 || available < 2 || area.width < 12 {
             return area;
         }
+
         let height = n_assumptions.saturating_add(1).min(available);
         let y = area.bottom() - height;
         let title = Line::from(vec![
@@ -107,6 +110,7 @@ impl WaitingPane {
             ),
         ]);
         frame::divider(area, y, buf, &title, cx);
+
         let n_lines = usize::from(height - 1);
         for (index, line_y) in (y + 1..area.bottom()).enumerate() {
             let is_last = index + 1 == n_lines && assumptions.len() > n_lines;
@@ -129,6 +133,7 @@ impl WaitingPane {
             let width = area.width.saturating_sub(2);
             text::put_line(buf, area.x + 1, line_y, width, &Line::from(spans), cx.glyphs);
         }
+
         Rect { height: area.height - height, ..area }
     }
 }
@@ -253,10 +258,12 @@ fn row(entry: PodRow<'_>, cx: &Cx<'_>) -> Row {
             (&row.node, row.since, row.phase.to_string(), plugins, first_pre_bind_deadline(row))
         }
     };
+
     let status = match plugins.as_slice() {
         [] => bind_status(phase, cx),
         plugins => format!("{phase} {}", plugins.join(", ")),
     };
+
     let style = |role| cx.theme.style(role);
     let mut cells = vec![
         spans(names::pod(&key, cx)),

@@ -53,6 +53,7 @@ async fn run(
 ) -> Result<Detached, TuiError> {
     let (mut reader, mut writer) = stream.into_split();
     writer.write_all(&json_line(hello)?).await?;
+
     let (sender, mut frames) = mpsc::channel(4);
     let reading = tokio::spawn(async move {
         loop {
@@ -63,6 +64,7 @@ async fn run(
             }
         }
     });
+
     let mut input = TerminalInput::start();
     let detached = loop {
         tokio::select! {
@@ -101,6 +103,7 @@ async fn run(
             },
         }
     };
+
     reading.abort();
     Ok(detached)
 }

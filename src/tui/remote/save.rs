@@ -45,10 +45,14 @@ impl RemoteRecording {
             .read_exact(&mut head)
             .map_err(|_| io::Error::other("lost the connection to the instance"))?;
         let [kind, length @ ..] = head;
-        let (length, mut bytes) = (u64::from(u32::from_be_bytes(length)), Vec::new());
+        let length = u64::from(u32::from_be_bytes(length));
+
+        let mut bytes = Vec::new();
         let is_complete =
             (&self.stream).take(length.min(MAX_FRAME_BYTES)).read_to_end(&mut bytes)? as u64 == length;
-        match FrameKind::from_byte(kind).filter(|_| is_complete) {
+
+        let kind = if is_complete { FrameKind::from_byte(kind) } else { None };
+        match kind {
             Some(FrameKind::Recording) => self.chunk = Cursor::new(bytes),
             Some(FrameKind::End) if bytes.is_empty() => self.has_ended = true,
             Some(FrameKind::End) => return Err(io::Error::other(String::from_utf8_lossy(&bytes))),

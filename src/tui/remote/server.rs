@@ -146,20 +146,23 @@ async fn accept(listener: UnixListener, own_uid: u32, session: Session, flight: 
     let mut handshakes = ConnectionTable::new(MAX_HANDSHAKES);
     loop {
         let (stream, _) = handshakes.accept(|| listener.accept()).await;
-        let peer = stream.peer_cred();
-        let Ok(peer) = peer else { continue };
+        let Ok(peer) = stream.peer_cred() else { continue };
         if peer.uid() != own_uid {
             tracing::warn!(uid = peer.uid(), "Rejected a console connection from another user");
             continue;
         }
+
         let pid = peer.pid().unwrap_or_default();
         let slot = handshakes.admit(Peer::Process(pid)).await;
-        let (session, consoles, flight) = (Arc::clone(&session), Arc::clone(&consoles), flight.clone());
+        let session = Arc::clone(&session);
+        let consoles = Arc::clone(&consoles);
+        let flight = flight.clone();
         tokio::spawn(async move {
             match slot.run(read_hello(stream, HANDSHAKE_TIMEOUT)).await {
                 Some(Ok(client)) => {
                     if let Ok(SaveRequest { save_since }) = serde_json::from_str(&client.hello) {
-                        let (user, address) = (format!("uid {own_uid}"), format!("pid {pid}"));
+                        let user = format!("uid {own_uid}");
+                        let address = format!("pid {pid}");
                         let download = Download::start(flight.as_ref(), save_since, user, address);
                         // A client closes the connection as soon as it has read the last record.
                         if let Err(error) = send_recording(client.stream, download).await
@@ -223,6 +226,7 @@ async fn start_console(
         send(&mut stream, FrameKind::End, message.as_bytes()).await?;
         return Err(io::Error::other(message));
     };
+
     let buffered = stream.buffer().to_vec();
     let stream = stream.into_inner().into_std();
     let shared = Arc::clone(consoles);
@@ -236,6 +240,7 @@ async fn start_console(
             Err(error) => tracing::info!(pid, err = %error, "Console dropped"),
         }
     });
+
     if started.is_err() {
         lock(consoles).detach(id);
     }
@@ -259,6 +264,7 @@ fn console(
             Ok(parsed) => parsed,
             Err(error) => return send(&mut writer, FrameKind::End, error.to_string().as_bytes()).await,
         };
+
         let view = lock(session).view();
         let shell = Shell::new(view, appearance);
         tracing::info!(name = hello.name, "Console attached");
@@ -306,6 +312,7 @@ fn parse_hello(line: &str) -> Result<(Hello, Appearance), HandshakeError> {
     if hello.protocol != PROTOCOL {
         return Err(HandshakeError::Protocol(hello.protocol));
     }
+
     let depth = match hello.depth.as_str() {
         "truecolor" => ColorDepth::TrueColor,
         "256" => ColorDepth::Ansi256,
@@ -314,6 +321,7 @@ fn parse_hello(line: &str) -> Result<(Hello, Appearance), HandshakeError> {
     };
     let theme = hello.themes.load(&hello.theme, depth);
     let (theme, _) = theme.ok_or_else(|| HandshakeError::UnknownTheme(hello.theme.clone()))?;
+
     let appearance = Appearance {
         is_motion_reduced: hello.is_motion_reduced,
         themes: hello.themes.clone(),
@@ -375,6 +383,7 @@ impl<'a> Console<'a> {
         let output = Output::default();
         let options = TerminalOptions { viewport: Viewport::Fixed(area(hello.size)) };
         let backend = CrosstermBackend::new(output.clone());
+
         let mut console = Self {
             shell,
             terminal: ratatui::Terminal::with_options(backend, options)?,
@@ -389,6 +398,7 @@ impl<'a> Console<'a> {
             is_suspending: false,
             is_closed: false,
         };
+
         if hello.requests_control {
             console.take_control();
         }
@@ -404,10 +414,12 @@ impl<'a> Console<'a> {
             let session = lock(self.session);
             (session.watch(), session.watch_job())
         };
+
         // The session builds views only while a console is attached.
         lock(self.session).send(LiveCommand::Refresh);
         self.shell.enable_background_jobs();
         let mut workers = Workers::default();
+
         // Read lines in a separate task, so that `select!` cannot discard a partially read line.
         let (sender, mut events) = tokio::sync::mpsc::channel(64);
         let reading = tokio::spawn(async move {
@@ -417,6 +429,7 @@ impl<'a> Console<'a> {
                 }
             }
         });
+
         loop {
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
             if self.is_dirty && Instant::now() >= self.limiter.next_frame() {
@@ -427,7 +440,9 @@ impl<'a> Console<'a> {
                 self.shell.set_redraw_pending(workers.has_late_job());
                 self.terminal.draw(|frame| self.shell.draw(frame.buffer_mut()))?;
             }
+
             workers.start(self.shell.take_jobs());
+
             let bytes = self.output.take();
             if !bytes.is_empty() {
                 send(&mut writer, FrameKind::Draw, &bytes).await?;
@@ -439,9 +454,11 @@ impl<'a> Console<'a> {
                 reading.abort();
                 return send(&mut writer, FrameKind::End, &[]).await;
             }
-            let deadline = match self.is_dirty {
-                true => Some(self.limiter.next_frame()),
-                false => self.shell.deadline().map(|at| self.started + at),
+
+            let deadline = if self.is_dirty {
+                Some(self.limiter.next_frame())
+            } else {
+                self.shell.deadline().map(|at| self.started + at)
             };
             tokio::select! {
                 line = events.recv() => match line {
@@ -467,6 +484,7 @@ impl<'a> Console<'a> {
                 }
                 () = until(deadline) => self.is_dirty = true,
             }
+
             while !self.is_closed
                 && let Ok(line) = events.try_recv()
             {
@@ -523,6 +541,7 @@ impl<'a> Console<'a> {
             ShellEffect::Suspend => self.is_suspending = true,
             ShellEffect::Quit => self.is_closed = true,
         }
+
         Ok(())
     }
 

@@ -42,21 +42,26 @@ pub(super) fn draw(
     let (lesson_area, main) =
         lesson.as_ref().map_or((Rect::ZERO, screen), |it| it.split(screen, is_zoomed, appearance));
     let has_focus = !lesson.as_ref().is_some_and(|lesson| lesson.is_focused());
+
     // The warning belongs to the status bar, which moves up by one row.
-    let warning = input::headline(view).filter(|_| main.height > MIN_HEIGHT);
+    let warning = if main.height > MIN_HEIGHT { input::headline(view) } else { None };
     let n_warnings = u16::from(warning.is_some());
     let main = Rect { y: main.y + n_warnings, height: main.height - n_warnings, ..main };
+
     let has_welcome = model.has_welcome && main.height >= MIN_HEIGHT + welcome::HEIGHT;
     let n_welcome = if has_welcome { welcome::HEIGHT } else { 0 };
     let main = Rect { y: main.y + n_welcome, height: main.height - n_welcome, ..main };
+
     let docked = overlays.docked_height(Rect { height: main.height.saturating_sub(1), ..screen }, view);
     let n_docked = docked.saturating_sub(1).min(main.height.saturating_sub(MIN_HEIGHT));
     let main = Rect { height: main.height - n_docked, ..main };
+
     let n_watches = watches::height(main, view);
     let banners = live::banners(view, &appearance.keymap, docked > 0);
     let n_banners =
         u16::try_from(banners.len()).unwrap_or(0).min(main.height.saturating_sub(MIN_HEIGHT + n_watches));
     let main = Rect { height: main.height - n_watches - n_banners, ..main };
+
     // The lesson panel shows its own hints.
     let contexts = overlays.contexts().or((!has_focus).then_some(CONSOLE_CONTEXTS));
     let contexts = contexts.map_or_else(|| workspace.contexts(), <[_]>::to_vec);
@@ -76,12 +81,16 @@ pub(super) fn draw(
             && settled != panes
         {
             panes = settled;
-            above_footer.positions().for_each(|position| buf[position].clone_from(&blank));
+            for position in above_footer.positions() {
+                buf[position].clone_from(&blank);
+            }
             PaneRenderer { model, workspace, buf, map: &mut map, has_focus }.draw_all(&panes);
         }
+
         watches::draw(Rect { height: n_watches, ..footer }, buf, view, appearance);
         let banner_area = Rect { y: footer.y + n_watches, height: n_banners, ..footer };
         live::draw_banners(banner_area, buf, &banners, appearance);
+
         let status = Rect { y: status.y - n_welcome, ..status };
         welcome::draw(
             Rect { y: status.y + 1, height: n_welcome, ..status },
@@ -111,15 +120,19 @@ pub(super) fn draw(
         footer::draw(footer, buf, &contents, &model.chrome_cx());
 
         if let Some(lesson) = lesson {
-            map.contents.iter().for_each(|(_, area)| lesson.draw_evidence(*area, buf, appearance));
+            for (_, area) in &map.contents {
+                lesson.draw_evidence(*area, buf, appearance);
+            }
             lesson.draw(lesson_area, buf, appearance);
         }
+
         // An overlay can act on the cluster, so it must not cover the mode and the cluster's name.
         // A dialog ends above the notice. A text input may take the place of the footer.
         let is_input = contexts.first() == Some(&Context::TextInput);
         let height = screen.bottom() - status.bottom() - if is_input || docked > 0 { 0 } else { n_notices };
         let below_status = Rect { y: status.bottom(), height, ..screen };
         workspace.with_overlay_cx(model, |cx| overlays.render(below_status, buf, cx));
+
         // The result of a key in an overlay must be visible too, but must not hide a line of a plan.
         let above_dock = Rect { height: screen.height - docked, ..screen };
         footer::draw_notice(above_footer.intersection(above_dock), buf, &notice, &model.chrome_cx());
@@ -131,6 +144,7 @@ pub(super) fn draw(
         }
         draw_too_small(buf, appearance);
     }
+
     if model.jobs().is_some() {
         workspace.release_hidden_panes();
     }
@@ -184,29 +198,36 @@ impl PaneRenderer<'_> {
         let (border_role, title_role) = frame_roles(self.has_focus && id == self.workspace.focused());
         let border = theme.style(if is_armed { Role::ArmedBorder } else { border_role });
         frame::stacked(area, self.buf, (place.is_first, place.is_last), border, glyphs);
+
         let (mut title, n_hidden) = self.workspace.with_pane(id, self.model, |pane, cx| {
             pane.render(place.inner(), self.buf, cx);
             // Get the title after rendering, so that its counts match.
             let mut title = pane.title(cx).style(theme.style(title_role));
-            if let (Content::Empty(message), true) = (content, place.is_collapsed()) {
+            if place.is_collapsed()
+                && let Content::Empty(message) = content
+            {
                 let message = format!(" {} {message}", glyphs.dot);
                 title.push_span(text::span(message, theme.style(Role::Muted).not_bold()));
             }
             (title, if place.is_collapsed() { 0 } else { pane.n_hidden() })
         });
+
         if let Some(filter) = self.workspace.filter(id) {
             title.push_span(Span::raw(" "));
             title.push_span(text::span(format!("/{filter}"), theme.style(Role::Match)));
         }
+
         let label = if id.label().is_empty() { String::new() } else { format!(" {} ", id.label()) };
         let counted = format!(" {n_hidden} hidden {}{label}", glyphs.border.horizontal_top);
         // A title has its corner and a space on each side.
         let has_room = title.width() + text::width(&counted) + 5 <= usize::from(area.width);
         let label = if n_hidden > 0 && has_room { counted } else { label };
+
         let label_width = text::length(text::width(&label));
         let title_area = Rect { width: area.width.saturating_sub(label_width + 1), ..area };
         frame::put_title(title_area, self.buf, &title, glyphs);
         text::put(self.buf, title_area.right(), area.y, label_width, &label, theme.style(title_role), glyphs);
+
         if is_armed && place.is_last {
             live::draw_armed_label(area, self.buf, appearance);
         }

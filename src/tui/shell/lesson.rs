@@ -120,6 +120,7 @@ impl LessonPanel {
         if !self.is_focused {
             return None;
         }
+
         let last = self.course.menu().len().saturating_sub(1);
         match action {
             Action::SelectNext | Action::ScrollRight => self.selected = (self.selected + 1).min(last),
@@ -136,6 +137,7 @@ impl LessonPanel {
                 return None;
             }
         }
+
         Some(LessonOutcome::Changed)
     }
 
@@ -171,18 +173,15 @@ impl LessonPanel {
     pub(super) fn execute(&mut self, command: LessonCommand) -> LessonOutcome {
         self.is_focused = true;
         let is_answer = matches!(command, LessonCommand::Answer(_));
+
         let course = &mut self.course;
         let step = match command {
             LessonCommand::Show => Ok(CourseStep::default()),
             LessonCommand::AnswerOrContinue if course.is_revealed() => course.advance(),
             LessonCommand::AnswerOrContinue => {
                 let question = course.question().map(|question| question.ask.clone()).unwrap_or_default();
-                return LessonOutcome::Open(Box::new(InputPrompt::new(
-                    "answer",
-                    "answer",
-                    String::new(),
-                    question,
-                )));
+                let prompt = InputPrompt::new("answer", "answer", String::new(), question);
+                return LessonOutcome::Open(Box::new(prompt));
             }
             LessonCommand::Answer(answer) => course.answer(&answer),
             LessonCommand::Hint => course.hint(),
@@ -197,6 +196,7 @@ impl LessonPanel {
             Ok(step) => step,
             Err(error) => return LessonOutcome::Rejected(error),
         };
+
         // After an incorrect answer, the menu is the same.
         if !is_answer || self.course.is_revealed() {
             self.selected = 0;
@@ -265,6 +265,7 @@ impl LessonPanel {
             LessonBlock::Because(_) => Some(block),
             _ => None,
         });
+
         let width = usize::from(width.saturating_sub(2 * MARGIN.horizontal));
         let mut lines =
             lesson_text::lines(&kept.collect::<Vec<_>>(), width, &appearance.glyphs, &appearance.keymap);
@@ -285,12 +286,14 @@ impl LessonPanel {
         let is_evidence =
             |row: &Rect| self.course.evidence().iter().any(|it| it.matches(&text::drawn(buf, *row)));
         let rows: Vec<Rect> = contents.intersection(buf.area).rows().filter(is_evidence).collect();
+
         for (index, row) in rows.into_iter().enumerate() {
             if is_visible {
                 buf.set_string(row.x.saturating_sub(1), row.y, glyphs.next, theme.style(Role::Accent));
                 buf.set_style(row, theme.style(Role::Selection));
                 continue;
             }
+
             Clear.render(row, buf);
             buf.set_style(row, theme.style(Role::Screen));
             // The number of rows may be the answer.
@@ -306,11 +309,13 @@ impl LessonPanel {
         if is_zoomed && !self.is_focused {
             return (Rect::ZERO, screen);
         }
+
         if screen.width >= PANES_WIDTH + SIDE_PANEL_MIN_WIDTH {
             let width = (screen.width - PANES_WIDTH).min(SIDE_PANEL_MAX_WIDTH);
             let rest = Rect { width: screen.width - width, ..screen };
             return (Rect { x: rest.right(), width, ..screen }, rest);
         }
+
         let framed = |n_lines: usize| text::length(n_lines + 2);
         let (text, menu) = self.contents(screen.width, appearance);
         // A blank line separates the menu from the text.
@@ -319,6 +324,7 @@ impl LessonPanel {
         let leaves_room = needed <= screen.height.saturating_sub(PANES_HEIGHT);
         let summary = framed(self.summary(screen.width, appearance).len());
         let with_menu = summary.saturating_add(text::length(menu.len()));
+
         let height = if leaves_room {
             needed
         } else if !self.is_focused {
@@ -329,14 +335,19 @@ impl LessonPanel {
             if available < needed.min(TOP_PANEL_MIN_HEIGHT) {
                 return (Rect { height: screen.height.saturating_sub(1), ..screen }, screen);
             }
+
             // Feedback takes the place of the text before the question, rather than that of the panes.
             let mut anchors = (0..text.len()).filter(|at| text[*at].is_anchor);
-            let question = anchors.next().filter(|_| anchors.next().is_some()).unwrap_or(0);
+            let question = match (anchors.next(), anchors.next()) {
+                (Some(first), Some(_)) => first,
+                _ => 0,
+            };
             let newest = newest_text(&text, usize::from(available).saturating_sub(3 + menu.len()));
             let n_skipped =
                 if self.scroll.requested.is_none() && question > 0 { question.max(newest) } else { 0 };
             (needed - text::length(n_skipped)).min(available)
         };
+
         (Rect { height, ..screen }, Rect { y: screen.y + height, height: screen.height - height, ..screen })
     }
 
@@ -383,7 +394,8 @@ impl LessonPanel {
             text::put_line(buf, row.x, row.y, row.width, &spans.collect::<Line<'_>>(), glyphs);
             let column = |column: usize| text::length(column).min(row.width);
             self.item_areas.extend(line.items.iter().map(|(index, columns)| {
-                let (start, end) = (column(columns.start), column(columns.end));
+                let start = column(columns.start);
+                let end = column(columns.end);
                 (*index, Rect { x: row.x + start, width: end - start, ..row })
             }));
         }
@@ -402,6 +414,7 @@ impl LessonPanel {
             (self.is_focused && (first > 0 || is_summary), &[Action::PageUp], "more above"),
             (self.is_focused, &[Action::FocusNext], "panes"),
         ];
+
         let mut line = Line::default();
         for (_, actions, label) in hints.iter().filter(|(applies, ..)| *applies) {
             // The last key of a movement is its arrow key.
@@ -409,13 +422,15 @@ impl LessonPanel {
                 actions.iter().filter_map(|action| appearance.keymap.keys_for(*action, CONTEXTS).last());
             let keys = keys.collect::<Vec<_>>().join("/");
             let gap = if line.spans.is_empty() { "" } else { "  " };
-            let (keys, label) = (format!("{gap}{keys}"), format!(" {label}"));
+            let keys = format!("{gap}{keys}");
+            let label = format!(" {label}");
             let used = line.width() + text::width(&keys) + text::width(&label);
             if keys.len() > gap.len() && used <= usize::from(width.saturating_sub(2 * MARGIN.horizontal)) {
                 line.push_span(text::span(keys, appearance.theme.style(Role::Key)));
                 line.push_span(text::span(label, appearance.theme.style(Role::KeyLabel)));
             }
         }
+
         line
     }
 }

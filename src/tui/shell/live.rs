@@ -41,7 +41,7 @@ pub(super) fn banners(view: &SessionView, keymap: &Keymap, is_plan_shown: bool) 
             live.target.server
         ));
     }
-    if let Some(proposal) = live.proposal.as_ref().filter(|_| !is_plan_shown) {
+    if !is_plan_shown && let Some(proposal) = &live.proposal {
         let key = keymap.key_for(Action::ReviewPlan, &[Context::Global]);
         let key = key.unwrap_or_else(|| format!(":{}", Action::ReviewPlan));
         banners.push(format!("A plan waits, {key} to review: {}", summary(&proposal.plan)));

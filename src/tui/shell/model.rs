@@ -68,9 +68,13 @@ impl FooterNotice {
 impl Model {
     pub(super) fn new(view: Arc<SessionView>, appearance: Appearance) -> Self {
         // The pending table has its own line for this.
-        let loaded = view.loaded.as_ref().filter(|_| !pending::is_first_screen(&view));
-        let notice = loaded
-            .map(|loaded| FooterNotice::new(NoticeLevel::Info, loaded.summary.to_string(), Duration::ZERO));
+        let notice = match &view.loaded {
+            Some(loaded) if !pending::is_first_screen(&view) => {
+                Some(FooterNotice::new(NoticeLevel::Info, loaded.summary.to_string(), Duration::ZERO))
+            }
+            _ => None,
+        };
+
         Self {
             log: LogLines { now: view.scheduler.now, ..LogLines::default() },
             view,
@@ -93,7 +97,8 @@ impl Model {
 
     /// Returns the job queue if the cluster is large enough to need it.
     pub(super) fn jobs(&self) -> Option<&Jobs> {
-        self.job_queue.as_ref().filter(|_| Jobs::are_needed_for(&self.view.scheduler))
+        let jobs = self.job_queue.as_ref()?;
+        Jobs::are_needed_for(&self.view.scheduler).then_some(jobs)
     }
 
     /// Returns the panes that this kind of session has.
@@ -125,16 +130,21 @@ impl Model {
     pub(super) fn replace_view(&mut self, view: Arc<SessionView>) -> Arc<SessionView> {
         let old = std::mem::replace(&mut self.view, view);
         self.log.now = self.view.scheduler.now;
+
         if !self.appearance.is_motion_reduced && !Arc::ptr_eq(&old.scheduler, &self.view.scheduler) {
-            let (old, new, now) = (Arc::clone(&old), Arc::clone(&self.view), self.now);
-            let jobs = self.jobs().filter(|_| new.run_state != RunState::Running);
+            let old = Arc::clone(&old);
+            let new = Arc::clone(&self.view);
+            let now = self.now;
+            let jobs = if new.run_state == RunState::Running { None } else { self.jobs() };
             let diff = move || Changes::between(&old, &new, now);
             (self.changes, self.pending_changes) = match jobs {
                 Some(jobs) => (Changes::default(), Some(jobs.submit(JobPriority::Interactive, diff))),
                 None => (diff(), None),
             };
         }
-        if let (None, Some(loaded)) = (&old.loaded, &self.view.loaded)
+
+        if old.loaded.is_none()
+            && let Some(loaded) = &self.view.loaded
             && !pending::is_first_screen(&self.view)
         {
             self.notify_from_session(NoticeLevel::Info, loaded.summary.to_string());
@@ -142,6 +152,7 @@ impl Model {
         if let Some(notice) = new_notice(&old, &self.view) {
             self.notify_from_session(notice.level, notice.text.clone());
         }
+
         old
     }
 
@@ -228,7 +239,7 @@ impl Model {
             glyphs: &self.appearance.glyphs,
             session_role: self.session_role,
             is_redraw_pending: self.is_redraw_pending,
-            requested_state: self.run_request.state.filter(|_| self.is_redraw_pending),
+            requested_state: if self.is_redraw_pending { self.run_request.state } else { None },
         }
     }
 }
@@ -262,7 +273,10 @@ impl RunRequest {
 
     /// Returns the command for a run, pause or toggle action. `reported` is the state in the latest view.
     pub(super) fn request(&mut self, action: Action, reported: RunState) -> RunCommand {
-        let current = self.state.filter(|_| self.is_awaiting_reply).unwrap_or(reported);
+        let current = match self.state {
+            Some(requested) if self.is_awaiting_reply => requested,
+            _ => reported,
+        };
         let runs = action == Action::Run || action == Action::ToggleRun && current == RunState::Paused;
         self.state = Some(if runs { RunState::Running } else { RunState::Paused });
         if runs { RunCommand::Continue } else { RunCommand::Pause }

@@ -103,10 +103,14 @@ impl OverlayStack {
         if comparison(new) > comparison(old) {
             self.open(CompareOverlay::default());
         }
+
         let analysis = |view: &SessionView| view.analysis.as_ref().map(|(number, _)| *number);
-        if let Some((_, result)) = new.analysis.as_ref().filter(|_| analysis(new) > analysis(old)) {
+        if analysis(new) > analysis(old)
+            && let Some((_, result)) = &new.analysis
+        {
             self.open_analysis(result, new);
         }
+
         let what_if = |view: &SessionView| view.what_if.as_ref().map(|what_if| what_if.number);
         if what_if(new) > what_if(old) {
             self.open(WhatIfOverlay::default());
@@ -115,14 +119,18 @@ impl OverlayStack {
         if finished_audit(new).is_some() && finished_audit(old).is_none() && what_if(new) >= what_if(old) {
             self.open(AuditOverlay::default());
         }
+
         if let Some(notice) = new_notice(old, new)
             && notice.level == NoticeLevel::Error
             && notice.text.trim_end().contains('\n')
         {
             self.open_message("command failed", &notice.text);
         }
+
         self.0.retain(|overlay| !overlay.is_obsolete(new));
-        if let (None, Some(failure)) = (&old.failure, &new.failure) {
+        if old.failure.is_none()
+            && let Some(failure) = &new.failure
+        {
             let body = format!("{failure}\n\nThe session cannot continue. The screen shows its last state.");
             self.open_message("the session has ended", &body);
         }
@@ -148,6 +156,7 @@ impl OverlayStack {
                 Contents::of_analysis(title, &report.warnings, false, |out| report.write(out))
             }
         };
+
         self.open(Message::new(contents));
     }
 }

@@ -32,6 +32,7 @@ impl Preview {
             matches!(trace.outcome, CycleOutcome::Unschedulable { .. })
                 && selected.and_then(Subject::pod) == Some(&trace.pod_key())
         };
+
         self.is_closed &= is_overview;
         self.subject = match (following, selected) {
             _ if self.is_closed => None,

@@ -22,6 +22,7 @@ pub(super) fn height(screen: Rect, view: &SessionView) -> u16 {
 
 pub(super) fn draw(area: Rect, buf: &mut Buffer, view: &SessionView, appearance: &ActiveAppearance) {
     let ActiveAppearance { theme, glyphs, .. } = appearance;
+
     // Show the newest watches if not all fit.
     let n_skipped = view.debug.watches.len().saturating_sub(usize::from(area.height));
     for (watch, y) in view.debug.watches.iter().skip(n_skipped).zip(area.y..area.bottom()) {
@@ -30,6 +31,7 @@ pub(super) fn draw(area: Rect, buf: &mut Buffer, view: &SessionView, appearance:
         let mut put = |part: &str, role| {
             x = text::put(buf, x, y, area.right().saturating_sub(x + 1), part, theme.style(role), glyphs);
         };
+
         put(&format!("watch {} ", watch.number), Role::Label);
         put(&format!("{} ", watch.expression), Role::Name);
         let is_new = watch.changed_in == view.scheduler.counts.cycles && watch.previous.is_some();

@@ -16,6 +16,7 @@ pub(super) fn draw(area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
     let plain = |words: &str| text::span(words, cx.theme.style(Role::Text));
     let typed = |words: &str| text::span(words, cx.theme.style(Role::Accent));
     let key = |action| typed(&cx.key(action));
+
     let lines: [_; HEIGHT as usize] = [
         vec![
             text::span("Welcome to schedscope.", cx.theme.style(Role::Strong)),
@@ -48,6 +49,7 @@ pub(super) fn draw(area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         ],
         vec![plain("For lessons on scheduling, run "), typed("schedscope learn"), plain(".")],
     ];
+
     for (spans, y) in lines.into_iter().zip(area.y..area.bottom()) {
         text::put_line(buf, area.x + 1, y, area.width.saturating_sub(2), &Line::from(spans), cx.glyphs);
     }

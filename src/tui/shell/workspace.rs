@@ -56,6 +56,7 @@ impl Workspace {
             jumps: JumpHistory::default(),
             heights: HeldHeights::default(),
         };
+
         if pending::is_first_screen(&model.view) {
             workspace.arrangement.focus_on(PaneId::Pending);
         }
@@ -159,7 +160,8 @@ impl Workspace {
     }
 
     fn pod_of_focused_pane(&self, model: &Model) -> Option<NamespacedName> {
-        let (view, target) = (&model.view, self.target(model));
+        let view = &model.view;
+        let target = self.target(model);
         let of_target = target.and_then(|subject| subject.pod_in(view));
         match (self.focused(), target) {
             (PaneId::Nodes, _) => Topic::of(self.preview.subject.as_ref(), view).pod(view),
@@ -188,12 +190,14 @@ impl Workspace {
         self.following.on_step(self.selected.as_ref());
         let view = &model.view.scheduler;
         let Some(trace) = &view.cycle else { return };
+
         // After a step back, the rows would have to be rebuilt before the cursor could move.
         let is_forward = old.scheduler.cycle.as_ref().is_none_or(|before| before.number <= trace.number);
         let is_shown = self.visible.contains(&PaneId::Queues) && self.filter(PaneId::Queues).is_none();
         if !(self.following.is_cycle() && is_forward && is_shown) {
             return;
         }
+
         let pod = match trace.outcome {
             CycleOutcome::Unschedulable { .. } | CycleOutcome::Error { .. } => Some(trace.pod_key()),
             _ => view.active_q.first().map(|row| row.pod.key()),
@@ -213,14 +217,17 @@ impl Workspace {
     /// cursor is on a heading or its filter hides every row.
     pub(super) fn target(&self, model: &Model) -> Option<&Subject> {
         let is_shown = self.focused() == PaneId::Details || self.selection_of_focused_pane(model).is_some();
-        self.selected.as_ref().filter(|_| is_shown)
+        if is_shown { self.selected.as_ref() } else { None }
     }
 
     /// Returns the pod of the last step while the queues have the focus and their cursor is on another pod. It is
     /// the selection until the user moves the cursor, because the other panes show it.
     pub(super) fn stepped_pod(&self, model: &Model) -> Option<Subject> {
-        let is_following = self.focused() == PaneId::Queues && self.following.is_cycle();
-        let trace = model.view.scheduler.cycle.as_ref().filter(|_| is_following)?;
+        if self.focused() != PaneId::Queues || !self.following.is_cycle() {
+            return None;
+        }
+
+        let trace = model.view.scheduler.cycle.as_ref()?;
         let pod = Subject::Pod(trace.pod_key());
         (self.selection_of_row(model).as_ref() != Some(&pod)).then_some(pod)
     }
@@ -350,8 +357,10 @@ impl Workspace {
 
     /// Selects the cell, or else the plugin, at which a breakpoint stopped.
     pub(super) fn show_breakpoint_hit(&mut self, model: &Model) {
-        let (Some(hit), Some(trace)) = (&model.view.debug.hit, &model.view.scheduler.cycle) else { return };
+        let Some(hit) = &model.view.debug.hit else { return };
+        let Some(trace) = &model.view.scheduler.cycle else { return };
         let Some(plugin) = hit.value(Field::Plugin).map(Str::from) else { return };
+
         let (id, subject) = match (hit.value(Field::Node).map(Str::from), trace.phase) {
             (Some(node), Phase::Filter) => {
                 (PaneId::Matrix, Subject::Cell { node, plugin, kind: CellKind::Filter })
@@ -362,11 +371,13 @@ impl Workspace {
             _ if trace.outcome.is_final() => return,
             (_, phase) => (PaneId::Cycle, Subject::Plugin { plugin, phase }),
         };
+
         let mut is_revealed = self.reveal(id, &subject, model);
         // An earlier filter must not hide the reason for the stop.
         if !is_revealed && self.clear_filter(id) {
             is_revealed = self.reveal(id, &subject, model);
         }
+
         if is_revealed {
             self.following = Following::Focus;
             self.go_to_pane(id, model);
@@ -383,6 +394,7 @@ impl Workspace {
             let content = self.panes[id.index()].content(width, &cx);
             if is_paused { content } else { self.heights.hold(id, content, model.now) }
         };
+
         let preemption = view.scheduler.cycle.as_ref().and_then(|trace| trace.preemption());
         let contents = SessionContents {
             of_pane: &of_pane,

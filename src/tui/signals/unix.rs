@@ -99,8 +99,10 @@ impl Signals {
         self.watchdog.ignore_keyboard();
         let result = self.wait_for_child(command, session).await;
         self.watchdog.watch_keyboard()?;
+
         // A child that was killed may have left the terminal in raw mode.
-        if let (Ok(ForegroundChild::Exited(_)), Some(settings)) = (&result, settings)
+        if let Ok(ForegroundChild::Exited(_)) = &result
+            && let Some(settings) = settings
             && wait_for_foreground()?
         {
             tcsetattr(io::stdout(), OptionalActions::Now, &settings)?;
@@ -116,6 +118,7 @@ impl Signals {
         let mut child = command.spawn()?;
         let pid = Pid::from_child(&child);
         let mut exit = tokio::task::spawn_blocking(move || child.wait());
+
         let status = loop {
             tokio::select! {
                 biased;
@@ -131,9 +134,12 @@ impl Signals {
                 status = &mut exit => break status??,
             }
         };
+
         // Let the runtime deliver the signal that may have ended the child. New streams do not receive it.
         tokio::task::yield_now().await;
-        (self.interrupt, self.quit) = (signal(SignalKind::interrupt())?, signal(SignalKind::quit())?);
+        let interrupt = signal(SignalKind::interrupt())?;
+        self.quit = signal(SignalKind::quit())?;
+        self.interrupt = interrupt;
         Ok(ForegroundChild::Exited(status))
     }
 }
@@ -179,9 +185,11 @@ fn spawn_watchdog_thread(mut receiver: UnixStream) -> io::Result<()> {
         if receiver.read_exact(&mut [0]).is_err() {
             return;
         }
+
         // Nothing is sent on this channel; it only serves as a timer.
         let (_sender, never) = mpsc::channel::<()>();
         let _ = never.recv_timeout(SHUTDOWN_TIMEOUT);
+
         let (sender, restored) = mpsc::channel();
         let restorer = thread::Builder::new().spawn(move || {
             terminal::restore();
@@ -190,6 +198,7 @@ fn spawn_watchdog_thread(mut receiver: UnixStream) -> io::Result<()> {
         if restorer.is_ok() {
             let _ = restored.recv_timeout(SHUTDOWN_TIMEOUT);
         }
+
         let signal = i32::try_from(TERMINATION_SIGNAL.load(Ordering::SeqCst)).unwrap_or_default();
         std::process::exit(128 + signal);
     })?;

@@ -141,7 +141,8 @@ pub(crate) fn ansi256_rgb(index: u8) -> (u8, u8, u8) {
 
 /// Returns the WCAG 2 contrast ratio of two colors, from 1 to 21.
 pub fn contrast(a: (u8, u8, u8), b: (u8, u8, u8)) -> f64 {
-    let (a, b) = (luminance(a), luminance(b));
+    let a = luminance(a);
+    let b = luminance(b);
     (a.max(b) + 0.05) / (a.min(b) + 0.05)
 }
 

@@ -81,6 +81,7 @@ pub fn load(
     let mut warnings = Vec::new();
     let mut chain = vec![name.to_owned()];
     let mut merged = Reader { theme: name, text, warnings: &mut warnings }.read();
+
     while let Some((parent, line)) = merged.inherits.take() {
         let child = chain.last().cloned().unwrap_or_default();
         let mut warn = |message: String| warnings.push(ThemeWarning { theme: child.clone(), line, message });
@@ -96,10 +97,12 @@ pub fn load(
             warn(format!("unknown theme {parent:?}{}", nearest(&parent, BUILT_IN)));
             break;
         };
+
         let parent_theme = Reader { theme: &parent, text: &parent_text, warnings: &mut warnings }.read();
         merged.inherit_from(parent_theme);
         chain.push(parent);
     }
+
     let variant = merged.variant.unwrap_or(Variant::Dark);
     let styles = merged.resolve(depth, &mut warnings);
     if depth == ColorDepth::None {
@@ -140,11 +143,13 @@ impl RawTheme {
                 }
                 found.map(|color| color.at(depth))
             };
+
             let mut style = Style::new().add_modifier(raw.modifier);
             style.fg = color(&raw.fg);
             style.bg = color(&raw.bg);
             resolved.insert(*role, style);
         }
+
         let style_of = |role: &Role| {
             let mut fallbacks = std::iter::successors(Some(*role), |role| role.fallback());
             fallbacks.find_map(|role| resolved.get(&role).copied()).unwrap_or_default()
@@ -173,6 +178,7 @@ impl Reader<'_> {
         if let Some(error) = errors.first() {
             self.warn(error.span().unwrap_or_default(), error.message().to_owned());
         }
+
         for (key, value) in table.get_ref() {
             match key.get_ref().as_ref() {
                 // A theme is named after its file; this key is only informational.
@@ -205,6 +211,7 @@ impl Reader<'_> {
                 }
             }
         }
+
         raw
     }
 
@@ -225,6 +232,7 @@ impl Reader<'_> {
             }
             return color;
         }
+
         let mut rgb = None;
         let mut ansi = None;
         for (key, value) in self.table_of(value) {
@@ -251,6 +259,7 @@ impl Reader<'_> {
                 }
             }
         }
+
         match (rgb, ansi) {
             (Some(rgb), Some(ansi)) => Some(ThemeColor { rgb: Some(rgb), ansi }),
             (Some(rgb), None) => Some(ThemeColor::from_rgb(rgb)),
@@ -278,6 +287,7 @@ impl Reader<'_> {
             style.fg = Some((text.to_owned(), line));
             return style;
         }
+
         for (key, value) in self.table_of(value) {
             let line = self.line(&value.span());
             let modifier = match key.get_ref().as_ref() {
@@ -300,11 +310,13 @@ impl Reader<'_> {
                     continue;
                 }
             };
+
             match value.get_ref().as_bool() {
                 Some(is_on) => style.modifier.set(modifier, is_on),
                 None => self.warn(value.span(), "expected true or false".to_owned()),
             }
         }
+
         style
     }
 
@@ -429,7 +441,8 @@ mod tests {
         for name in BUILT_IN {
             for depth in DEPTHS.into_iter().chain([ColorDepth::None]) {
                 let theme = Theme::built_in(name, depth).unwrap();
-                let (focused, other) = (theme.style(Role::Selection), theme.style(Role::SelectionUnfocused));
+                let focused = theme.style(Role::Selection);
+                let other = theme.style(Role::SelectionUnfocused);
                 assert_ne!(
                     (focused.bg, focused.add_modifier),
                     (other.bg, other.add_modifier),

@@ -120,10 +120,8 @@ impl Theme {
         let (from, role) = STOPS[above - 1];
         let style = self.style(role);
         let Some((to, next)) = STOPS.get(above).copied() else { return style };
-        let (Some(Color::Rgb(r0, g0, b0)), Some(Color::Rgb(r1, g1, b1))) = (style.fg, self.style(next).fg)
-        else {
-            return style;
-        };
+        let Some(Color::Rgb(r0, g0, b0)) = style.fg else { return style };
+        let Some(Color::Rgb(r1, g1, b1)) = self.style(next).fg else { return style };
         let blend = |low: u8, high: u8| {
             let sum = u16::from(low) * u16::from(to - percent) + u16::from(high) * u16::from(percent - from);
             u8::try_from(sum / u16::from(to - from)).unwrap_or(high)

@@ -47,11 +47,13 @@ impl<K: Clone + PartialEq> Cursor<K> {
             self.offset = 0;
             return;
         }
+
         let found = match &self.key {
             None => None,
             Some(key) if self.index < n_rows && key_at(self.index) == *key => Some(self.index),
             Some(key) => find(key),
         };
+
         match found {
             Some(index) => {
                 self.offset = (self.offset + index).saturating_sub(self.index);
@@ -72,7 +74,7 @@ impl<K: Clone + PartialEq> Cursor<K> {
 
     /// Returns the selected row's key, or `None` if the list is empty.
     pub fn key(&self) -> Option<&K> {
-        self.key.as_ref().filter(|_| self.n_rows > 0)
+        if self.n_rows > 0 { self.key.as_ref() } else { None }
     }
 
     /// Returns the first visible row.

@@ -40,9 +40,11 @@ pub(crate) fn stacked(
     if area.width < 2 || area.height == 0 {
         return;
     }
+
     let set = &glyphs.border;
     for y in area.top()..area.bottom() {
-        let (is_top, is_end) = (y == area.top(), is_last && y + 1 == area.bottom());
+        let is_top = y == area.top();
+        let is_end = is_last && y + 1 == area.bottom();
         let (left, right) = match (is_top && is_first, is_end) {
             (true, true) => (set.horizontal_top, set.horizontal_top),
             (true, false) => (set.top_left, set.top_right),
@@ -50,6 +52,7 @@ pub(crate) fn stacked(
             (false, false) if is_top => (glyphs.join_left, glyphs.join_right),
             (false, false) => (set.vertical_left, set.vertical_right),
         };
+
         buf[(area.x, y)].set_symbol(left).set_style(border);
         buf[(area.right() - 1, y)].set_symbol(right).set_style(border);
         if is_top || is_end {
@@ -66,6 +69,7 @@ pub(crate) fn divider(area: Rect, y: u16, buf: &mut Buffer, title: &Line<'_>, cx
     if y < area.y || y >= area.bottom() || area.is_empty() {
         return;
     }
+
     let style = cx.theme.style(if cx.focused { Role::BorderFocused } else { Role::Border });
     let set = &cx.glyphs.border;
     for x in area.x..area.right() {
@@ -73,6 +77,7 @@ pub(crate) fn divider(area: Rect, y: u16, buf: &mut Buffer, title: &Line<'_>, cx
             cell.set_symbol(set.horizontal_top).set_style(style);
         }
     }
+
     let mut join = |x: Option<u16>, frame: &str, joined: &'static str| {
         if let Some(cell) = x.and_then(|x| buf.cell_mut((x, y))).filter(|cell| cell.symbol() == frame) {
             cell.set_symbol(joined).set_style(style);
@@ -80,6 +85,7 @@ pub(crate) fn divider(area: Rect, y: u16, buf: &mut Buffer, title: &Line<'_>, cx
     };
     join(area.x.checked_sub(1), set.vertical_left, cx.glyphs.join_left);
     join(Some(area.right()), set.vertical_right, cx.glyphs.join_right);
+
     let line = Rect { x: area.x.saturating_sub(1), y, width: area.width.saturating_add(2), height: 1 };
     put_title(line, buf, title, cx.glyphs);
 }

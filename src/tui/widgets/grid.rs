@@ -196,14 +196,20 @@ impl Grid {
     /// Fits the columns to the rows.
     pub fn fit(columns: &[GridColumn], rows: &[&Row], area: Rect) -> Self {
         let area = Rect { x: area.x.saturating_add(1), width: area.width.saturating_sub(2), ..area };
+
         let lines = |index: usize| rows.iter().filter_map(move |row| Some(&row.cells.get(index)?.line));
         let slot = |(index, column): (usize, &GridColumn)| {
-            let widths = lines(index).filter(|_| column.kind != Kind::Message).map(text::line_width);
-            let width = widths.fold(column.min_width.max(column.heading.len()), usize::max);
+            let min_width = column.min_width.max(column.heading.len());
+            let width = match column.kind {
+                Kind::Message => min_width,
+                _ => lines(index).map(text::line_width).fold(min_width, usize::max),
+            };
             Slot { index, column: *column, width, shared: SharedWords::default() }
         };
         let slots = columns.iter().enumerate().map(slot).collect();
         let mut grid = Self { slots, gap: 1, area, below: None };
+
+        // Until the columns fit: move the last one below its row, drop optional ones, and shrink the rest.
         if grid.excess(1) > 0 {
             grid.below = grid.slots.pop_if(|slot| slot.column.may_go_below).map(|slot| slot.index);
         }
@@ -219,6 +225,7 @@ impl Grid {
         if grid.excess(2) == 0 {
             grid.gap = 2;
         }
+
         for slot in grid.slots.iter_mut().filter(|slot| slot.column.has_names()) {
             if lines(slot.index).any(|line| text::line_width(line) > slot.width) {
                 slot.shared = SharedWords::of(lines(slot.index).map(ToString::to_string));
@@ -279,14 +286,19 @@ impl Grid {
     fn message<'r>(&self, row: &'r Row) -> Option<(&'r Line<'static>, Rect)> {
         let beside = self.slots.last().filter(|slot| slot.column.kind == Kind::Message);
         let beside = beside.map(|slot| (slot.index, self.cell_area(slot, 0)));
-        let (x, width) = (self.area.x.saturating_add(INDENT), self.area.width.saturating_sub(INDENT));
+        let x = self.area.x.saturating_add(INDENT);
+        let width = self.area.width.saturating_sub(INDENT);
         let (index, area) = beside.or(self.below.map(|index| (index, Rect { x, y: 1, width, height: 1 })))?;
         Some((&row.cells.get(index)?.line, area))
     }
 
     /// Returns the number of lines that a row takes.
     pub(crate) fn height(&self, row: &Row) -> usize {
-        let Some((message, start)) = self.message(row).filter(|_| row.n_extra_lines > 0) else { return 1 };
+        if row.n_extra_lines == 0 {
+            return 1;
+        }
+        let Some((message, start)) = self.message(row) else { return 1 };
+
         let n_lines = text::wrap_line(message, usize::from(start.width), usize::MAX).len();
         (usize::from(start.y) + n_lines).clamp(1, row.n_extra_lines.saturating_add(1))
     }
@@ -298,10 +310,14 @@ impl Grid {
                 self.draw_cell(slot, &cell.line, y, buf, cx);
             }
         }
-        let Some((message, start)) = self.message(row).filter(|_| height > 1) else { return };
-        let lines = text::wrap_line(message, usize::from(start.width), usize::from(height - start.y));
-        for (line, y) in lines.iter().zip(y + start.y..) {
-            text::put_line(buf, start.x, y, start.width, line, cx.glyphs);
+
+        if height > 1
+            && let Some((message, start)) = self.message(row)
+        {
+            let lines = text::wrap_line(message, usize::from(start.width), usize::from(height - start.y));
+            for (line, y) in lines.iter().zip(y + start.y..) {
+                text::put_line(buf, start.x, y, start.width, line, cx.glyphs);
+            }
         }
     }
 

@@ -249,34 +249,47 @@ impl<K: Clone + PartialEq> Table<K> {
     ) {
         let area = area.intersection(buf.area);
         self.clear();
-        let Some(selected) = self.cursor.index().filter(|_| !area.is_empty()) else {
-            let why = if rows.n_all > 0 { no_match(cx) } else { if_empty.to_owned() };
-            return frame::empty(area, buf, &why, cx);
+        let selected = match self.cursor.index() {
+            Some(selected) if !area.is_empty() => selected,
+            _ => {
+                let why = if rows.n_all > 0 { no_match(cx) } else { if_empty.to_owned() };
+                return frame::empty(area, buf, &why, cx);
+            }
         };
+
         let body = body(area);
-        let (height, previous_top) = (usize::from(body.height), self.cursor.offset());
+        let height = usize::from(body.height);
+        let previous_top = self.cursor.offset();
         // No row is lower than one line, so this window contains all rows that can be visible.
         self.cursor.set_height(height);
         let window = self.cursor.visible();
-        let build = |at: usize| {
-            let mut row = rows[at].row(cx);
-            row.cells.iter_mut().for_each(|cell| self.query.find.highlight(&mut cell.line, cx));
-            if at != selected && self.wraps_only_selection {
+
+        let build = |index: usize| {
+            let mut row = rows[index].row(cx);
+            for cell in &mut row.cells {
+                self.query.find.highlight(&mut cell.line, cx);
+            }
+
+            if index != selected && self.wraps_only_selection {
                 row.n_extra_lines = 0;
             }
-            if at == selected && cx.focused {
+            if index == selected && cx.focused {
                 row.n_extra_lines = row.n_extra_lines.max((height - 1) / 2);
             }
-            if let Some(n_spare) = height.checked_sub(rows.len()).filter(|_| self.wraps_only_selection) {
+            if self.wraps_only_selection
+                && let Some(n_spare) = height.checked_sub(rows.len())
+            {
                 row.n_extra_lines = row.n_extra_lines.min(n_spare);
             }
             row
         };
         let built: Vec<Row> = window.clone().map(build).collect();
         let grid = Grid::fit(columns, &built.iter().collect::<Vec<_>>(), area);
+
         if body != area {
             self.draw_headings(&grid, area.y, buf, cx);
         }
+
         let heights: Vec<usize> = built.iter().map(|row| grid.height(row)).collect();
         // Returns the first row of the fullest page that ends with the row `last`.
         let page_start = |last: usize| {
@@ -286,17 +299,22 @@ impl<K: Clone + PartialEq> Table<K> {
             (window.start..last).find(fits).unwrap_or(last)
         };
         let top = previous_top.min(page_start(window.end - 1)).clamp(page_start(selected), selected);
-        let (mut rest, mut end) = (body, top);
-        for ((at, row), needed) in window.zip(&built).zip(heights).skip_while(|((at, _), _)| *at < top) {
+
+        let mut rest = body;
+        let mut end = top;
+        for ((index, row), needed) in
+            window.zip(&built).zip(heights).skip_while(|((index, _), _)| *index < top)
+        {
             let lines = Rect { height: text::length(needed).min(rest.height), ..rest };
             if lines.is_empty() {
                 break;
             }
             grid.draw_row(row, lines.y, lines.height, buf, cx);
-            self.mark(at, row, lines, buf, cx);
+            self.mark(index, row, lines, buf, cx);
             end += usize::from(usize::from(lines.height) == needed);
             rest = Rect { y: lines.bottom(), height: rest.height - lines.height, ..rest };
         }
+
         self.cursor.show(top..if top == 0 { end + usize::from(rest.height) } else { end });
         frame::scrollbar(body, buf, top, height + rows.len() - (end - top), cx);
     }
@@ -402,7 +420,8 @@ mod tests {
 
     /// Draws a table, and returns the number of rows that were built.
     fn render(n_rows: usize, area: Rect, buf: &mut Buffer) -> usize {
-        let (mut table, n_built) = (Table::default(), Counter::new(0));
+        let mut table = Table::default();
+        let n_built = Counter::new(0);
         with_cx(|cx| {
             let rows = table.arrange((0..n_rows).map(|at| (at, &n_built)), cx);
             table.render(area, buf, (&COLUMNS, &rows), "", cx);

@@ -132,12 +132,14 @@ impl SharedWords {
             _ if at < 3 || at >= last_word => 4,
             _ => 2,
         };
+
         let mut weights: Vec<usize> = Vec::with_capacity(name.len());
         for word in name.split_inclusive(Self::SEPARATORS) {
             let n_sharing = self.0.get(word.trim_end_matches(Self::SEPARATORS)).copied().unwrap_or(1);
             let bytes = weights.len()..weights.len() + word.len();
             weights.extend(bytes.map(|at| conventional(at) * 1_000 / n_sharing));
         }
+
         let sums = weights.windows(n.max(1)).map(|window| window.iter().sum::<usize>());
         let start = sums.enumerate().rev().min_by_key(|(_, sum)| *sum).map_or(0, |(start, _)| start);
         start..start + n
@@ -162,6 +164,7 @@ pub(crate) fn truncate_name_among(
         return Line::from(slice(name, 0..text.len()));
     }
     let Some(available) = columns.checked_sub(width(glyphs.ellipsis)) else { return Line::default() };
+
     let slash = text.find('/');
     let own = slash.map_or(0, |at| at + 1);
     let (head, tail) = match slash.and_then(|at| Some((at, available.checked_sub(width(&text[at..]))?))) {
@@ -176,6 +179,7 @@ pub(crate) fn truncate_name_among(
             (own..own + head.len(), text.len() - suffix(&text, available / 2).len())
         }
     };
+
     let mut spans = slice(name, head);
     let style = spans.last().map(|span| span.style).or_else(|| name.spans.first().map(|span| span.style));
     spans.push(Span::styled(glyphs.ellipsis, style.unwrap_or_default()));
@@ -249,6 +253,7 @@ pub fn put(
     if narrow_width(text).is_some_and(|columns| columns <= usize::from(available)) {
         return write_narrow(buf, x, y, text, style);
     }
+
     let text = clean(text);
     let cut = truncate(&text, usize::from(available), glyphs);
     write_cells(buf, x, y, &cut, style)
@@ -270,21 +275,24 @@ pub(crate) fn put_line(
     } else {
         usize::from(available)
     };
-    let mut at = x;
+
+    let mut end = x;
     for span in &line.spans {
         let style = line.style.patch(span.style);
         if let Some(remaining) = narrow_width(&span.content).and_then(|columns| rest.checked_sub(columns)) {
-            (at, rest) = (write_narrow(buf, at, y, &span.content, style), remaining);
+            end = write_narrow(buf, end, y, &span.content, style);
+            rest = remaining;
             continue;
         }
+
         let head = prefix(&span.content, rest);
-        at = write_cells(buf, at, y, head, style);
+        end = write_cells(buf, end, y, head, style);
         rest -= width(head).min(rest);
         if head.len() < span.content.len() {
-            return buf.set_stringn(at, y, glyphs.ellipsis, usize::from(available), style).0;
+            return buf.set_stringn(end, y, glyphs.ellipsis, usize::from(available), style).0;
         }
     }
-    at
+    end
 }
 
 fn available(buf: &Buffer, x: u16, y: u16, max_width: u16) -> u16 {

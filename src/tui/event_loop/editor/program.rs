@@ -63,11 +63,13 @@ impl Program {
     ) -> Result<(), ProgramError> {
         let mut command = Command::new(&self.name);
         command.args(&self.args).arg(path);
+
         // The editor must not consume a script or a manifest on standard input.
         if !io::stdin().is_terminal() {
             let terminal = File::options().read(true).write(true).open(TERMINAL);
             command.stdin(terminal.map_or_else(|_| Stdio::null(), Stdio::from));
         }
+
         let program = self.name.clone();
         match signals.run_in_foreground(&mut command, session).await {
             Ok(ForegroundChild::Exited(status)) if status.success() => Ok(()),

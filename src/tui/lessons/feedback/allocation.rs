@@ -47,9 +47,11 @@ pub(super) fn devices(
     let Some(trace) = traces.min_by_key(|trace| trace.selection.is_none()) else {
         return Some(vec![format!("No pod that uses claim {} has been attempted.", display_name(claim))]);
     };
+
     let claims = trace.nodes().iter().filter_map(|node| explain::devices(&state.view, trace, node));
     let requests = claims.flat_map(|(_, claims)| claims).flat_map(|claim| claim.requests);
-    let (mut lines, mut selectors) = (Vec::new(), BTreeSet::new());
+    let mut lines = Vec::new();
+    let mut selectors = BTreeSet::new();
     for request in requests {
         for device in &request.devices {
             let short_name = device.device.rsplit('/').next().unwrap_or_default();
@@ -57,6 +59,7 @@ pub(super) fn devices(
             if answer.is_some_and(|answer| device.is_usable || !is_named(answer)) {
                 continue;
             }
+
             selectors
                 .extend(request.selectors.iter().map(|(letter, text)| format!("Selector {letter}: {text}")));
             lines.push(if device.is_usable {
@@ -66,6 +69,7 @@ pub(super) fn devices(
             });
         }
     }
+
     lines.extend(selectors);
     Some(if lines.is_empty() && answer.is_none() { nodes::filter_results(trace) } else { lines })
 }

@@ -20,6 +20,7 @@ pub(super) fn calls(log: &CallLog, plugin: &str) -> Vec<String> {
     let made = methods.map(|method| (method, counts.n_calls(method, Some(plugin))));
     let made: Vec<String> = made.filter(|(_, n)| *n > 0).map(|(method, n)| format!("{method} {n}")).collect();
     let total = if made.is_empty() { "none".to_owned() } else { made.join(", ") };
+
     let savings = internals::calls(log).filter_map(|call| match &call.result {
         CallResult::Status(status) if status.is_skip() && call.plugin == Some(plugin) => {
             Some(format!("The {} of {plugin} returns Skip.", call.method))
@@ -30,6 +31,7 @@ pub(super) fn calls(log: &CallLog, plugin: &str) -> Vec<String> {
         }
         _ => None,
     });
+
     let calls = format!("Calls of {plugin}: {total}.");
     [calls].into_iter().chain(savings).chain([cycle_result(&log.trace)]).collect()
 }
@@ -104,7 +106,8 @@ pub(super) fn snapshot(internals: &Internals) -> Vec<String> {
 
 pub(super) fn watch_event(internals: &Internals) -> Option<Vec<String>> {
     let event = internals.watch_events.last()?;
-    let (before, after) = (event.queue_before, event.queue_after);
+    let before = event.queue_before;
+    let after = event.queue_after;
     let cache = event.generation.map_or("is unchanged".to_owned(), |it| format!("has generation {it}"));
     Some(vec![
         format!("After {} {} {}, the cache {cache}.", event.action, event.kind, event.object.name),
@@ -118,8 +121,8 @@ pub(super) fn watch_event(internals: &Internals) -> Option<Vec<String>> {
 
 pub(super) fn heaps(state: &LessonState) -> Vec<String> {
     let pods = internals::queued(&state.internals).map(|(heap, entry)| {
-        let (pod, since) =
-            (entry.info.pod(), Answer::Time(entry.info.timestamp.saturating_since(state.start)));
+        let pod = entry.info.pod();
+        let since = Answer::Time(entry.info.timestamp.saturating_since(state.start));
         format!(
             "{} (priority {}) is in {heap}, with timestamp {since}.",
             display_name(&pod.key()),

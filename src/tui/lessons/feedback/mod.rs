@@ -30,13 +30,16 @@ pub fn explain_incorrect(expression: &Expression, state: &LessonState, answer: &
 
 /// Replaces the correct answer wherever a line has it as a word, because the question is still open.
 pub(super) fn conceal(line: &str, correct: &Answer) -> String {
-    let (word, lower) = (correct.to_string().to_ascii_lowercase(), line.to_ascii_lowercase());
+    let word = correct.to_string().to_ascii_lowercase();
+    let lower = line.to_ascii_lowercase();
     // Evidence uses these words only in other senses.
     if ["yes", "no", "none"].contains(&word.as_str()) {
         return line.to_owned();
     }
+
     let is_in_word = |character: char| character.is_alphanumeric() || character == '-';
-    let (mut concealed, mut start) = (String::new(), 0);
+    let mut concealed = String::new();
+    let mut start = 0;
     for (at, _) in lower.match_indices(&word) {
         let end = at + word.len();
         if !line[..at].ends_with(is_in_word) && !line[end..].starts_with(is_in_word) {
@@ -97,6 +100,7 @@ fn evidence(call: &Call, state: &LessonState) -> Option<Vec<String>> {
     let trace = || last_attempt(call, state);
     let node = || call.argument("NODE");
     let log = || state.call_log().ok();
+
     match call.function.evidence {
         Evidence::Selection => Some(nodes::selection(trace()?)),
         Evidence::Placement | Evidence::Domain => Some(nodes::placement(state, &pod(call)?)),
@@ -129,7 +133,8 @@ fn evidence(call: &Call, state: &LessonState) -> Option<Vec<String>> {
         Evidence::Heaps => Some(internals::heaps(state)),
         Evidence::CallOrder => internals::call_order(&state.view, call.argument("PLUGIN")?),
         Evidence::Objects => {
-            let (kind, count) = (call.argument("KIND")?, call.evaluate(state).ok()?);
+            let kind = call.argument("KIND")?;
+            let count = call.evaluate(state).ok()?;
             Some(vec![format!("Objects of kind {kind} in the cluster: {count}.")])
         }
     }

@@ -149,16 +149,19 @@ pub(super) fn pods(state: &LessonState, node: &str) -> Option<Vec<String>> {
 pub(super) fn not_selected(trace: &CycleTrace, answer: &str) -> Option<Vec<String>> {
     let normalized = normalize(answer);
     if normalized == "none" {
-        let (n_feasible, n_nodes) = (trace.filter.as_ref()?.n_feasible(), trace.nodes().len());
+        let n_feasible = trace.filter.as_ref()?.n_feasible();
+        let n_nodes = trace.nodes().len();
         return Some(vec![format!(
             "Filter found {} among {n_nodes}, so a node is selected.",
             counted(n_feasible, "feasible node")
         )]);
     }
+
     let Some(node) = trace.nodes().iter().map(|node| node.name()).find(|name| normalize(name) == normalized)
     else {
         return Some(vec![format!("Cycle {} has no node named {answer}.", trace.number)]);
     };
+
     Some(match explain::node_outcome(trace, node)? {
         NodeOutcome::Rejected { .. } => filter_calculation(trace, node)?,
         NodeOutcome::Behind(behind) => {
@@ -188,7 +191,8 @@ pub(super) fn not_placed(state: &LessonState, pod: &NamespacedName, answer: &str
         return not_selected(trace, answer);
     }
     let is_bound = matches!(trace.outcome, CycleOutcome::Bound { .. });
-    let (cycle, name) = (trace.number, display_name(pod));
+    let cycle = trace.number;
+    let name = display_name(pod);
     is_bound.then(|| vec![format!("Cycle {cycle} binds {name} to a node, and nothing evicts it afterward.")])
 }
 
@@ -220,6 +224,7 @@ pub(super) fn not_the_rejecting_plugins(trace: &CycleTrace, answer: &str) -> Opt
     let filter = trace.filter.as_ref().filter(|filter| filter.n_feasible() == 0)?;
     let by_plugin = explain::FilterSummary::of_cycle(trace).by_plugin();
     let rejecting: Vec<String> = by_plugin.iter().map(|it| normalize(it.plugin)).collect();
+
     let surplus = names_in(answer).filter(|name| !rejecting.contains(&normalize(name))).map(|name| {
         if filter.plugins.iter().any(|plugin| normalize(plugin) == normalize(name)) {
             format!("{name} rejects no node.")
@@ -227,6 +232,7 @@ pub(super) fn not_the_rejecting_plugins(trace: &CycleTrace, answer: &str) -> Opt
             not_a_filter_plugin(name)
         }
     });
+
     let omitted = verdicts(trace).filter_map(|(node, verdict)| match verdict {
         NodeVerdict::Rejected(status)
             if names_in(answer).all(|name| normalize(name) != normalize(status.plugin())) =>
@@ -235,6 +241,7 @@ pub(super) fn not_the_rejecting_plugins(trace: &CycleTrace, answer: &str) -> Opt
         }
         _ => None,
     });
+
     Some(surplus.chain(omitted).collect())
 }
 

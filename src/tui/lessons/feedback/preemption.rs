@@ -53,21 +53,25 @@ pub(super) fn not_the_victims(
     let selected = evidence.selected_candidate()?;
     let name = display_name(pod);
     let named: Vec<NamespacedName> = names_in(answer).map(|name| object_name(&normalize(name))).collect();
+
     if named.is_empty() {
         let candidates = counted(evidence.candidates.len(), "node");
         return Some(vec![format!(
             "No node passes Filter, and PostFilter finds {candidates} where {name} fits after evicting pods of lower priority."
         )]);
     }
+
     let others = named.iter().filter(|other| !is_victim(selected, other));
     let mut lines: Vec<String> = others.map(|other| not_a_victim(state, evidence, pod, other)).collect();
     if lines.is_empty() {
         let omitted = selected.victims.tried.iter().filter(|tried| !named.contains(&tried.pod.pod.key()));
         lines.extend(omitted.filter_map(|tried| {
-            let (victim, reason) = (display_name(&tried.pod.pod.key()), tried.rejection.as_ref()?.message());
+            let victim = display_name(&tried.pod.pod.key());
+            let reason = tried.rejection.as_ref()?.message();
             Some(format!("If {victim} stays on {}, {name} still does not fit: {reason}.", selected.node_name))
         }));
     }
+
     Some(lines)
 }
 
@@ -81,7 +85,9 @@ fn not_a_victim(
     preemptor: &NamespacedName,
     pod: &NamespacedName,
 ) -> String {
-    let (name, preemptor_name) = (display_name(pod), display_name(preemptor));
+    let name = display_name(pod);
+    let preemptor_name = display_name(preemptor);
+
     if let Some(candidate) = evidence.candidates.iter().find(|candidate| is_victim(candidate, pod)) {
         let criterion = deciding_criterion(evidence).unwrap_or_default();
         return format!(
@@ -89,10 +95,12 @@ fn not_a_victim(
             candidate.node_name
         );
     }
+
     let mut reprieves = evidence.candidates.iter().flat_map(|candidate| &candidate.victims.tried);
     if reprieves.any(|tried| tried.pod.pod.key() == *pod) {
         return format!("{preemptor_name} fits without evicting {name}.");
     }
+
     let priority = |pod: &NamespacedName| state.objects.pods.get(pod).map(|pod| pod.priority());
     match (priority(pod), priority(preemptor)) {
         (Some(own), Some(limit)) if own >= limit => {

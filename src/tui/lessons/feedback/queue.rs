@@ -95,8 +95,10 @@ pub(super) fn popped(trace: &CycleTrace) -> String {
 pub(super) fn not_popped(state: &LessonState, trace: &CycleTrace, answer: &str) -> Option<Vec<String>> {
     let key = object_name(&normalize(answer));
     let mut lines = vec![state.last_attempt(&key).map_or_else(|| location(state, &key), |own| popped(own))];
+
     if let Some(pod) = state.objects.pods.get(&key) {
-        let (own, other) = (pod.priority(), trace.pod_info.pod.priority());
+        let own = pod.priority();
+        let other = trace.pod_info.pod.priority();
         if own >= other {
             lines.push(popped(trace));
         } else {
@@ -107,6 +109,7 @@ pub(super) fn not_popped(state: &LessonState, trace: &CycleTrace, answer: &str) 
             )];
         }
     }
+
     Some(lines)
 }
 
@@ -121,6 +124,7 @@ pub(super) fn not_the_trigger(
         let (QueueMove::Entered { event, .. } | QueueMove::HintsEvaluated { event, .. }) = &record.entry;
         normalize(&event.label()) == normalize(answer)
     });
+
     let since_start = |time: Time| Answer::Time(time.saturating_since(state.start));
     Some(vec![match record {
         Some(record) => format!("At {}: {}.", since_start(record.at), record.text),

@@ -47,12 +47,14 @@ pub(super) fn render_status(area: Rect, buf: &mut Buffer, group: &GroupTrace, cx
         text::span(group.group.to_string(), style(Role::Name)),
         Span::raw(" "),
     ];
+
     let run = group.schedule_run();
     let placement = run.and_then(|run| {
         let chosen = run.placements.iter().find(|placement| run.chosen.as_ref() == Some(&placement.name));
         chosen.or_else(|| run.placements.last())
     });
     let members = placement.map_or(&[][..], |placement| placement.members.as_slice());
+
     if group.members.len() <= N_SIGNS {
         for index in 0..group.members.len() {
             spans.push(match members.get(index) {
@@ -68,10 +70,12 @@ pub(super) fn render_status(area: Rect, buf: &mut Buffer, group: &GroupTrace, cx
         }
         spans.push(Span::raw(" "));
     }
+
     spans.push(text::span(explain::group_status_line(group), style(outcome_role(group))));
     if let Some(next) = group.next {
         spans.push(Span::styled(format!(" {} then {next}", cx.glyphs.dot), style(Role::Muted)));
     }
+
     let width = area.width.saturating_sub(2);
     text::put_line(buf, area.x + 1, area.y, width, &Line::from(spans), cx.glyphs);
 }
@@ -87,12 +91,14 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
             }
         }
     }
+
     let n_more = group.runs.len().saturating_sub(1);
     if n_more > 0 {
         let note = format!("{} to find preemption victims", explain::counted(n_more, "trial"));
         let spans = vec![Span::styled(note, drawer.style(Role::Muted))];
         children.push(TreeItem::new_leaf(RowId::Search, drawer.line(spans, 1, false)));
     }
+
     for pod in &group.victims {
         let spans = vec![
             text::span(pod.to_string(), drawer.style(Role::Name)),
@@ -101,10 +107,12 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
         let line = drawer.line(spans, 1, false);
         children.push(TreeItem::new_leaf(RowId::GroupVictim(pod.clone()), line));
     }
+
     let name = group.group.to_string();
     if drawer.find.is_on() && children.is_empty() && !drawer.find.matches([name.as_str()]) {
         return None;
     }
+
     let role = outcome_role(group);
     let mut spans = vec![Span::styled("group ", drawer.style(Role::Strong))];
     spans.extend(drawer.find.spans(&name, drawer.style(Role::Name), drawer.cx));
@@ -122,10 +130,12 @@ fn placement_row(
     if drawer.find.is_on() && children.is_empty() && !drawer.find.matches([placement.name.as_ref()]) {
         return None;
     }
+
     let run = group.schedule_run()?;
     let is_chosen = run.chosen.as_ref() == Some(&placement.name);
     let sign = if is_chosen { drawer.cx.glyphs.winner } else { " " };
     let style = drawer.style(if is_chosen { Role::Winner } else { Role::Name });
+
     let total = run.scores.as_ref().and_then(|(names, outcome)| {
         let at = names.iter().position(|name| *name == placement.name)?;
         outcome.totals.get(at)
@@ -134,6 +144,7 @@ fn placement_row(
     if let Some(total) = total {
         note.push_str(&format!(", total {total}"));
     }
+
     let spans = vec![
         Span::styled(format!("{sign} "), style),
         text::span(&placement.name, style),
@@ -165,6 +176,7 @@ fn pending_member_rows(
     if trace.status.is_some() {
         return Vec::new();
     }
+
     let rest = group.members.iter().skip(trace.members.len());
     let rows = rest.enumerate().filter_map(|(index, member)| {
         let name = member.pod.to_string();
@@ -174,6 +186,7 @@ fn pending_member_rows(
         if !drawer.find.matches([name.as_str(), status]) {
             return None;
         }
+
         let role = if is_next { Role::Accent } else { Role::Muted };
         let mut spans = vec![Span::styled(format!("{sign} "), drawer.style(role))];
         spans.extend(drawer.find.spans(&name, drawer.style(Role::Name), drawer.cx));
@@ -185,7 +198,8 @@ fn pending_member_rows(
 }
 
 fn member_row(drawer: &TreeDrawer<'_>, placement: usize, member: &MemberTrial, depth: usize) -> Option<Item> {
-    let (name, verdict) = (member.pod.to_string(), explain::member_verdict(&member.verdict));
+    let name = member.pod.to_string();
+    let verdict = explain::member_verdict(&member.verdict);
     if !drawer.find.matches([name.as_str(), verdict.as_str()]) {
         return None;
     }

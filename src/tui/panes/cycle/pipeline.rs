@@ -19,6 +19,7 @@ pub(super) fn phases(trace: &CycleTrace) -> Vec<Phase> {
         || trace.next == Some(Phase::PostFilter)
         || trace.filter.as_ref().is_some_and(|filter| filter.n_feasible() == 0);
     let is_cut_short = trace.next.is_none() && !matches!(trace.outcome, CycleOutcome::Bound { .. });
+
     Phase::ALL
         .into_iter()
         .filter(|phase| match phase {

@@ -30,6 +30,7 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         page.text(NO_ATTEMPT, Role::Muted);
         return;
     };
+
     let point = match kind {
         CellKind::Filter => ResultPhase::Filter,
         CellKind::Score => ResultPhase::Score,
@@ -40,12 +41,14 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
     if let Some(code) = explanation.code {
         page.item_in("status", code.to_string(), code_role(code));
     }
+
     if !explanation.arithmetic.is_empty() {
         page.heading("calculation");
         for line in explanation.arithmetic {
             page.text(line, Role::Number);
         }
     }
+
     if kind == CellKind::Filter
         && explain::allocates_devices(plugin)
         && let Some(info) = trace.snapshot.get(node)
@@ -53,18 +56,21 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         devices::table(page, trace, info, cx);
     }
     node_outcome(page, trace, node, &label);
+
     page.heading("the pod");
     page.item("name", trace.pod_key().to_string());
     page.item("requests", explain::requests(&trace.pod_info).join(", "));
     for rule in explain::rules(&trace.pod_info.pod) {
         page.item(rule.kind, rule.text);
     }
+
     if let Some(info) = trace.snapshot.get(node) {
         page.heading("the node in this cycle's snapshot");
         for used in explain::resource_uses(info) {
             page.used(used);
         }
     }
+
     let state = match kind {
         CellKind::Filter => &trace.filter_state,
         CellKind::Score => &trace.cycle_state,
@@ -91,22 +97,26 @@ pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
     if let Some(rule) = cx.view.rules.iter().find(|rule| *rule.name == **plugin) {
         page.code(&rule.expression);
     }
+
     let Some(trace) = &cx.view.scheduler.cycle else {
         page.text(NO_ATTEMPT, Role::Muted);
         blocked_pods::plugin(page, plugin, cx);
         return;
     };
+
     let verdict = trace.verdicts(phase).iter().find(|verdict| *verdict.plugin == **plugin);
     if let Some(verdict) = verdict {
         page.title(vec![code_parts(verdict.status.code(), cx)]);
         plugin_verdict(page, trace, verdict, phase);
     }
+
     match phase {
         Phase::Filter => rejected_nodes(page, trace, plugin),
         Phase::Score => scores(page, trace, plugin),
         Phase::PostFilter => post_filter(page, trace, cx),
         _ => {}
     }
+
     cycle_state::of_plugin(page, trace, &trace.cycle_state, plugin);
     blocked_pods::plugin(page, plugin, cx);
 }
@@ -139,14 +149,17 @@ fn rejected_nodes(page: &mut Page, trace: &CycleTrace, plugin: &str) {
         page.text(format!("Skipped for this pod: {}.", explain::skip_reason(trace, plugin)), Role::Text);
         return;
     }
+
     for call in filter.extenders.iter().filter(|call| call.column == plugin) {
         page.text(explain::describe_extender_call(call), Role::Text);
     }
+
     let summary = FilterSummary::of_cycle(trace);
     let groups = summary.groups_of(plugin);
     if groups.is_empty() {
         page.text("Rejected no nodes.", Role::Text);
     }
+
     for RejectedNodes { status, positions, .. } in groups {
         let nodes = positions.iter().filter_map(|position| trace.nodes().get(*position));
         let nodes: Vec<&str> = nodes.map(|node| &**node.name()).collect();
@@ -164,12 +177,14 @@ fn scores(page: &mut Page, trace: &CycleTrace, plugin: &str) {
         page.text("Skipped Score for this pod.", Role::Text);
         return;
     };
+
     if let Some(call) = score.extender(plugin) {
         page.item("extender", call.url.to_string());
         if let Some(error) = &call.error {
             page.item_in("failed", error.clone(), Role::StatusError);
         }
     }
+
     page.text(
         format!(
             "Weight {}. A node's weighted score is its normalized score times the weight.",
@@ -177,6 +192,7 @@ fn scores(page: &mut Page, trace: &CycleTrace, plugin: &str) {
         ),
         Role::Text,
     );
+
     let mut rows: Vec<(&Str, i64, i64)> = score
         .nodes
         .iter()
@@ -185,6 +201,7 @@ fn scores(page: &mut Page, trace: &CycleTrace, plugin: &str) {
         .map(|((node, raw), normalized)| (node, *raw, *normalized))
         .collect();
     rows.sort_by_key(|(_, _, normalized)| std::cmp::Reverse(*normalized));
+
     page.heading("raw, normalized, weighted");
     let n_more = rows.len().saturating_sub(N_SCORES);
     for (node, raw, normalized) in rows.into_iter().take(N_SCORES) {
@@ -233,6 +250,7 @@ fn phase_outcome(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>)
         }
         _ => {}
     }
+
     if !trace.verdicts(phase).is_empty() {
         page.heading("results");
         results(page, trace, phase, cx);

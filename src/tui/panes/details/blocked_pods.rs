@@ -22,12 +22,15 @@ const UNAFFECTED_BY_PODS: [&str; 4] = [NODE_NAME, NODE_AFFINITY, TAINT_TOLERATIO
 
 /// Adds what a node means for the selected pod: its result there, and the pods that it could preempt.
 pub(super) fn selected_pod(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
-    let (view, Some(key)) = (&cx.view.scheduler, cx.pod) else { return };
+    let Some(key) = cx.pod else { return };
+    let view = &cx.view.scheduler;
     let cycle = view.cycle.as_ref().filter(|trace| trace.pod_key() == *key);
     let has_outcome = cycle.is_some_and(|trace| attempt::node_outcome(page, trace, info.name(), ""));
+
     let Some(pod) = view.pods.get(key).filter(|pod| !pod.is_assigned()) else { return };
     let Some(diagnosis) = input::diagnosis(pod, cx).filter(|it| it.funnel.n_nodes > 0) else { return };
     let rejection = diagnosis.funnel.rows.iter().find(|row| row.nodes.binary_search(info.name()).is_ok());
+
     if !has_outcome {
         page.heading(format!("{key} on {}", info.name()));
         match rejection {
@@ -36,6 +39,7 @@ pub(super) fn selected_pod(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
         }
         page.text(format!("{} runs every plugin on this node.", open_key(cx)), Role::Muted);
     }
+
     let is_occupied = |row: &FunnelRow| {
         !UNAFFECTED_BY_PODS.contains(&row.plugin)
             && !matches!(row.reason, Obstacle::TooSmall(_) | Obstacle::Lacks(_))
@@ -52,6 +56,7 @@ pub(super) fn node(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
     if rejections.by_reason.is_empty() && rejections.n_left_out == 0 && cx.pod.is_some() {
         return;
     }
+
     page.heading("pending pods rejected here in their last attempt");
     if rejections.by_reason.is_empty() {
         let why = match (rejections.n_fit, rejections.n_unknown) {
@@ -76,6 +81,7 @@ pub(super) fn node(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
             page.text(format!("No result for {} more.", rejections.n_unknown), Role::Muted);
         }
     }
+
     left_out(page, rejections.n_left_out);
 }
 
@@ -96,6 +102,7 @@ fn evictable(page: &mut Page, info: &NodeInfo, view: &View, pod: &NamespacedName
         );
         return;
     }
+
     page.text(format!("For {pod}, priority {priority}, lowest priority first:"), Role::Text);
     for candidate in pods.iter().take(N_EVICTABLE) {
         let budgets: Vec<String> =
@@ -108,6 +115,7 @@ fn evictable(page: &mut Page, info: &NodeInfo, view: &View, pod: &NamespacedName
         let priority = names::priority(candidate.priority);
         page.text(format!("{}  prio {priority}{protected}{budgets}{terminating}", candidate.pod), role);
     }
+
     page.more(pods.len(), N_EVICTABLE);
 }
 
@@ -115,6 +123,7 @@ fn evictable(page: &mut Page, info: &NodeInfo, view: &View, pod: &NamespacedName
 pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
     let activity = explain::plugin_activity(view, plugin);
+
     page.heading(format!("blocked pending pods {}", activity.pods.len()));
     if activity.pods.is_empty() {
         page.text("None: this plugin has not rejected or delayed any pending pod.", Role::Muted);
@@ -123,6 +132,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
     if n_alone > 0 {
         page.text(format!("{n_alone} blocked by this plugin only."), Role::Text);
     }
+
     let pods: Vec<String> = activity.pods.iter().take(30).map(|(pod, _)| pod.to_string()).collect();
     if !pods.is_empty() {
         let more = activity.pods.len().saturating_sub(pods.len());
@@ -130,6 +140,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
         page.text(format!("{}{more}", pods.join(", ")), Role::Muted);
     }
     left_out(page, activity.n_left_out);
+
     if !activity.nodes.is_empty() {
         page.heading("nodes rejected in their last attempts (pod-node pairs)");
         let all = activity.nodes.iter().map(|(_, n)| n).sum();
@@ -137,6 +148,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
             page.count(*n, all, reason.to_string(), Role::Text);
         }
     }
+
     page.heading("events that requeue its pods");
     if activity.events.is_empty() {
         page.text(
@@ -148,6 +160,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
         let events = if events.is_empty() { String::from("no events") } else { events.join(", ") };
         page.item(profile.to_string(), events);
     }
+
     if !activity.hints.is_empty() {
         page.heading("recent queueing hints");
         for (at, pod, hint) in &activity.hints {
@@ -155,11 +168,13 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
             page.item(ago, format!("{pod}: {hint}"));
         }
     }
+
     page.heading("latency");
     let Some(latency) = &cx.view.latency else {
         page.text(format!("{}.", latency::not_measured(cx)), Role::Muted);
         return;
     };
+
     let mut is_empty = true;
     for ((_, point), histogram) in latency.plugins.iter().filter(|((name, _), _)| name == plugin) {
         is_empty = false;

@@ -28,35 +28,43 @@ pub(super) fn cycle(page: &mut Page, number: u64, cx: &Cx<'_>) {
 }
 
 fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
-    let (view, key) = (&cx.view.scheduler, trace.pod_key());
+    let view = &cx.view.scheduler;
+    let key = trace.pod_key();
+
     if cx.focused || !cx.shown.contains(&PaneId::Cycle) {
         let verdict = explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx));
         page.text(format!("{key}: {verdict}."), outcome_role(&trace.outcome));
     }
+
     if let Some(pod) = view.pods.get(&key) {
         if matches!(trace.outcome, CycleOutcome::Unschedulable { nominated_node: None, .. }) {
             input::cause(page, pod, cx);
         }
         input::warnings(page, pod, cx);
     }
+
     if !trace.outcome.is_final() {
         page.heading(trace.phase.as_str());
         page.text(attempt::phase_description(trace.phase), Role::Muted);
         attempt::results(page, trace, trace.phase, cx);
     }
+
     pod::group(page, &trace.pod_info.pod, view);
     if let Some(evidence) = trace.preemption().filter(|evidence| evidence.selected.is_some()) {
         page.heading("preemption");
         preemption::preemption(page, evidence, cx);
     }
+
     attempt::margins(page, trace);
     attempt::rejections(page, trace);
+
     page.heading("pod");
     page.item("priority", names::priority(trace.pod_info.pod.priority()));
     page.item("requests", explain::requests(&trace.pod_info).join(", "));
     for rule in explain::rules(&trace.pod_info.pod) {
         page.item(rule.kind, rule.text);
     }
+
     attempt_of(page, &key, trace.number, view);
     cycle_state::overview(page, trace, cx);
 }

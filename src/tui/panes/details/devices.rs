@@ -29,6 +29,7 @@ fn of_request(page: &mut Page, request: RequestEvaluation, cx: &Cx<'_>) {
     for (letter, expression) in request.selectors {
         page.item_in(format!("selector {letter}"), expression, Role::Muted);
     }
+
     for device in request.devices {
         let (sign, role) = if device.is_usable {
             (cx.glyphs.success, Role::StatusSuccess)
@@ -42,5 +43,6 @@ fn of_request(page: &mut Page, request: RequestEvaluation, cx: &Cx<'_>) {
             page.note(device.why_not.join("; "), Role::Text);
         }
     }
+
     page.more(request.n_more, 0);
 }

@@ -41,6 +41,7 @@ pub(super) fn staleness_notice(page: &mut Page, inspected: Option<&Arc<Inspected
         );
         return;
     };
+
     let age = cx.view.scheduler.now.saturating_since(inspected.at);
     if !age.is_zero() {
         let ago = human_duration(age);
@@ -127,11 +128,13 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
         );
         page.text(label, Role::StatusUnresolvable);
     }
+
     let role = if evaluation.n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
     page.text(explain::evaluation_headline(evaluation), role);
     if !has_chart {
         rejections(page, evaluation);
     }
+
     let away = explain::one_change_away(evaluation);
     if !away.is_empty() {
         page.heading(format!("one change away {}", away.len()));
@@ -145,8 +148,10 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
         }
         page.more(n_left, 0);
     }
-    if let Some(nearest) =
-        explain::nearest_node(evaluation).filter(|_| away.is_empty() && evaluation.n_feasible == 0)
+
+    if away.is_empty()
+        && evaluation.n_feasible == 0
+        && let Some(nearest) = explain::nearest_node(evaluation)
     {
         page.heading(format!("closest match: {}", nearest.node));
         for rejection in &nearest.rejections {
@@ -156,6 +161,7 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
             );
         }
     }
+
     if evaluation.n_feasible > 0 || evaluation.trace.preemption().is_some() {
         page.heading("predicted result");
         page.text(explain::cycle_status_line(&evaluation.trace, DecisionMode::Applied), Role::Text);
@@ -191,23 +197,29 @@ fn pair(page: &mut Page, evaluation: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
     if let Some(Ok(scores)) = &evaluation.scores {
         page.text(explain::score_comparison(scores, is_feasible), Role::Text);
     }
+
     page.heading("Filter");
     for verdict in explain::plugin_verdicts(evaluation) {
         let explanation = verdict.explanation;
         let code = explanation.code.unwrap_or(Code::Skip);
         page.title(vec![code_parts(code, cx), (format!("  {}", verdict.plugin), Role::Strong)]);
+
         let is_rejection = !matches!(code, Code::Success | Code::Skip);
         page.note(explanation.text(), if is_rejection { Role::Text } else { Role::Muted });
-        for line in explanation.arithmetic.into_iter().filter(|_| is_rejection) {
-            page.note(line, Role::Number);
+        if is_rejection {
+            for line in explanation.arithmetic {
+                page.note(line, Role::Number);
+            }
         }
     }
+
     page.heading("Score");
     match &evaluation.scores {
         Some(Ok(scores)) => points(page, scores),
         Some(Err(status)) => page.text(format!("No scores: {}.", status.message()), Role::Muted),
         None => {}
     }
+
     if let Some(info) = evaluation.trace.snapshot.get(node) {
         page.heading("node resources and requests");
         for used in explain::resource_uses(info) {
@@ -220,14 +232,18 @@ fn points(page: &mut Page, scores: &PairScores) {
     if scores.outcome.plugins.is_empty() {
         page.text("This profile has no Score plugins, or all were skipped.", Role::Muted);
     }
+
     for plugin in &scores.outcome.plugins {
-        let at = |list: &Vec<i64>| list.get(scores.at).copied().unwrap_or_default();
-        let (raw, normalized) = (at(&plugin.raw), at(&plugin.normalized));
+        let of_node = |list: &Vec<i64>| list.get(scores.at).copied().unwrap_or_default();
+        let raw = of_node(&plugin.raw);
+        let normalized = of_node(&plugin.normalized);
         let points = normalized.saturating_mul(plugin.weight);
         page.item(plugin.plugin, format!("{points:>5} = {normalized} x {} (raw {raw})", plugin.weight));
     }
+
     let total = scores.outcome.totals.get(scores.at).copied().unwrap_or_default();
     page.item_in("total", format!("{total:>5}"), Role::Strong);
+
     let skipped: Vec<&str> = scores.skipped.iter().copied().collect();
     if !skipped.is_empty() {
         page.item("skipped", explain::listed(&skipped, 8));

@@ -26,7 +26,8 @@ pub(super) fn history(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) ->
         Err(error) => page.text(format!("The history cannot be explained: {error}."), Role::Error),
     }
     if explained.at != cx.view.now {
-        let (time, key) = (time_of_day(explained.at), open_key(cx));
+        let time = time_of_day(explained.at);
+        let key = open_key(cx);
         page.text(format!("As of {time}. Press {key} to refresh."), Role::Muted);
     }
     matches!(explained.result, Ok(Some(_)))

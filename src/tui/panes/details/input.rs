@@ -96,7 +96,11 @@ fn is_cycle_shown(pod: &Pod, cx: &Cx<'_>) -> bool {
 
 pub(super) fn diagnosis(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Diagnosis>> {
     // "No nodes" would be wrong if they are only unknown.
-    cx.view.diagnoser.as_ref().filter(|_| !cx.view.input.is_unknown(Kind::Node))?.diagnose(pod)
+    if cx.view.input.is_unknown(Kind::Node) {
+        return None;
+    }
+
+    cx.view.diagnoser.as_ref()?.diagnose(pod)
 }
 
 /// Adds what precedes this scheduler's result: a disagreement with the cluster's scheduler, then the reasons
@@ -108,24 +112,29 @@ pub(super) fn warnings(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
             && !matches!(warning.subject, WarningSubject::NotEvaluated(_))
             && warning.pods.binary_search(&key).is_ok()
     };
-    let (disagreements, others): (Vec<&Warning>, Vec<&Warning>) = (cx.view.input.pod_warnings.iter())
-        .filter(applies)
-        .partition(|warning| matches!(warning.subject, WarningSubject::Disagreement(..)));
+    let applicable = cx.view.input.pod_warnings.iter().filter(applies);
+    let (disagreements, others): (Vec<&Warning>, Vec<&Warning>) =
+        applicable.partition(|warning| matches!(warning.subject, WarningSubject::Disagreement(..)));
+
     let add = |page: &mut Page, warnings: &[&Warning]| {
         for warning in warnings {
-            let (subject, pods) = (warning.subject.clone(), vec![key.clone()]);
+            let subject = warning.subject.clone();
+            let pods = vec![key.clone()];
             let message = Warning { subject, pods, ..**warning }.message();
             page.text(format!("{} {message}", cx.glyphs.error), Role::Warning);
         }
     };
+
     add(page, &disagreements);
     verdict(page, pod, |agreement| agreement != VerdictAgreement::Agrees, cx);
+
     // An agreement confirms the result, and a disagreement has named the gaps that may cause it.
     let is_compared =
         cx.view.input.verdict(pod).is_some_and(|it| it.agreement != VerdictAgreement::NotCompared);
     if is_compared || cx.view.scheduler.foreign_pods.get(&key).is_some() {
         return;
     }
+
     add(page, &others);
     if others.is_empty()
         && !pod.is_assigned()

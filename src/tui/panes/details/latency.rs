@@ -19,7 +19,8 @@ pub(in crate::panes) fn not_measured(cx: &Cx<'_>) -> &'static str {
 
 /// Formats a histogram's mean, maximum and count.
 pub(in crate::panes) fn latency_summary(histogram: &Histogram) -> String {
-    let (mean, longest) = (short(histogram.mean()), short(histogram.longest));
+    let mean = short(histogram.mean());
+    let longest = short(histogram.longest);
     format!(
         "mean {mean}, max {longest}, {}",
         explain::counted(usize::try_from(histogram.n).unwrap_or(usize::MAX), "sample")

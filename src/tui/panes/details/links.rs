@@ -51,14 +51,19 @@ pub(super) fn links(
         (Subject::Node(node), Some(pod)) => Subject::Evaluation(pod.clone(), Some(node)),
         (to, _) => to,
     };
+
     let mut links = Vec::new();
-    for (at, line) in lines.iter().enumerate() {
+    for (index, line) in lines.iter().enumerate() {
         let text = text_of(line);
         let mut before = "";
         let mut kind = None;
         for (start, word) in words(&text) {
             // In `claims default/a, default/b`, the kind applies to the whole list.
-            kind = parse_kind_word(before).or(kind.filter(|_| is_key(word)));
+            if !is_key(word) {
+                kind = None;
+            }
+            kind = parse_kind_word(before).or(kind);
+
             let named = || names.iter().find(|(name, _)| name == word).map(|(_, to)| to.clone());
             let by_kind = || kind.and_then(|kind| object(kind, word, view));
             let to = named().or_else(by_kind).or_else(|| target(word, before, view));
@@ -66,14 +71,16 @@ pub(super) fn links(
                 let column = width(&text[..start]);
                 links.push(Link {
                     to,
-                    line: at,
+                    line: index,
                     columns: column..column + width(word),
                     range: (start, start + word.len()),
                 });
             }
+
             before = word;
         }
     }
+
     links
 }
 
@@ -81,18 +88,21 @@ pub(super) fn links(
 pub(super) fn marked(line: &Line<'static>, link: &Link, cx: &Cx<'_>) -> Line<'static> {
     let style = cx.theme.style(Role::Selection);
     let mut spans = Vec::new();
-    let mut at = 0;
+    let mut start = 0;
+
     for span in &line.spans {
-        let end = at + span.content.len();
-        let cut = |offset: usize| offset.clamp(at, end) - at;
-        let (from, to) = (cut(link.range.0), cut(link.range.1));
-        for (part, is_link) in [(0..from, false), (from..to, true), (to..end - at, false)] {
+        let end = start + span.content.len();
+        let cut = |offset: usize| offset.clamp(start, end) - start;
+        let from = cut(link.range.0);
+        let to = cut(link.range.1);
+        for (part, is_link) in [(0..from, false), (from..to, true), (to..end - start, false)] {
             let Some(part) = span.content.get(part).filter(|part| !part.is_empty()) else { continue };
             let style = if is_link { span.style.patch(style) } else { span.style };
             spans.push(Span::styled(part.to_owned(), style));
         }
-        at = end;
+        start = end;
     }
+
     Line { spans, ..line.clone() }
 }
 
@@ -141,8 +151,12 @@ fn is_key(word: &str) -> bool {
 /// Returns the object of `kind` that `word` names, if it looks like a name.
 fn object(kind: Kind, word: &str, view: &View) -> Option<Subject> {
     if kind.is_namespaced() {
-        let (namespace, name) = word.split_once('/').filter(|_| is_key(word))?;
+        if !is_key(word) {
+            return None;
+        }
+        let (namespace, name) = word.split_once('/')?;
         let key = NamespacedName::new(namespace, name);
+
         let is_device_claim = || {
             view.device_claims
                 .iter()
@@ -154,6 +168,7 @@ fn object(kind: Kind, word: &str, view: &View) -> Option<Subject> {
         };
         return Some(Subject::Object(kind, key));
     }
+
     // The word after a kind is not always a name: `volume limits`, `the slice is`.
     let is_name =
         is_pod("x", word) && word.contains(['-', '.', '0', '1', '2', '3', '4', '5', '6', '7', '8', '9']);
@@ -170,12 +185,14 @@ fn target(word: &str, before: &str, view: &View) -> Option<Subject> {
         let is_known = view.history.iter().any(|line| line.number == number);
         return is_known.then_some(Subject::Attempt(number));
     }
+
     if let Some((namespace, name)) = word.split_once('/') {
         return is_pod(namespace, name).then(|| Subject::Pod(NamespacedName::new(namespace, name)));
     }
     if view.nodes.binary_search_by(|node| node.name().as_ref().cmp(word)).is_ok() {
         return Some(Subject::Node(Str::from(word)));
     }
+
     let has_run = |trace: &CycleTrace| {
         let filter = trace.filter.as_ref().is_some_and(|filter| filter.plugins.contains(&word));
         filter || trace.pre_filter.iter().flatten().any(|verdict| verdict.plugin == word)

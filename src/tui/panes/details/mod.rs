@@ -132,6 +132,7 @@ impl DetailsPane {
         if needs_diagnosis && !cx.focused && self.rendered.get().is_some() && cx.defers_diagnoses() {
             subject.clone_from(&self.last_subject);
         }
+
         if self.last_subject != subject {
             if self.last_subject.is_some()
                 && self.last_subject.as_ref().map(discriminant) != subject.as_ref().map(discriminant)
@@ -142,12 +143,14 @@ impl DetailsPane {
             self.link = None;
             self.last_subject.clone_from(&subject);
         }
+
         let Some(subject) = subject else {
             self.rendered = Prepared::default();
             return;
         };
+
         let page_key = PageKey {
-            pod: cx.pod.filter(|_| matches!(subject, Subject::Node(_))).cloned(),
+            pod: if matches!(subject, Subject::Node(_)) { cx.pod.cloned() } else { None },
             subject,
             mode: self.mode,
             width: usize::from(self.area.width.saturating_sub(2)).max(WIDTH_MIN),
@@ -165,10 +168,12 @@ impl DetailsPane {
                 RenderedPage::new(&page_key, &Cx { shown, pod: page_key.pod.as_ref(), ..*cx })
             })
         });
+
         if let Some(line) = self.rendered.get().and_then(|page| self.search.update(&page.lines, self.offset))
         {
             self.scroll_to(line);
         }
+
         // Keep the same link selected when the page is rebuilt.
         let same = self.links().iter().enumerate().filter(|(_, link)| Some(&link.to) == chosen.as_ref());
         self.link = self.link.and_then(|was| same.map(|(at, _)| at).min_by_key(|at| at.abs_diff(was)));
@@ -201,6 +206,7 @@ impl DetailsPane {
         let from =
             self.link.filter(|at| self.links().get(*at).is_some_and(|link| visible.contains(&link.line)));
         let is_below = |link: &Link| link.line >= visible.start;
+
         self.link = match (from, is_next) {
             (Some(at), true) => Some((at + 1).min(self.links().len().saturating_sub(1))),
             (Some(at), false) => Some(at.saturating_sub(1)),
@@ -210,6 +216,7 @@ impl DetailsPane {
                 last.or((!self.links().is_empty()).then_some(0))
             }
         };
+
         if let Some(link) = self.link.and_then(|at| self.links().get(at)) {
             self.offset = self.offset.min(link.line).max((link.line + 1).saturating_sub(height));
         }
@@ -239,23 +246,33 @@ impl Pane for DetailsPane {
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
+
         let mut spans = vec![Span::raw("details")];
         if let Some(PageKey { subject, pod, .. }) = self.rendered.query() {
             spans.push(Span::styled(format!(" {dot} "), muted));
             spans.push(text::span(subject.title(cx.glyphs), muted));
-            spans.extend(pod.as_ref().map(|pod| text::span(format!(" {dot} for {pod}"), muted)));
-            let cycle = cx.view.scheduler.cycle.as_ref().filter(|it| *subject == Subject::Attempt(it.number));
-            spans.extend(cycle.map(|trace| text::span(format!(" {dot} {}", trace.pod_key()), muted)));
+            if let Some(pod) = pod {
+                spans.push(text::span(format!(" {dot} for {pod}"), muted));
+            }
+            if let Some(trace) = &cx.view.scheduler.cycle
+                && *subject == Subject::Attempt(trace.number)
+            {
+                spans.push(text::span(format!(" {dot} {}", trace.pod_key()), muted));
+            }
         }
+
         match self.mode {
             Mode::Page => {}
             Mode::Rules => spans.push(Span::styled(format!(" {dot} spread and affinity"), muted)),
             Mode::Yaml => spans.push(Span::styled(format!(" {dot} YAML"), muted)),
         }
-        spans.extend(self.search.status().map(|status| Span::styled(format!(" {dot} {status}"), muted)));
+        if let Some(status) = self.search.status() {
+            spans.push(Span::styled(format!(" {dot} {status}"), muted));
+        }
         if self.pinned.is_some() {
             spans.push(Span::styled(format!(" {dot} pinned"), cx.theme.style(Role::Accent)));
         }
+
         Line::from(spans)
     }
 
@@ -270,6 +287,7 @@ impl Pane for DetailsPane {
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
         // Scrolling and links apply to the requested page, even if it has not been drawn yet.
         self.sync(if action.is_pane_action() { Freshness::SameQuery } else { Freshness::Any }, cx);
+
         let page = usize::from(self.area.height).saturating_sub(1).max(1);
         let last = self.last_offset();
         self.offset = match action {
@@ -316,6 +334,7 @@ impl Pane for DetailsPane {
             }
             _ => return Outcome::Ignored,
         };
+
         if !matches!(action, Action::NextMode | Action::ToggleFollow) {
             self.offset = self.offset.min(last);
         }
@@ -325,18 +344,23 @@ impl Pane for DetailsPane {
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         self.area = area.intersection(buf.area);
         self.sync(Freshness::Any, cx);
+
         if self.last_subject.is_none() {
             let why = "Nothing is selected: select a pod, a node or a cell to see its details.";
             frame::empty(self.area, buf, why, cx);
         }
-        let Some(rendered) = self.rendered.get().filter(|_| self.area.width > 2 && self.area.height > 0)
-        else {
+        let Some(rendered) = self.rendered.get() else { return };
+        if self.area.width <= 2 || self.area.height == 0 {
             return;
-        };
+        }
+
         let lines = &rendered.lines;
-        self.link = self.link.filter(|_| cx.focused);
+        if !cx.focused {
+            self.link = None;
+        }
         self.offset = self.offset.min(self.last_offset());
         let link = self.link.and_then(|at| self.links().get(at));
+
         for ((at, line), y) in lines.iter().enumerate().skip(self.offset).zip(self.area.y..self.area.bottom())
         {
             let marked = link.filter(|link| link.line == at).map(|link| marked(line, link, cx));
@@ -348,6 +372,7 @@ impl Pane for DetailsPane {
             }
             text::put_line(buf, self.area.x + 1, y, self.area.width.saturating_sub(2), line, cx.glyphs);
         }
+
         frame::scrollbar(self.area, buf, self.offset, lines.len(), cx);
     }
 

@@ -19,6 +19,7 @@ const N_LISTED: usize = 40;
 pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<'_>) {
     let word = explain::kind_label(kind);
     page.title(vec![(format!("{word} "), Role::Muted), (key.to_string(), Role::Strong)]);
+
     let inspected = inspection(&Inspect::Object(kind, key.clone()), cx);
     staleness_notice(page, inspected, cx);
     let store = match inspected.map(|inspected| &inspected.result) {
@@ -26,24 +27,28 @@ pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<
         Some(InspectResult::Unavailable(why)) => return page.text(why.clone(), Role::Muted),
         _ => return,
     };
+
     let Some(description) = explain::describe_object(store, kind, key) else { return };
     page.text(description.headline, Role::Text);
     page.heading(word);
     for (label, value) in description.fields {
         page.item(label, value);
     }
-    let mut last = "";
-    let mut n = 0;
+
+    let mut label = "";
+    let mut n_with_label = 0;
     for related in &description.related {
-        if related.label != last {
+        if related.label != label {
             page.heading(heading(related, &description.related));
-            (last, n) = (related.label, 0);
+            label = related.label;
+            n_with_label = 0;
         }
-        n += 1;
-        if n <= N_LISTED {
+
+        n_with_label += 1;
+        if n_with_label <= N_LISTED {
             line(page, related);
-        } else if n == N_LISTED + 1 {
-            let more = description.related.iter().filter(|other| other.label == last).count() - N_LISTED;
+        } else if n_with_label == N_LISTED + 1 {
+            let more = description.related.iter().filter(|other| other.label == label).count() - N_LISTED;
             page.text(format!("{more} more"), Role::Muted);
         }
     }
@@ -91,6 +96,7 @@ fn subject(kind: Kind, key: NamespacedName) -> Subject {
 
 pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
     page.title(vec![("profile ".to_owned(), Role::Muted), (name.to_string(), Role::Strong)]);
+
     let profiles = &cx.view.scheduler.profiles;
     let Some(profile) = profiles.get(name) else {
         let others: Vec<&str> = profiles.names().map(|name| &**name).collect();
@@ -106,6 +112,7 @@ pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
         }
         return;
     };
+
     page.text("Plugins by extension point, in call order. Score plugins show their weights.", Role::Muted);
     page.heading("plugins");
     points(page, &profile, cx);
@@ -137,6 +144,7 @@ pub(super) fn named_by(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
         }
         page.item(label, names.join(", "));
     };
+
     list("claims", Kind::PersistentVolumeClaim, pod.claim_names().map(Str::from).collect());
     let related = pod.spec.resource_claims.iter().filter_map(|claim| claim.resource_claim_name.as_deref());
     let generated = pod
@@ -148,10 +156,12 @@ pub(super) fn named_by(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
     list("group", Kind::PodGroup, pod.pod_group_name().cloned().into_iter().collect());
     let budgets = explain::matching_budgets(&cx.view.scheduler.pdbs, pod);
     list("budgets", Kind::PodDisruptionBudget, budgets.into_iter().map(|(name, _)| name).collect());
+
     if !pod.spec.priority_class_name.is_empty() {
         let class = pod.spec.priority_class_name.as_str();
         page.name(class, Subject::Object(Kind::PriorityClass, NamespacedName::cluster(class)));
     }
+
     let profile = &pod.spec.scheduler_name;
     page.item("profile", profile.to_string());
     page.name(profile.to_string(), Subject::Profile(profile.clone()));

@@ -27,21 +27,24 @@ fn find_node<'v>(view: &'v View, name: &str) -> Option<&'v NodeInfo> {
 
 pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    let (Some(info), Some(summary)) = (find_node(view, name), explain::node_summary(view, name)) else {
+    let Some((info, summary)) = find_node(view, name).zip(explain::node_summary(view, name)) else {
         page.text("Node not found.", Role::Muted);
         return;
     };
+
     page.text(summary.headline, Role::Text);
     for restriction in summary.restrictions {
         page.text(restriction, Role::Text);
     }
     blocked_pods::selected_pod(page, info, cx);
+
     page.heading("requested");
     for used in explain::resource_uses(info) {
         page.used(used);
     }
     free(page, info);
     blocked_pods::node(page, info, cx);
+
     let mut pods: Vec<&PodInfo> = info.pods().iter().map(AsRef::as_ref).collect();
     pods.sort_by_key(|pod| std::cmp::Reverse(pod.pod.priority()));
     page.heading(format!("pods {}, highest priority first", pods.len()));
@@ -52,11 +55,13 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
         let priority = names::priority(pod.pod.priority());
         page.text(format!("{}  prio {priority}, {requests}{terminating}", pod.pod.key()), Role::Text);
     }
+
     let Some(node) = info.node() else { return };
     page.heading("labels");
     for (key, value) in &node.metadata.labels {
         page.text(format!("{key}={value}"), Role::Text);
     }
+
     let conditions = &node.status.conditions;
     if !conditions.is_empty() {
         page.heading("conditions");
@@ -64,6 +69,7 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
             page.item(condition.type_.clone(), format!("{} {}", condition.status, condition.reason));
         }
     }
+
     let images = info.image_states();
     if !images.is_empty() {
         page.heading(format!("images {}", images.len()));
@@ -84,7 +90,8 @@ fn free(page: &mut Page, info: &NodeInfo) {
     page.item("free", free.join(", "));
     let (cpu, memory) = explain::stranded(info);
     if cpu > 0 || memory > 0 {
-        let (cpu, memory) = (explain::amount::cores(cpu), explain::amount::short("memory", memory));
+        let cpu = explain::amount::cores(cpu);
+        let memory = explain::amount::short("memory", memory);
         page.item("stranded", format!("cpu {cpu}, memory {memory}: free, but another resource is exhausted"));
     }
 }
@@ -110,6 +117,7 @@ pub(super) fn event(page: &mut Page, event: &ObjectEvent, cx: &Cx<'_>) {
 pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
     let view = &cx.view.scheduler;
     let mut page = Page::default();
+
     let pod = subject.pod().and_then(|key| explain::locate_pod(view, key));
     let node = subject.node().and_then(|name| find_node(view, name)).and_then(NodeInfo::node);
     let written = match (subject, pod, node) {
@@ -127,6 +135,7 @@ pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
         }
         (_, None, node) => node.map(|node| to_yaml(node.as_ref(), "Node", &[])),
     };
+
     match written {
         Some(Ok(text)) => page.code(&mask_urls(&text)),
         Some(Err(error)) => page.text(format!("Cannot serialize the object as YAML: {error}"), Role::Error),

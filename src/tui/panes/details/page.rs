@@ -224,8 +224,10 @@ impl PageDrawer<'_> {
         let percent = used.percent().map(|percent| format!("  {percent}%")).unwrap_or_default();
         let amounts = format!("{} of {}{percent}", short(used.requested), short(used.allocatable));
         let level = bar::level(used.requested, used.allocatable);
+
         let available = self.width.saturating_sub(self.label_width + 2);
         let bar_width = available.saturating_sub(22).clamp(6, 24);
+
         let label = text::left(&text::clean(&used.resource), self.label_width, self.cx.glyphs);
         let mut spans = vec![Span::styled(format!("{label}  "), self.style(Role::Label))];
         if available >= bar_width + 16 {
@@ -233,6 +235,7 @@ impl PageDrawer<'_> {
             spans.extend(bar::spans(bar_width, used.requested, used.allocatable, level, self.cx));
             spans.push(Span::raw("  "));
         }
+
         let style = match level {
             Role::BarHigh | Role::BarFull => self.style(level),
             _ => self.style(Role::Number),

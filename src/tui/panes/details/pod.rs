@@ -35,16 +35,19 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         input::evidence(page, pod, cx);
         return;
     }
+
     let Some(location) = explain::locate_pod(view, key) else {
         page.text(why_not_found(view, key), Role::Muted);
         events(page, key, cx);
         return;
     };
+
     let pod = location.pod();
     input::warnings(page, pod, cx);
     let mut has_chart = input::evidence(page, pod, cx);
+
     let is_blocked = cx.view.live.is_some() && view.nodes.is_empty() && !pod.is_assigned();
-    if let Some(why) = crate::input::why_unknown(cx.view, Kind::Node).filter(|_| is_blocked) {
+    if is_blocked && let Some(why) = crate::input::why_unknown(cx.view, Kind::Node) {
         page.text(format!("Not evaluated. {why}"), Role::Text);
     } else if let Some(description) = explain::describe_pod(view, key, predicted::current_decision(cx)) {
         let role = match location {
@@ -55,35 +58,46 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
             _ => Role::Text,
         };
         page.text(description.headline, role);
+
         // Show why the pod is pending before what would unblock it.
         let last = view.pod_logs.get(key).and_then(|log| log.attempts.back());
-        if let (PodLocation::Unschedulable(_), Some(attempt), false) = (location, last, has_chart) {
+        if !has_chart
+            && let PodLocation::Unschedulable(_) = location
+            && let Some(attempt) = last
+        {
             histogram(page, attempt);
             has_chart = true;
         }
         page.text(description.next, Role::Text);
     }
+
     // The chart and the last message already state the result of a failed cycle.
     let is_stated = has_chart && matches!(location, PodLocation::Unschedulable(_));
-    let cycle = view.cycle.as_ref().filter(|cycle| cycle.pod_key() == *key && !is_stated);
-    if let Some(cycle) = cycle {
+    if !is_stated
+        && let Some(cycle) = &view.cycle
+        && cycle.pod_key() == *key
+    {
         let verdict = explain::cycle_status_line(cycle, predicted::cycle_decision(cycle.number, cx));
         page.text(format!("Cycle {}: {verdict}.", cycle.number), Role::Text);
     }
+
     if let Some(message) = last_message(&location, pod, cx) {
         page.heading("last message");
         page.text(message, Role::Text);
     }
     input::agreeing_verdict(page, pod, cx);
+
     if let PodLocation::Binding(row) = location {
         binding(page, row, view);
     }
     group(page, pod, view);
+
     if matches!(location, PodLocation::Unschedulable(_) | PodLocation::Backoff(_) | PodLocation::Active(..)) {
         let key = open_key(cx);
         let fix = cx.key(Action::Fix);
         page.text(format!("{key} runs every plugin on every node; {fix} suggests fixes."), Role::Muted);
     }
+
     let log = view.pod_logs.get(key).map(AsRef::as_ref);
     if let Some(log) = log {
         if location.queue_row().is_some() {
@@ -94,6 +108,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     if let Some(row) = location.queue_row() {
         registered_events(page, view, row);
     }
+
     page.heading("pod");
     page.item("name", key.to_string());
     let class = match pod.spec.priority_class_name.as_str() {
@@ -101,6 +116,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         class => format!(" ({class})"),
     };
     page.item("priority", format!("{}{class}", pod.priority()));
+
     let info = info_of(view, pod);
     let requests = info.map(|info| explain::requests(info).join(", ")).unwrap_or_else(|| declared(pod, view));
     page.item("requests", if requests.is_empty() { String::from("nothing") } else { requests });
@@ -110,17 +126,20 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     if pod.spec.preemption_policy.as_deref() == Some("Never") {
         page.item("preemption", "never preempts");
     }
+
     if let Some(row) = location.queue_row() {
         page.item("attempts", row.attempts.to_string());
         page.item("in the queue", human_duration(view.now.saturating_since(row.since)));
         let label = if predicted::observes(cx) { "predicted node" } else { "nominated to" };
         page.item(label, row.nominated_node.as_deref().unwrap_or_default());
     }
+
     object::named_by(page, pod, cx);
     page.item("created", pod.metadata.creation_timestamp.map(Time::to_rfc3339).unwrap_or_default());
     if let Some(owner) = pod.metadata.controller() {
         page.item("owner", format!("{} {}", owner.kind, owner.name));
     }
+
     events(page, key, cx);
 }
 
@@ -209,10 +228,12 @@ fn since_last_attempt(page: &mut Page, log: &PodLog, view: &View) {
     if log.attempts.is_empty() && lines.is_empty() {
         return;
     }
+
     page.heading(if log.attempts.is_empty() { "since it was queued" } else { "since its last attempt" });
     if lines.is_empty() {
         page.text("No registered event has occurred.", Role::Muted);
     }
+
     lines.reverse();
     for line in lines {
         let role = if line.has_moved { Role::StatusSuccess } else { Role::Text };
@@ -222,6 +243,7 @@ fn since_last_attempt(page: &mut Page, log: &PodLog, view: &View) {
             page.note(format!("{plugin} {hint}: {reason}"), role);
         }
     }
+
     if log.n_older_moves > 0 {
         page.text(format!("Earlier events no longer kept: {}.", log.n_older_moves), Role::Muted);
     }
@@ -234,10 +256,12 @@ fn attempts(page: &mut Page, log: &PodLog, has_chart: bool, cx: &Cx<'_>) {
     if log.attempts.is_empty() && log.in_progress.is_none() {
         return;
     }
+
     page.heading("attempts and changes");
     if let Some(trigger) = &log.in_progress {
         page.item_in("now", format!("triggered by {}", explain::triggered_by(trigger)), Role::Accent);
     }
+
     for (index, attempt) in log.attempts.iter().enumerate().rev() {
         let before = index.checked_sub(1).and_then(|before| log.attempts.get(before));
         let description = explain::describe_attempt(attempt, before.map(AsRef::as_ref));
@@ -253,6 +277,7 @@ fn attempts(page: &mut Page, log: &PodLog, has_chart: bool, cx: &Cx<'_>) {
             ),
         ]);
         page.note(format!("by {}", description.trigger), Role::Muted);
+
         if !has_chart && index + 1 == log.attempts.len() {
             histogram(page, attempt);
         }
@@ -261,6 +286,7 @@ fn attempts(page: &mut Page, log: &PodLog, has_chart: bool, cx: &Cx<'_>) {
             page.note(format!("{} {}", cx.glyphs.next, difference.text), role);
         }
     }
+
     if log.n_older_attempts > 0 {
         page.text(format!("Older attempts no longer kept: {}.", log.n_older_attempts), Role::Muted);
     }

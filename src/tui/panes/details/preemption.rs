@@ -16,6 +16,7 @@ const N_REJECTED: usize = 40;
 
 pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx<'_>) {
     page.text(explain::preemption(evidence), Role::Text);
+
     if let Some(criterion) = evidence.criterion {
         page.heading("deciding criterion");
         for rule in explain::criterion_results(evidence) {
@@ -32,6 +33,7 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
             page.item_in("decided", criterion.as_str(), Role::Winner);
         }
     }
+
     if !evidence.candidates.is_empty() {
         page.heading(format!("candidates {}", evidence.candidates.len()));
         let (chosen, others): (Vec<_>, Vec<_>) =
@@ -41,6 +43,7 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
         }
         page.more(evidence.candidates.len(), N_CANDIDATES);
     }
+
     if !evidence.rejected.is_empty() {
         page.heading(format!("rejected nodes {}", evidence.rejected.len()));
         for (node, why) in evidence.rejected.iter().take(N_REJECTED) {
@@ -53,6 +56,7 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
 fn of_candidate(page: &mut Page, candidate: &Candidate, is_chosen: bool, cx: &Cx<'_>) {
     let role = if is_chosen { Role::Winner } else { Role::Text };
     page.item_in(candidate.node_name.to_string(), explain::victims(candidate), role);
+
     let Some(numbers) = explain::candidate_numbers(candidate) else { return };
     let started = numbers.started.map_or_else(|| String::from("unknown"), |at| at.to_rfc3339());
     page.note(
@@ -65,9 +69,11 @@ fn of_candidate(page: &mut Page, candidate: &Candidate, is_chosen: bool, cx: &Cx
         ),
         Role::Number,
     );
+
     if candidate.victims.tried.is_empty() {
         return page.note("An extender selected the victims; no details are available.", Role::Muted);
     }
+
     // Pods whose eviction would violate a PDB come first, then the highest-priority pods.
     let lines = explain::reprieves(candidate, &cx.view.scheduler.pdbs);
     for line in lines.iter().take(N_TRIED) {

@@ -52,9 +52,13 @@ impl Search {
     }
 
     pub(super) fn status(&self) -> Option<String> {
-        self.is_on().then(|| match self.at.filter(|_| !self.lines.is_empty()) {
-            Some(at) => format!("match {} of {}", at + 1, self.lines.len()),
-            None => "no match".to_owned(),
+        if !self.is_on() {
+            return None;
+        }
+
+        Some(match self.at {
+            Some(at) if !self.lines.is_empty() => format!("match {} of {}", at + 1, self.lines.len()),
+            _ => "no match".to_owned(),
         })
     }
 

@@ -20,13 +20,16 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
         (key.to_string(), Role::Strong),
         (String::from(", spread and affinity"), Role::Muted),
     ]);
+
     let Some(location) = explain::locate_pod(view, key) else {
         page.text(super::pod::why_not_found(view, key), Role::Muted);
         return page;
     };
+
     let pod = location.pod();
     let spreads = explain::spreads(view, pod);
     let affinities = explain::affinities(&view.nodes, &PodInfo::new(std::sync::Arc::clone(pod)));
+
     if spreads.is_empty() && affinities.is_empty() {
         page.text(
             "The pod has no topology spread constraints or pod affinity, and matches no running pod's anti-affinity. The profile's default spread constraints only affect the score.",
@@ -36,6 +39,7 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
     if location.is_on_node() {
         page.text("The pod is on a node and is counted there. For the next identical pod:", Role::Text);
     }
+
     for view in &spreads {
         spread(&mut page, view);
     }
@@ -51,6 +55,7 @@ fn spread(page: &mut Page, view: &SpreadView) {
     let selector = if view.selector.is_empty() { "no pod" } else { view.selector.as_str() };
     let itself = if view.counts_itself { "this pod matches" } else { "this pod does not match" };
     page.text(format!("Counts pods with {selector}; {itself}."), Role::Muted);
+
     if let Some(min) = view.too_few_domains {
         page.text(format!("Fewer domains than minDomains {min}: the global minimum is 0."), Role::Warning);
     }
@@ -60,6 +65,7 @@ fn spread(page: &mut Page, view: &SpreadView) {
             Role::Warning,
         );
     }
+
     let most = view.domains.iter().map(|row| row.n_pods).max().unwrap_or_default();
     let total = usize::try_from(most).unwrap_or_default().max(1);
     for row in view.domains.iter().take(N_DOMAINS) {
@@ -73,26 +79,24 @@ fn spread(page: &mut Page, view: &SpreadView) {
         page.count(usize::try_from(row.n_pods).unwrap_or_default(), total, description, role);
     }
     more(page, view.domains.len());
-    matching(
-        page,
-        &view.examples,
-        view.domains.iter().map(|row| usize::try_from(row.n_pods).unwrap_or_default()).sum(),
-    );
+
+    let n_pods = view.domains.iter().map(|row| usize::try_from(row.n_pods).unwrap_or_default()).sum();
+    matching(page, &view.examples, n_pods);
+
     let allowed: Vec<&str> =
         view.domains.iter().filter(|row| row.is_allowed).map(|row| row.name.as_ref()).collect();
     if view.is_hard {
-        page.text(
-            if allowed.is_empty() {
-                String::from("No domain allows the next pod.")
-            } else {
-                format!(
-                    "The next pod is allowed in {}, if a node there passes the other plugins.",
-                    explain::listed(&allowed, 8)
-                )
-            },
-            Role::Strong,
-        );
+        let verdict = if allowed.is_empty() {
+            String::from("No domain allows the next pod.")
+        } else {
+            format!(
+                "The next pod is allowed in {}, if a node there passes the other plugins.",
+                explain::listed(&allowed, 8)
+            )
+        };
+        page.text(verdict, Role::Strong);
     }
+
     if view.n_left_out > 0 {
         let why = if view.is_hard { "rejected, or not counted" } else { "not counted" };
         page.text(
@@ -115,12 +119,14 @@ fn affinity(page: &mut Page, view: &AffinityView) {
     if view.domains.is_empty() {
         page.text("No node has such a pod.", Role::Muted);
     }
+
     let total = view.domains.iter().map(|(_, n)| *n).max().unwrap_or(1);
     for (domain, n) in view.domains.iter().take(N_DOMAINS) {
         page.count(*n, total, domain.to_string(), Role::Text);
     }
     more(page, view.domains.len());
     matching(page, &view.examples, view.domains.iter().map(|(_, n)| n).sum());
+
     let domains: Vec<&str> = view.domains.iter().map(|(domain, _)| &**domain).collect();
     let verb = match view.kind {
         AffinityKind::Required => "is only allowed in",

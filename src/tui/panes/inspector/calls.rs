@@ -39,6 +39,7 @@ impl Panel for CallsPanel {
     fn body(&self, width: usize, _is_expanded: bool, cx: &Cx<'_>) -> Body {
         let key = cx.key_in(Action::StepInto, &[Context::Inspector]);
         let summarized = |summary: String| Body { summary, ..Body::default() };
+
         let body = match (call_log(cx), self.n_before) {
             (Some(log), Some(n_before)) => match CurrentCall::at(n_before, cx) {
                 Some(current) => calls(current, &key, width, cx),
@@ -54,11 +55,12 @@ impl Panel for CallsPanel {
                 summarized(why_unavailable(cx).map_or_else(|| format!("{key} steps in"), str::to_owned))
             }
         };
+
         Body { name: "Calls", ..body }
     }
 
     fn folded_rows(&self, width: usize, cx: &Cx<'_>) -> Vec<PanelRow> {
-        let log = call_log(cx).filter(|_| self.n_before.is_none());
+        let log = if self.n_before.is_none() { call_log(cx) } else { None };
         let phase = log.and_then(|log| log.phases.get(&pipeline::current(&log.trace, cx)));
         let calls = phase.into_iter().flat_map(|phase| &phase.calls);
         table(&COLUMNS, calls.map(|call| cells(call, false, width, cx)), width, cx).1
@@ -75,6 +77,7 @@ impl Panel for CallsPanel {
 
 fn overview(log: &CallLog, key: &str, cx: &Cx<'_>) -> Body {
     let current = Some(pipeline::current(&log.trace, cx)).filter(|phase| *phase != Phase::Pop);
+
     let mut rows = Vec::new();
     for (phase, calls) in &log.phases {
         let lines =
@@ -86,6 +89,7 @@ fn overview(log: &CallLog, key: &str, cx: &Cx<'_>) -> Body {
                 .changed(Some(*phase) == current)
         }));
     }
+
     let last = match current.and_then(|phase| log.phases.get(&phase)) {
         Some(calls) => format!(" {} {}", cx.glyphs.dot, counts(calls, cx)),
         None => String::new(),
@@ -128,11 +132,15 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
         }
         _ => return Vec::new(),
     };
+
     let mut lines = Vec::new();
     if skipped > 0 {
         lines.push(format!("no {method} for {} that returned Skip at {earlier}", counted(skipped, "plugin")));
     }
-    if let Some(filter) = trace.filter.as_ref().filter(|_| phase == Phase::Filter) {
+
+    if phase == Phase::Filter
+        && let Some(filter) = &trace.filter
+    {
         let n_called = calls.listed_nodes.len() + calls.omitted_nodes.len();
         let n_saved = filter.verdicts.len().saturating_sub(n_called);
         let why = match &filter.nominated_node {
@@ -148,7 +156,10 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
             }
             None => "the search ended before them".to_owned(),
         };
-        lines.extend((n_saved > 0).then(|| format!("no Filter on {}: {why}", counted(n_saved, "node"))));
+        if n_saved > 0 {
+            lines.push(format!("no Filter on {}: {why}", counted(n_saved, "node")));
+        }
+
         if filter.node_hint.is_some() {
             lines.push("the previous pod's node is full, so its ranking gives a hint".to_owned());
         } else if filter
@@ -158,6 +169,7 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
             lines.push("one more node than needed ends the search, and is not counted".to_owned());
         }
     }
+
     lines
 }
 
@@ -182,17 +194,24 @@ fn calls(current: CurrentCall<'_>, key: &str, width: usize, cx: &Cx<'_>) -> Body
         Some(plugin) => line.of(Subject::Plugin { plugin: plugin.into(), phase }),
         None => line,
     };
+
     let mut notes = Vec::new();
     if lines.last().is_some_and(|row| row.line.to_string().contains(cx.glyphs.ellipsis)) {
         notes.extend(text::wrap(&result(call, cx).0, width));
     }
-    notes.extend(purpose(call, phase).into_iter().flat_map(|purpose| text::wrap(purpose, width)));
+    if let Some(purpose) = purpose(call, phase) {
+        notes.extend(text::wrap(purpose, width));
+    }
     if let Some(calls) = log.phases.get(&phase).filter(|calls| !calls.omitted_nodes.is_empty()) {
         let omitted = counted(calls.omitted_nodes.len(), "more node");
         notes.push(format!("Calls on {omitted} are not listed. In all: {}", counts(calls, cx)));
     }
-    let (back, out) = (cx.key(Action::BackPhase), cx.key(Action::StepPhase));
-    let (when, number, dot) = (label(phase), index + 1, cx.glyphs.dot);
+
+    let back = cx.key(Action::BackPhase);
+    let out = cx.key(Action::StepPhase);
+    let when = label(phase);
+    let number = index + 1;
+    let dot = cx.glyphs.dot;
     Body {
         summary: format!("{when}, call {number} of {} {dot} {key} next, {back} back, {out} out", all.len()),
         heading: vec![heading],
@@ -216,6 +235,7 @@ fn cells(call: &PluginCall, is_current: bool, width: usize, cx: &Cx<'_>) -> Vec<
         (None, _) => Cell::default(),
     };
     let (result, role) = result(call, cx);
+
     vec![
         text(if is_current { cx.glyphs.next } else { "" }, Role::Accent),
         text(call.node_name().map_or("", |name| &**name), Role::Name),
@@ -228,6 +248,7 @@ fn cells(call: &PluginCall, is_current: bool, width: usize, cx: &Cx<'_>) -> Vec<
 fn result(call: &PluginCall, cx: &Cx<'_>) -> (String, Role) {
     let coded = |code: Code, text: String| (format!("{} {text}", cx.glyphs.code(code)), code_role(code));
     let priority = call.other_pod.as_ref().map_or(0, |pod| pod.priority());
+
     match (&call.result, call.method) {
         (CallResult::Nothing, Method::Reprieve) => {
             coded(Code::Success, format!("stays (priority {priority})"))
@@ -304,6 +325,7 @@ fn first_of(mut items: impl Iterator<Item = String>) -> String {
 fn purpose(call: &PluginCall, phase: Phase) -> Option<&'static str> {
     let is_skip = matches!(&call.result, CallResult::Status(status) if status.is_skip());
     let is_failure = matches!(&call.result, CallResult::Status(status) if !status.is_success());
+
     Some(match (call.method, call.pass) {
         (Method::PreFilter, _) if is_skip => "Skip: this plugin's Filter, AddPod and RemovePod do not run.",
         (Method::PreScore, _) if is_skip => "Skip: this plugin's Score does not run.",

@@ -59,16 +59,20 @@ impl Described {
         if self.trace.as_ptr() == Arc::as_ptr(trace) && self.call == call {
             return;
         }
+
         let last_on_original = current.and_then(|it| it.so_far().rfind(|call| !call.is_on_copy()));
         let original = last_on_original.map_or(&trace.cycle_state, |call| &call.state);
         let calls = || current.into_iter().flat_map(CurrentCall::so_far);
         let on_copy = current.map(|it| it.call).filter(|call| call.is_on_copy());
         let last_clone = calls().rfind(|call| call.method == Method::Clone).map(|call| &call.result);
+
         let describe = |entry: StateEntry<'_>| {
-            let (id, plugin) = (entry.id(), entry.plugin());
+            let id = entry.id();
+            let plugin = entry.plugin();
             let is_copied = matches!(last_clone, Some(CallResult::Copied(all)) if all.contains(&plugin));
             let mut copies = on_copy.iter().flat_map(|call| call.state.entries());
             let copy = copies.find(|copy| is_copied && copy.id() == id).map(|copy| trace.describe(&copy));
+
             let has_stored = |position: usize| {
                 let node = trace.nodes().get(position).map(|node| node.name());
                 calls().any(|call| call.node_name() == node && call.written.contains(&id))
@@ -79,11 +83,13 @@ impl Described {
             };
             Entry { id, plugin, original, copy }
         };
+
         // Where only a few rows fit, they are the newest, and not those of plugins that have nothing to do.
         let mut entries: Vec<Entry> = original.entries().map(describe).collect();
         entries.retain(|entry| !entry.original.is_schedscope_only());
         entries.reverse();
         entries.sort_by_key(|entry| trace.cycle_state.skip_filter_plugins.contains(entry.plugin));
+
         *self = Self { trace: Arc::downgrade(trace), call, entries };
     }
 }
@@ -104,12 +110,15 @@ impl Panel for CycleStatePanel {
         if current.is_some_and(|it| it.phase == Phase::Pop) {
             return Body { summary: "none while the pod is in the queue".to_owned(), ..body };
         }
+
         let mut described = self.described.borrow_mut();
         described.update(trace, current);
         let entries = &described.entries;
+
         let log = call_log(cx);
         let counts =
             log.map(|log| current.map_or_else(|| log.counts(), |it| log.counts_until(it.phase, it.index)));
+
         let has_copy = current.is_some_and(|it| it.call.is_on_copy());
         let columns = match (has_copy, &counts) {
             (true, _) => &COLUMNS_OF_COPY[..],
@@ -120,6 +129,7 @@ impl Panel for CycleStatePanel {
         let of_plugins = entries.iter().map(|it| cells(it, &counts, has_copy, cx));
         let (heading, mut lines) = table(columns, of_plugins.chain([initial_cells(has_copy, cx)]), width, cx);
         let initial = lines.pop().map(|line| line.changed(trace.phase == Phase::Pop));
+
         let last_phase = log.and_then(|log| log.phases.get(&trace.phase));
         let mut rows = Vec::new();
         for (entry, line) in entries.iter().zip(lines) {
@@ -131,12 +141,14 @@ impl Panel for CycleStatePanel {
             let phase = if is_for_score { Phase::PreScore } else { Phase::PreFilter };
             let subject = Subject::Plugin { plugin: entry.plugin.into(), phase };
             rows.push(line.of(subject.clone()).changed(is_written));
+
             if is_expanded || current.is_some() && (is_written || is_read || entry.copy.is_some()) {
                 let contents = contents(entry, current.is_some() && !is_expanded, cx);
                 rows.extend(contents.into_iter().map(|row| row.of(subject.clone())));
             }
         }
         rows.extend(initial);
+
         let notes = skips(trace, current, width, cx);
         Body { summary: summary(trace, entries, current), heading: vec![heading], rows, notes, ..body }
     }
@@ -197,11 +209,13 @@ fn contents(entry: &Entry, is_brief: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
     let shown = entry.copy.as_ref().unwrap_or(&entry.original);
     let rows = &shown.rows;
     let mut originals: BTreeMap<Vec<&str>, &StateRow> =
-        entry.original.paths().filter(|_| entry.copy.is_some()).collect();
+        if entry.copy.is_some() { entry.original.paths().collect() } else { BTreeMap::new() };
+
     let label_of = |row: &StateRow| format!("{}{}", "  ".repeat(row.depth + 1), text::clean(&row.label));
     let label_width =
         rows.iter().map(|row| text::width(&label_of(row))).max().unwrap_or(0).min(LABEL_WIDTH_MAX);
     let highest = rows.iter().filter_map(|row| row.count).max().unwrap_or(0);
+
     let mut changes = Vec::new();
     let mut lines = Vec::new();
     let mut add_change = |path: &[&str], before: Option<&StateRow>, after: Option<&StateRow>| {
@@ -210,11 +224,13 @@ fn contents(entry: &Entry, is_brief: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
         let values = span(format!("{before} {} {after}", cx.glyphs.arrow), Role::Accent, cx);
         changes.push(PanelRow::new(vec![label, values]));
     };
+
     for (path, row) in shown.paths() {
         let original = originals.remove(&path);
         if entry.copy.is_some() && original != Some(row) {
             add_change(&path, original, Some(row));
         }
+
         let label = label_of(row);
         let padding = " ".repeat(label_width.saturating_sub(text::width(&label)) + 2);
         let mut spans = vec![span(label + &padding, Role::Label, cx)];
@@ -225,7 +241,10 @@ fn contents(entry: &Entry, is_brief: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
         spans.push(span(value_of(row), Role::Text, cx));
         lines.push(PanelRow::new(Line::from(spans)));
     }
-    originals.iter().for_each(|(path, row)| add_change(path, Some(*row), None));
+    for (path, row) in &originals {
+        add_change(path, Some(*row), None);
+    }
+
     let is_empty = rows.iter().all(|row| row.value == "none");
     if !is_empty && (!is_brief || entry.copy.is_none()) {
         changes.append(&mut lines);
@@ -239,6 +258,7 @@ fn skips(trace: &CycleTrace, current: Option<CurrentCall<'_>>, width: usize, cx:
         ("SkipFilterPlugins  ", Phase::PreFilter, Method::PreFilter),
         ("SkipScorePlugins   ", Phase::PreScore, Method::PreScore),
     ];
+
     let line = |(label, phase, method): (&str, Phase, Method)| {
         let is_skip = |result: &CallResult| matches!(result, CallResult::Status(status) if status.is_skip());
         let plugins: Vec<&str> = match current {
@@ -250,11 +270,16 @@ fn skips(trace: &CycleTrace, current: Option<CurrentCall<'_>>, width: usize, cx:
                 trace.verdicts(phase).iter().filter(|it| it.status.is_skip()).map(|it| it.plugin).collect()
             }
         };
+        if plugins.is_empty() {
+            return None;
+        }
+
         let is_changed =
             current.map_or(trace.phase == phase, |it| it.call.method == method && is_skip(&it.call.result));
         let names = names::plugins(&plugins, width.saturating_sub(label.len()));
         let spans = vec![span(label, Role::Label, cx), span(names, Role::Muted, cx)];
-        (!plugins.is_empty()).then(|| PanelRow::new(spans).changed(is_changed))
+        Some(PanelRow::new(spans).changed(is_changed))
     };
+
     sets.into_iter().filter_map(line).collect()
 }

@@ -45,6 +45,7 @@ impl Panel for FrameworkPanel {
         columns.extend(points.iter().map(|(point, short)| {
             GridColumn::right(if width >= FULL_NAMES_FROM { point.as_str() } else { short })
         }));
+
         let cells = |plugin: &PluginInstance| {
             let source = match plugin.enabled_by {
                 EnabledBy::Default => "default",
@@ -59,12 +60,14 @@ impl Panel for FrameworkPanel {
                 .collect()
         };
         let (heading, lines) = table(&columns, profile.instances.iter().map(cells), width, cx);
+
         let row = |(line, plugin): (PanelRow, &PluginInstance)| {
             let mut phases = Phase::ALL.into_iter();
             let phase =
                 phases.find(|phase| plugin.implemented.iter().any(|it| it.as_str() == phase.as_str()));
             line.of(Subject::Plugin { plugin: plugin.name.into(), phase: phase.unwrap_or(Phase::Pop) })
         };
+
         let legend = "Numbers are the call order; +: listed at the point; off: disabled there";
         let mut notes = vec![span(legend, Role::Muted, cx).into()];
         if !profile.disabled_defaults.is_empty() {
@@ -75,11 +78,11 @@ impl Panel for FrameworkPanel {
             notes.extend(names.chunks(5).map(|names| Line::from(span(names.join(", "), Role::Muted, cx))));
         }
         notes.push(labeled("latency", latency(cx), cx));
+
         // Only a live scheduler has a startup to report.
-        notes.insert(
-            if cx.view.live.is_some() { 0 } else { notes.len() },
-            startup(cx.view.live.as_deref(), cx),
-        );
+        let startup_index = if cx.view.live.is_some() { 0 } else { notes.len() };
+        notes.insert(startup_index, startup(cx.view.live.as_deref(), cx));
+
         let instances = counted(profile.instances.len(), "instance");
         Body {
             name: "Framework",
@@ -91,9 +94,8 @@ impl Panel for FrameworkPanel {
     }
 
     fn details(&self, subject: &Subject, cx: &Cx<'_>) -> Vec<Line<'static>> {
-        let (Subject::Plugin { plugin, .. }, Some(profile)) = (subject, profile(cx)) else {
-            return Vec::new();
-        };
+        let Subject::Plugin { plugin, .. } = subject else { return Vec::new() };
+        let Some(profile) = profile(cx) else { return Vec::new() };
         let mut lines =
             vec![labeled("  factory", "made one instance; its Handle has the snapshot and nominator", cx)];
         for (point, plugins) in &profile.points {
@@ -143,9 +145,11 @@ fn startup(live: Option<&LiveView>, cx: &Cx<'_>) -> Line<'static> {
     let Some(live) = live else {
         return labeled("startup", "informer sync, handler sync, leader election: only when live", cx);
     };
+
     let is_listing =
         |state: &InformerState| matches!(state, InformerState::Starting | InformerState::Listing);
     let n_listed = live.informers.iter().filter(|row| !is_listing(&row.state)).count();
+
     let election = match &live.control.leadership {
         Leadership::None | Leadership::Disarmed(_) => "no election while observing",
         Leadership::Waiting { .. } => "waiting for the Lease",
@@ -156,8 +160,10 @@ fn startup(live: Option<&LiveView>, cx: &Cx<'_>) -> Line<'static> {
         Leadership::Vacant => "not taking over while paused",
         Leadership::Refused { .. } => "another scheduler runs",
     };
+
     let handlers = if live.has_started { "handlers synced" } else { "handlers wait" };
-    let (n_informers, arrow) = (live.informers.len(), cx.glyphs.arrow);
+    let n_informers = live.informers.len();
+    let arrow = cx.glyphs.arrow;
     labeled(
         "startup",
         format!("informers {n_listed}/{n_informers} {arrow} {handlers} {arrow} {election}"),

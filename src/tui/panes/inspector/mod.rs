@@ -81,6 +81,7 @@ impl Default for InspectorPane {
             Box::new(framework::FrameworkPanel),
         ];
         let slot = |panel| Slot { panel, cursor: Cursor::default(), has_moved: false };
+
         Self {
             slots: panels.into_iter().map(slot).collect(),
             focus: 0,
@@ -102,7 +103,7 @@ impl InspectorPane {
         Self {
             focus: index.unwrap_or(0),
             is_chosen: index.is_some(),
-            question: index.filter(|_| !evidence.is_empty()).map(|index| (index, evidence)),
+            question: if evidence.is_empty() { None } else { index.map(|index| (index, evidence)) },
             ..Self::default()
         }
     }
@@ -121,11 +122,13 @@ impl InspectorPane {
         let is_expanded =
             self.is_chosen && index == self.focus || self.find.is_on() || self.area.height >= EXPANDED_FROM;
         let mut body = self.slots[index].panel.body(self.width().into(), is_expanded, cx);
+
         if self.question.as_ref().is_some_and(|(panel, _)| *panel == index) {
             let folded = self.slots[index].panel.folded_rows(self.width().into(), cx);
             body.rows.extend(folded.into_iter().filter(|row| self.is_evidence(&row.line)));
             body.notes.sort_by_key(|note| !self.is_evidence(&note.line));
         }
+
         if self.find.is_on() {
             for rows in [&mut body.rows, &mut body.notes] {
                 rows.retain(|row| self.find.matches([row.line.to_string().trim()]));
@@ -135,6 +138,7 @@ impl InspectorPane {
                 body.heading.clear();
             }
         }
+
         body
     }
 
@@ -156,8 +160,9 @@ impl InspectorPane {
     /// Brings a panel's cursor up to date with its rows. Without the focus, it goes to the first changed row.
     fn sync(&mut self, index: usize, rows: &[PanelRow]) {
         let follows = index != self.focus && !self.slots[index].has_moved;
-        let changed = rows.iter().position(|row| row.is_changed).filter(|_| follows);
+        let changed = if follows { rows.iter().position(|row| row.is_changed) } else { None };
         let row = changed.or_else(|| self.selected_row(index, rows)).unwrap_or(0);
+
         let cursor = &mut self.slots[index].cursor;
         cursor.sync(rows.len(), |row| row);
         cursor.select(row, |row| row);
@@ -210,6 +215,7 @@ impl InspectorPane {
         if self.question.is_some() && !self.find.is_on() {
             return (0..needs.len()).map(|index| if index == self.focus { total } else { 0 }).collect();
         }
+
         let demands = |lines: &dyn Fn(usize, u16) -> u16| -> Vec<Demand> {
             let demand = |(index, need): (usize, &usize)| Demand {
                 lines: lines(index, text::length(*need)),
@@ -218,16 +224,19 @@ impl InspectorPane {
             needs.iter().enumerate().map(demand).collect()
         };
         let is_primary = |index: usize| self.find.is_on() || self.slots[index].panel.is_primary();
+
         if total < SHARED_FROM {
             // One panel after the other, from the focus on.
             let mut heights = vec![0; needs.len()];
             let others = (0..needs.len()).filter(|index| *index != self.focus && is_primary(*index));
             for index in [self.focus].into_iter().chain(others) {
-                let (need, free) = (text::length(needs[index]), total - heights.iter().sum::<u16>());
+                let need = text::length(needs[index]);
+                let free = total - heights.iter().sum::<u16>();
                 heights[index] = if need > free && free <= 2 { free.min(1) } else { need.min(free) };
             }
             return heights;
         }
+
         let first = demands(&|index, need| match (index == self.focus, is_primary(index)) {
             (true, _) => need,
             (false, true) if self.is_chosen => 1,
@@ -237,6 +246,7 @@ impl InspectorPane {
         let mut heights = share(total, &first);
         grow(&mut heights, total, &demands(&|_, _| 1));
         grow(&mut heights, total, &demands(&|index, need| if is_primary(index) { need } else { 1 }));
+
         // A secondary panel is of no use in part.
         for (index, need) in needs.iter().enumerate() {
             let missing = text::length(*need).saturating_sub(heights[index]);
@@ -259,28 +269,34 @@ impl InspectorPane {
         let lengths = [(body.heading.len(), 3), (body.rows.len() + details.len(), 3), (body.notes.len(), 1)];
         let demands = lengths.map(|(len, weight)| Demand { lines: text::length(len), weight });
         let heights: Vec<usize> = share(area.height - 1, &demands).into_iter().map(usize::from).collect();
+        let heading_height = heights[0];
+        let rows_height = heights[1];
+        let notes_height = heights[2];
         let details =
-            &details[..details.len().min(heights[1].saturating_sub(body.rows.len().min(ROWS_KEPT)))];
+            &details[..details.len().min(rows_height.saturating_sub(body.rows.len().min(ROWS_KEPT)))];
+
         let Slot { cursor, has_moved, .. } = &mut self.slots[index];
-        cursor.set_height(heights[1] - details.len());
-        if let Some(row) = cursor.index().filter(|_| !*has_moved) {
+        cursor.set_height(rows_height - details.len());
+        if !*has_moved && let Some(row) = cursor.index() {
             // The rows above are its context, so scroll no further than this height requires.
             cursor.select(0, |row| row);
             cursor.select(row, |row| row);
         }
-        let selected = cursor.index().filter(|_| index == self.focus);
+        let selected = if index == self.focus { cursor.index() } else { None };
 
         let mut lines: Vec<(&PanelRow, Option<usize>)> = Vec::new();
         // The last line of a heading names the columns of the rows, so it is the last to be omitted.
-        let n_last = heights[0].min(heights[1]).min(1);
+        let n_last = heading_height.min(rows_height).min(1);
         let heading =
-            body.heading[..heights[0] - n_last].iter().chain(body.heading.iter().rev().take(n_last));
+            body.heading[..heading_height - n_last].iter().chain(body.heading.iter().rev().take(n_last));
         lines.extend(heading.map(|line| (line, None)));
-        for row in cursor.visible().take(heights[1]) {
+        for row in cursor.visible().take(rows_height) {
             lines.push((&body.rows[row], Some(row)));
-            lines.extend(details.iter().filter(|_| Some(row) == selected).map(|line| (line, None)));
+            if Some(row) == selected {
+                lines.extend(details.iter().map(|line| (line, None)));
+            }
         }
-        lines.extend(body.notes[..heights[2]].iter().map(|line| (line, None)));
+        lines.extend(body.notes[..notes_height].iter().map(|line| (line, None)));
 
         let n_hidden = lengths.iter().map(|(len, _)| len).sum::<usize>().saturating_sub(lines.len());
         target.title(body, index == self.focus, n_hidden, area);
@@ -362,6 +378,7 @@ impl Pane for InspectorPane {
         if stepped != Outcome::Ignored {
             return stepped;
         }
+
         match action {
             Action::NextMode | Action::ScrollRight => self.choose(self.focus + 1),
             Action::ScrollLeft => self.choose(self.focus + self.slots.len() - 1),
@@ -377,6 +394,7 @@ impl Pane for InspectorPane {
                 return Outcome::changed_if(is_handled);
             }
         }
+
         Outcome::Changed
     }
 
@@ -387,6 +405,7 @@ impl Pane for InspectorPane {
         if self.area.is_empty() {
             return;
         }
+
         let area = self.area;
         let mut target = Target { buf, cx };
         let entered =
@@ -395,15 +414,20 @@ impl Pane for InspectorPane {
         target.row(&PanelRow::new(phases), false, Rect { height: 1, ..area });
 
         let bodies: Vec<Body> = (0..self.slots.len()).map(|index| self.body(index, cx)).collect();
-        bodies.iter().enumerate().for_each(|(index, body)| self.sync(index, &body.rows));
-        let subject = self.selected(cx).filter(|_| self.is_chosen);
+        for (index, body) in bodies.iter().enumerate() {
+            self.sync(index, &body.rows);
+        }
+
+        let subject = if self.is_chosen { self.selected(cx) } else { None };
         let details = subject.map(|subject| self.slots[self.focus].panel.details(&subject, cx));
         let details: Vec<PanelRow> = details.into_iter().flatten().map(PanelRow::new).collect();
         let focus = self.focus;
         let details_of = |index: usize| if index == focus { &details[..] } else { &[] };
+
         let needs =
             bodies.iter().enumerate().map(|(index, body)| 1 + body.height() + details_of(index).len());
         let heights = self.heights(area.height - 1, &needs.collect::<Vec<_>>());
+
         let mut y = area.y + 1;
         for (index, height) in heights.into_iter().enumerate().filter(|(_, height)| *height > 0) {
             self.draw_panel(

@@ -37,17 +37,20 @@ impl Panel for NodesPanel {
     fn body(&self, width: usize, is_expanded: bool, cx: &Cx<'_>) -> Body {
         let Some(internals) = &cx.view.internals else { return Body::waiting(NAME) };
         let stores = &internals.nodes;
+
         let mut names: Vec<&Str> = stores.recent().collect();
         let is_complete = names.len() >= stores.n_cached();
         // If only a few rows fit, they are those that changed last.
         if is_complete && (is_expanded || names.len() <= N_ALWAYS_SORTED) {
             names.sort_unstable();
         }
+
         let nodes: Vec<NodeVersions<'_>> = names.iter().map(|name| stores.get(name)).collect();
         let (heading, lines) = table(&COLUMNS, nodes.iter().map(|node| cells(node, stores, cx)), width, cx);
         let row = |(line, node): (PanelRow, &NodeVersions<'_>)| {
             line.of(Subject::Node(node.name.clone())).changed(is_changed(node, internals))
         };
+
         let mut notes = assume_cache(cx);
         if !is_complete {
             let text = format!(
@@ -57,6 +60,7 @@ impl Panel for NodesPanel {
             );
             notes.push(PanelRow::new(span(text, Role::Muted, cx)));
         }
+
         let events = internals.watch_events.iter().rev().take(if is_expanded { usize::MAX } else { 1 });
         notes.extend(events.map(|event| {
             let row = PanelRow::new(labeled("watch", describe_event(event, cx), cx));
@@ -64,6 +68,7 @@ impl Panel for NodesPanel {
                 event.number > internals.step_start.n_watch_events && cx.view.scheduler.cycle.is_some(),
             )
         }));
+
         if is_expanded && internals.n_pending_effects > 0 {
             let calls = format!("{} without a response", counted(internals.n_pending_effects, "call"));
             notes.push(PanelRow::new(labeled("API", calls, cx)));
@@ -72,6 +77,7 @@ impl Panel for NodesPanel {
             let text = "API SERVER omits Succeeded and Failed pods, as the scheduler's watch does.";
             notes.push(PanelRow::new(span(text, Role::Muted, cx)));
         }
+
         Body {
             name: NAME,
             summary: summary(stores),
@@ -82,21 +88,29 @@ impl Panel for NodesPanel {
     }
 
     fn details(&self, subject: &Subject, cx: &Cx<'_>) -> Vec<Line<'static>> {
-        let (Some(name), Some(internals)) = (subject.node(), &cx.view.internals) else { return Vec::new() };
+        let Some(name) = subject.node() else { return Vec::new() };
+        let Some(internals) = &cx.view.internals else { return Vec::new() };
+
         let node = internals.nodes.get(name);
         let (info, store) = match (node.snapshot, node.cached) {
             (Some(info), _) => (info, "in the snapshot, as plugins receive it"),
             (None, Some(info)) => (info, "in the cache; plugins receive it after the next Pop"),
             (None, None) => return Vec::new(),
         };
-        let assumed = node.assumed.iter().map(ToString::to_string).collect();
-        let assumed = (!node.assumed.is_empty()).then(|| ("Assumed in cache", list(assumed)));
+
         let (empty, filled): (Vec<_>, Vec<_>) =
             node_info(info).into_iter().partition(|(_, it)| it.is_empty());
-        let empty: Vec<&str> = empty.into_iter().map(|(label, _)| label).collect();
-        let empty = (!empty.is_empty()).then(|| ("Empty", empty.join(", ")));
-        let fields = [("NodeInfo", store.to_owned())].into_iter().chain(filled).chain(assumed).chain(empty);
-        fields.map(|(label, value)| labeled(&format!("  {label:<16}"), value, cx)).collect()
+        let mut fields = vec![("NodeInfo", store.to_owned())];
+        fields.extend(filled);
+        if !node.assumed.is_empty() {
+            fields.push(("Assumed in cache", list(node.assumed.iter().map(ToString::to_string).collect())));
+        }
+        if !empty.is_empty() {
+            let labels: Vec<&str> = empty.into_iter().map(|(label, _)| label).collect();
+            fields.push(("Empty", labels.join(", ")));
+        }
+
+        fields.into_iter().map(|(label, value)| labeled(&format!("  {label:<16}"), value, cx)).collect()
     }
 }
 
@@ -133,6 +147,7 @@ fn is_changed(node: &NodeVersions<'_>, internals: &Internals) -> bool {
 
 fn cells(node: &NodeVersions<'_>, stores: &NodeStores, cx: &Cx<'_>) -> Vec<Cell> {
     let text = |text: &str, role| cell(text, cx.theme.style(role));
+
     let version = |info: Option<&NodeInfo>, n_assumed: usize| {
         let Some(info) = info else {
             return [text("absent", Role::Warning), Cell::default(), Cell::default()];
@@ -143,10 +158,10 @@ fn cells(node: &NodeVersions<'_>, stores: &NodeStores, cx: &Cx<'_>) -> Vec<Cell>
             0 => text(&pods, Role::Text),
             n => text(&format!("{pods} ({n} assumed)"), Role::Accent),
         };
-        let generation =
-            Some(info.generation()).filter(|it| *it > 0).map_or("?".to_owned(), |it| it.to_string());
+        let generation = if info.generation() > 0 { info.generation().to_string() } else { "?".to_owned() };
         [pods, text(&amount::cores(info.requested().milli_cpu), Role::Number), text(&generation, Role::Muted)]
     };
+
     let reported = match node.n_reported_pods {
         Some(n) => text(&counted(n, "pod"), Role::Text),
         None => text("absent", Role::Warning),
@@ -157,6 +172,7 @@ fn cells(node: &NodeVersions<'_>, stores: &NodeStores, cx: &Cx<'_>) -> Vec<Cell>
         (None, None) if stores.snapshot().generation() > 0 => text("Filter cannot see it", Role::Warning),
         (None, _) => Cell::default(),
     };
+
     let cached = version(node.cached.map(AsRef::as_ref), node.assumed.len());
     let snapshot = version(node.snapshot.map(AsRef::as_ref), 0);
     [text(node.name, Role::Name), reported]
@@ -175,6 +191,7 @@ fn node_info(info: &NodeInfo) -> [(&'static str, String); 6] {
             uses.iter().map(|it| format!("{} {}", it.resource, amount::exact(&it.resource, of(it))));
         amounts.collect::<Vec<_>>().join(", ")
     };
+
     let non_zero = info.non_zero_requested();
     let ports = info.used_ports().iter().map(|it| format!("{}:{}/{}", it.ip, it.port, it.protocol));
     let images = info.image_states().iter();
@@ -185,6 +202,7 @@ fn node_info(info: &NodeInfo) -> [(&'static str, String); 6] {
         amount::cpu(non_zero.milli_cpu),
         amount::bytes(non_zero.memory)
     );
+
     [
         ("Pods", list(info.pods().iter().map(|it| it.pod.key().to_string()).collect())),
         ("Requested", requested),
@@ -201,7 +219,8 @@ fn list(items: Vec<String>) -> String {
 
 /// Names a watch event, and the structures that its handlers updated.
 fn describe_event(event: &HandledEvent, cx: &Cx<'_>) -> String {
-    let (before, after) = (event.queue_before, event.queue_after);
+    let before = event.queue_before;
+    let after = event.queue_after;
     let queues = QueueName::ALL.map(QueueName::label);
     let sizes = queues.into_iter().zip(before.pods.into_iter().zip(after.pods));
     let sizes = sizes.chain([("in-flight events", (before.in_flight_events, after.in_flight_events))]);
@@ -211,12 +230,14 @@ fn describe_event(event: &HandledEvent, cx: &Cx<'_>) -> String {
             format!("{name} {}{}", if after > before { '+' } else { '-' }, after.abs_diff(before))
         })
         .collect();
+
     if updates.is_empty() && event.is_queued_pod {
         updates.push("its entry in the queue".to_owned());
     }
     if let Some(generation) = event.generation {
         updates.insert(0, format!("cache gen {generation}"));
     }
+
     let updates = if updates.is_empty() { "neither cache nor queue".to_owned() } else { updates.join(", ") };
     format!("{} {} {} {} {updates}", event.action, event.kind, event.object.name, cx.glyphs.arrow)
 }

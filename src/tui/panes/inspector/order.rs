@@ -41,20 +41,19 @@ impl Panel for OrderPanel {
         if n_zones > N_ZONES {
             rows.push(PanelRow::new(labeled("zone", format!("{} more", n_zones - N_ZONES), cx)));
         }
+
         // A search among the nodes that PreFilter names has an order of its own.
-        let narrowed = filter.filter(|_| search.is_some() && sampling.n_nodes != snapshot.num_nodes());
-        rows.push(PanelRow::new(match narrowed {
-            Some(filter) => {
+        let is_narrowed = search.is_some() && sampling.n_nodes != snapshot.num_nodes();
+        rows.push(PanelRow::new(match filter {
+            Some(filter) if is_narrowed => {
                 let nodes = snapshot.list().iter().zip(&filter.verdicts);
                 let searched = nodes.filter(|(_, verdict)| !matches!(verdict, NodeVerdict::Excluded));
-                labeled(
-                    "only",
-                    fitting(searched.map(|(node, _)| node.name()), sampling.n_nodes, available, cx),
-                    cx,
-                )
+                let names = searched.map(|(node, _)| node.name());
+                labeled("only", fitting(names, sampling.n_nodes, available, cx), cx)
             }
-            None => order(snapshot, start, available, cx),
+            _ => order(snapshot, start, available, cx),
         }));
+
         rows.extend(calculation(sampling, cx).into_iter().map(PanelRow::new));
         let has_just_run = view.cycle.as_ref().is_some_and(|trace| trace.phase == Phase::Filter);
         let result = search.into_iter().flat_map(|search| result(search, start, snapshot.num_nodes(), cx));
@@ -83,7 +82,8 @@ fn fitting<'n>(names: impl Iterator<Item = &'n Str>, n_names: usize, width: usiz
     let rest = |n: usize| {
         if n < n_names { format!("{} {} more", cx.glyphs.ellipsis, n_names - n) } else { String::new() }
     };
-    let (mut joined, mut n) = (String::new(), 0);
+    let mut joined = String::new();
+    let mut n = 0;
     for name in names.map(|name| text::clean(name)) {
         if n > 0 && text::width(&joined) + text::width(&name) + 1 + text::width(&rest(n + 1)) > width {
             break;
@@ -120,8 +120,11 @@ fn order(snapshot: &Snapshot, start: usize, width: usize, cx: &Cx<'_>) -> Line<'
 
 /// Returns the steps of `numFeasibleNodesToFind`. Its divisions round down.
 fn calculation(sampling: NodeSampling, cx: &Cx<'_>) -> Vec<Line<'static>> {
-    let (n_nodes, n_to_find, min) = (sampling.n_nodes, sampling.n_to_find(), NodeSampling::MIN_NODES);
+    let n_nodes = sampling.n_nodes;
+    let n_to_find = sampling.n_to_find();
+    let min = NodeSampling::MIN_NODES;
     let to_find = |text: String| labeled("to find", text, cx);
+
     let (percentage, source) = match sampling.rule {
         SamplingRule::FirstFeasible => {
             return vec![to_find("1, because nothing scores the nodes".to_owned())];
@@ -131,7 +134,8 @@ fn calculation(sampling: NodeSampling, cx: &Cx<'_>) -> Vec<Line<'static>> {
             (percentage, format!("percentageOfNodesToScore = {percentage}"))
         }
         SamplingRule::Adaptive(percentage) => {
-            let (base, step) = (NodeSampling::BASE_PERCENTAGE, NodeSampling::NODES_PER_PERCENT);
+            let base = NodeSampling::BASE_PERCENTAGE;
+            let step = NodeSampling::NODES_PER_PERCENT;
             let least = NodeSampling::MIN_PERCENTAGE;
             (
                 percentage,
@@ -139,6 +143,7 @@ fn calculation(sampling: NodeSampling, cx: &Cx<'_>) -> Vec<Line<'static>> {
             )
         }
     };
+
     let product = format!("max({n_nodes} {} {percentage} / 100, {min}) = {n_to_find}", cx.glyphs.times);
     vec![labeled("percentage", source, cx), to_find(product)]
 }

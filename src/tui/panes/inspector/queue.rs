@@ -41,9 +41,11 @@ impl Panel for QueuePanel {
         let Some(internals) = &cx.view.internals else { return Body::waiting(NAME) };
         let queue = &internals.queue;
         let entries: Vec<&QueueEntry> = queue.heaps.iter().flat_map(|heap| &heap.first).collect();
+
         let mut body = Body { name: NAME, summary: summary(queue), ..Body::default() };
         body.heading = heaps(queue, width, is_expanded, cx);
         body.notes = in_flight(internals, width, is_expanded, cx);
+
         if is_expanded && !entries.is_empty() {
             let (heading, lines) = table(&COLUMNS, entries.iter().map(|entry| cells(entry, cx)), width, cx);
             let row = |(line, entry): (PanelRow, &&QueueEntry)| {
@@ -51,6 +53,7 @@ impl Panel for QueuePanel {
             };
             body.heading.push(heading);
             body.rows = lines.into_iter().zip(&entries).map(row).collect();
+
             let is_backoff = |heap: &Heap| matches!(heap.name, HeapName::Backoff | HeapName::ErrorBackoff);
             if queue.heaps.iter().any(|heap| is_backoff(heap) && heap.len > 0) {
                 let text = "A pod leaves its backoff heap at the first whole second after its backoff.";
@@ -62,6 +65,7 @@ impl Panel for QueuePanel {
                 body.notes.push(PanelRow::new(span(text, Role::Muted, cx)));
             }
         }
+
         body
     }
 
@@ -71,6 +75,7 @@ impl Panel for QueuePanel {
         let Some(entry) = entries.find(|it| subject.pod() == Some(&it.info.pod().key())) else {
             return Vec::new();
         };
+
         let info = &entry.info;
         let statuses = [
             ("Unschedulable", &info.unschedulable_plugins, "a Queue hint leads to backoff"),
@@ -78,9 +83,13 @@ impl Panel for QueuePanel {
         ];
         if statuses.iter().all(|(_, plugins, _)| plugins.is_empty()) {
             let n_errors = info.consecutive_errors_count;
+            if n_errors == 0 {
+                return Vec::new();
+            }
             let errors = format!("{n_errors} in a row: backs off without waiting for an event");
-            return (n_errors > 0).then(|| labeled("  Error", errors, cx)).into_iter().collect();
+            return vec![labeled("  Error", errors, cx)];
         }
+
         let line = |(status, plugins, effect): (&str, &BTreeSet<Str>, &str)| {
             let plugins: Vec<&Str> = plugins.iter().collect();
             labeled(&format!("  {status:<13}"), format!("{}: {effect}", listed(&plugins, 3)), cx)
@@ -114,6 +123,7 @@ fn heaps(queue: &QueueInternals, width: usize, is_expanded: bool, cx: &Cx<'_>) -
         });
         PanelRow::new(fitted.collect::<Vec<_>>())
     };
+
     let mut lines = vec![across(&|heap| {
         let role = match heap.name {
             HeapName::Active => Role::QueueActive,
@@ -122,22 +132,25 @@ fn heaps(queue: &QueueInternals, width: usize, is_expanded: bool, cx: &Cx<'_>) -
         };
         span(heap.name.as_str(), role, cx).into()
     })];
+
     let depth = queue.heaps.iter().map(|heap| heap.len).max().unwrap_or(0).clamp(1, N_STACKED);
-    for at in 0..depth {
-        let is_changed = queue.heaps.iter().filter_map(|heap| heap.first.get(at)).any(|it| has_moved(it, cx));
-        let line = across(&|heap| match heap.first.get(at) {
-            Some(_) if at + 1 == depth && heap.len > depth => {
-                span(format!("{} {} more", cx.glyphs.ellipsis, heap.len - at), Role::Muted, cx).into()
+    for rank in 0..depth {
+        let is_changed =
+            queue.heaps.iter().filter_map(|heap| heap.first.get(rank)).any(|it| has_moved(it, cx));
+        let line = across(&|heap| match heap.first.get(rank) {
+            Some(_) if rank + 1 == depth && heap.len > depth => {
+                span(format!("{} {} more", cx.glyphs.ellipsis, heap.len - rank), Role::Muted, cx).into()
             }
             Some(entry) => {
-                let is_next = at == 0 && queue.next_pop().is_some_and(|(name, _)| name == heap.name);
+                let is_next = rank == 0 && queue.next_pop().is_some_and(|(name, _)| name == heap.name);
                 stacked(heap.name, entry, is_next, column.saturating_sub(2), cx)
             }
-            None if at == 0 => span("(empty)", Role::Muted, cx).into(),
+            None if rank == 0 => span("(empty)", Role::Muted, cx).into(),
             None => Line::default(),
         });
         lines.push(line.changed(is_changed));
     }
+
     let rule = |heap: &Heap| match heap.name {
         HeapName::Active => "by QueueSort",
         HeapName::Backoff if queue.pops_from_backoff => "popped when idle",
@@ -155,6 +168,7 @@ fn stacked(heap: HeapName, entry: &QueueEntry, is_next: bool, width: usize, cx: 
     let left = |end: Time| end.saturating_since(cx.view.scheduler.now);
     let millis = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
     let is_wide = width >= WIDE_FROM;
+
     let mut after = Vec::new();
     match (heap, entry.flush_at) {
         (HeapName::Backoff | HeapName::ErrorBackoff, _) => {
@@ -175,6 +189,7 @@ fn stacked(heap: HeapName, entry: &QueueEntry, is_next: bool, width: usize, cx: 
         }
         (_, None) => {}
     }
+
     let marker = span(if is_next { cx.glyphs.next } else { "" }, Role::Accent, cx);
     let available = width.saturating_sub(marker.width() + after.iter().map(Span::width).sum::<usize>());
     let name = Line::from(span(&entry.info.pod().metadata.name, Role::Name, cx));
@@ -208,6 +223,7 @@ fn in_flight(internals: &Internals, width: usize, is_expanded: bool, cx: &Cx<'_>
     if queue.in_flight.is_empty() {
         return vec![PanelRow::new(labeled("in flight", "no pod, so no event is kept", cx))];
     }
+
     let describe = |entry: &InFlightEntry| match entry {
         InFlightEntry::Pod(pod) => format!("{} popped", pod.name),
         InFlightEntry::Event(event, Some(object)) => format!("{} {}", event.label(), object.name),
@@ -221,12 +237,16 @@ fn in_flight(internals: &Internals, width: usize, is_expanded: bool, cx: &Cx<'_>
             older.iter().chain(&entries[start..]).map(String::as_str).chain(["now"]).collect();
         labeled("in flight", parts.join(&format!(" {} ", cx.glyphs.arrow)), cx)
     };
+
+    // The line shows as many of the newest entries as fit, and at least one.
     let last = entries.len() - 1;
     let start = (0..last).rev().take_while(|start| text::line_width(&line(*start)) <= width).last();
+
     let has_events = queue.in_flight.iter().any(|entry| matches!(entry, InFlightEntry::Event(..)));
     let mut recent =
         internals.watch_events.iter().filter(|it| it.number > internals.step_start.n_watch_events);
     let is_changed = recent.any(|it| it.queue_after.in_flight_events > it.queue_before.in_flight_events);
+
     let mut lines = vec![PanelRow::new(line(start.unwrap_or(last))).changed(is_changed)];
     if has_events || is_expanded {
         let rule = "If an attempt fails, the events after its pop are replayed.";

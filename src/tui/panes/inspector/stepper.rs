@@ -76,6 +76,7 @@ impl CallStepper {
     pub(super) fn sync(&mut self, cx: &Cx<'_>) -> Option<usize> {
         let log = call_log(cx)?;
         let stops = stops(log);
+
         let stop = match *self {
             Self::Entering { phase, n_steps } => {
                 // The last phases of a bound pod have nothing to step into.
@@ -89,6 +90,7 @@ impl CallStepper {
             Self::At { cycle, stop } if cycle == log.trace.number => Some(stop),
             Self::At { .. } | Self::Out => None,
         };
+
         let stop = stop.map(|stop| stop.min(stops.len()));
         *self = stop.map_or(Self::Out, |stop| Self::At { cycle: log.trace.number, stop });
         stop.map(|stop| stops.get(stop).copied().unwrap_or_else(|| n_calls(log)))
@@ -114,6 +116,7 @@ impl CallStepper {
             }
             _ => return Outcome::Ignored,
         }
+
         Outcome::Changed
     }
 
@@ -123,6 +126,7 @@ impl CallStepper {
         if let Some(why) = why_unavailable(cx) {
             return notice(why);
         }
+
         match self {
             Self::Out => *self = Self::Entering { phase: selected, n_steps: 0 },
             Self::Entering { n_steps, .. } => *n_steps += 1,
@@ -131,6 +135,7 @@ impl CallStepper {
         if cx.view.scheduler.cycle.is_none() {
             return next_phase;
         }
+
         let Some((n_before, log)) = self.sync(cx).zip(call_log(cx)) else { return Outcome::Changed };
         if n_before < n_calls(log) {
             Outcome::Changed

@@ -86,12 +86,15 @@ impl<'a> Bars<'a> {
     }
 
     fn new(picture: &'a Picture, nodes: Vec<Placed>, width: u16, height: u16) -> Self {
-        let (layer, n_nodes) = (&picture.layer, length(nodes.len()));
+        let layer = &picture.layer;
+        let n_nodes = length(nodes.len());
         let infos = || nodes.iter().map(|(node, _)| &*layer.nodes[*node]);
+
         let resource = layer.resource.as_deref().unwrap_or_else(|| fuller_resource(&infos()));
         let sizes = infos().map(|node| amount_of(node.allocatable(), resource));
         let request = layer.pod.iter().map(|pod| amount_of(&pod.resources.requests, resource));
         let pods = infos().flat_map(|node| node.pods()).chain(&layer.pod);
+
         let name_width = longest(infos().map(|node| &**node.name()).chain([PENDING])).min(width / 4);
         let group_widths = [&picture.groups.rows, &picture.groups.columns].map(|names| {
             match longest(names.iter().map(String::as_str)) {
@@ -99,12 +102,15 @@ impl<'a> Bars<'a> {
                 _ => 0,
             }
         });
+
         let (resource, scale) = match layer.scores.values().max() {
             Some(highest) => (SCORE, *highest),
             None => (resource, sizes.chain(request).max().unwrap_or(0)),
         };
+
         let notes = nodes.iter().filter_map(|(node, _)| layer.describe(*node));
         let note_width = (width / 3).clamp(14, 48).max(longest(notes).min(width / 2));
+
         Self {
             picture,
             resource,
@@ -134,7 +140,7 @@ impl<'a> Bars<'a> {
     }
 
     fn pending_pod(&self) -> Option<&PodInfo> {
-        self.picture.layer.pod.as_deref().filter(|_| !self.has_scores())
+        if self.has_scores() { None } else { self.picture.layer.pod.as_deref() }
     }
 
     /// Returns whether the pods are low blocks without names. Adjacent bars of full height would merge.
@@ -157,6 +163,7 @@ impl<'a> Bars<'a> {
         let left = area.x + self.name_width + self.group_widths.iter().sum::<u16>() + 3;
         let bar_at = |y| Rect::new(left, y, self.bar_width, 1);
         let notes = bar_at(area.y).right() + 2;
+
         if self.has_axis {
             self.draw_axis(bar_at(area.y), buf, cx);
             if !cx.theme.has_colors() && !self.has_scores() {
@@ -164,12 +171,14 @@ impl<'a> Bars<'a> {
                 cx.put(buf, x, area.y, area.right().saturating_sub(x), &self.legend(cx), Role::Label);
             }
         }
+
         let mut lines = (area.y + u16::from(self.has_axis)..area.bottom()).step_by(usize::from(self.pitch));
         let mut spots = Vec::new();
         for (&(node, [row, column]), y) in self.nodes.iter().zip(&mut lines) {
             let info = &layer.nodes[node];
             let (glyph, style) = self.picture.cell(node, cx);
             text::put(buf, area.x, y, 1, glyph, style, cx.glyphs);
+
             let name = names::middle(&text::clean(info.name()), usize::from(self.name_width), cx.glyphs);
             let role = match (is_match[node], cursor == Some(node) && cx.focused) {
                 (_, true) => Role::Selection,
@@ -177,6 +186,7 @@ impl<'a> Bars<'a> {
                 (false, false) => Role::Muted,
             };
             cx.put(buf, area.x + 2, y, self.name_width, &name, role);
+
             let mut x = area.x + self.name_width + 3;
             for (group, width) in
                 [&groups.rows[row], &groups.columns[column]].into_iter().zip(self.group_widths)
@@ -185,6 +195,7 @@ impl<'a> Bars<'a> {
                 cx.put(buf, x, y, width, &group, Role::Muted);
                 x += width;
             }
+
             if is_match[node] {
                 if !self.has_scores() {
                     self.draw_node(bar_at(y), buf, node, cx);
@@ -192,6 +203,7 @@ impl<'a> Bars<'a> {
                     let bar = if cx.glyphs.is_ascii { "=" } else { "▆" }.repeat(self.columns(*score).into());
                     text::put(buf, left, y, self.bar_width, &bar, style, cx.glyphs);
                 }
+
                 let width = area.right().saturating_sub(notes);
                 let note = phrase_line(&self.picture.node_note(node), 0, width, cx);
                 let n_lines = usize::from(self.pitch.min(area.bottom() - y));
@@ -201,12 +213,14 @@ impl<'a> Bars<'a> {
                 spots.push(Spot { area: Rect { y, height: 1, ..area }, node });
             }
         }
+
         if let Some((pod, y)) = self.pending_pod().zip(lines.next()) {
             cx.put(buf, area.x + 2, y, self.name_width, PENDING, Role::Warning);
             let request = amount_of(&pod.resources.requests, self.resource);
             let block = Rect { width: self.columns(request).max(1), ..bar_at(y) };
             let label = self.label(pod, block.width);
             draw_block(block, buf, None, &label, cx.theme.style(Role::StatusUnschedulable), cx);
+
             let mut words = format!("requests {} {}", self.resource, amount::short(self.resource, request));
             if text::width(&label) >= usize::from(block.width) {
                 words = format!("{} {words}", name_with_holdings(&pod.pod));
@@ -214,6 +228,7 @@ impl<'a> Bars<'a> {
             let x = block.right() + 1;
             cx.put(buf, x, y, area.right().saturating_sub(x), &words, Role::Muted);
         }
+
         spots
     }
 
@@ -234,7 +249,8 @@ impl<'a> Bars<'a> {
 
     /// Returns the width of an amount.
     fn columns(&self, amount: i64) -> u16 {
-        let (amount, scale) = (i128::from(amount.clamp(0, self.scale)), i128::from(self.scale));
+        let amount = i128::from(amount.clamp(0, self.scale));
+        let scale = i128::from(self.scale);
         u16::try_from((amount * i128::from(self.bar_width) + scale / 2) / scale).unwrap_or(self.bar_width)
     }
 
@@ -262,6 +278,7 @@ impl<'a> Bars<'a> {
         if size == 0 && !is_main {
             return;
         }
+
         let track = self.track(cx);
         let class = layer.class_of(node);
         let is_rejected =
@@ -274,10 +291,12 @@ impl<'a> Bars<'a> {
             _ if is_rejected && self.is_slim() => REJECTED_POD_ROLES.map(|role| cx.theme.style(role)),
             _ => POD_ROLES.map(|role| cx.theme.style(role)),
         };
+
         // The victims on a candidate that was not chosen are removed only in the dry run.
         let is_dry_run = class.is_some_and(|it| it.sign == Sign::Candidate);
         let removal = if is_dry_run { ("?", Role::StatusPending) } else { ("-", Role::StatusUnresolvable) };
         cx.put(buf, area.x, area.y, size, &track.repeat(usize::from(size)), Role::BarFree);
+
         // Pods that leave are next to the free part, which they add to.
         let (leaving, staying): (Vec<_>, Vec<_>) =
             info.pods().iter().partition(|pod| layer.leaving.contains(&pod.pod.key()));
@@ -285,7 +304,10 @@ impl<'a> Bars<'a> {
         let blocks = (staying.into_iter().map(|pod| (pod, None)))
             .chain(arriving.map(|pod| (pod, Some(("+", Role::StatusSuccess)))))
             .chain(leaving.into_iter().map(|pod| (pod, Some(removal))));
-        let (mut sum, mut start, mut n_drawn) = (0_i64, 0, 0);
+
+        let mut sum = 0_i64;
+        let mut start = 0;
+        let mut n_drawn = 0;
         let mut too_small = Vec::new();
         for (pod, change) in blocks {
             sum = sum.saturating_add(amount_of(&pod.resources.requests, self.resource));
@@ -295,35 +317,27 @@ impl<'a> Bars<'a> {
                 let block = Rect { x: area.x + start, width: end - start, ..area };
                 let style = styles[n_drawn % styles.len()];
                 match change {
-                    Some((sign, role)) => draw_block(
-                        block,
-                        buf,
-                        Some(sign),
-                        &self.label(pod, block.width.saturating_sub(SIGN_WIDTH)),
-                        cx.theme.style(role),
-                        cx,
-                    ),
+                    Some((sign, role)) => {
+                        let label = self.label(pod, block.width.saturating_sub(SIGN_WIDTH));
+                        draw_block(block, buf, Some(sign), &label, cx.theme.style(role), cx);
+                    }
                     None if self.is_slim() => {
-                        text::put(
-                            buf,
-                            block.x,
-                            block.y,
-                            block.width,
-                            &slim_block(block.width, cx),
-                            style,
-                            cx.glyphs,
-                        );
+                        let glyphs = slim_block(block.width, cx);
+                        text::put(buf, block.x, block.y, block.width, &glyphs, style, cx.glyphs);
                     }
                     None => draw_block(block, buf, None, &self.label(pod, block.width), style, cx),
                 }
-                (start, n_drawn) = (end, n_drawn + 1);
+                start = end;
+                n_drawn += 1;
             } else if is_main {
                 too_small.push(name_with_holdings(&pod.pod));
             }
         }
+
         // A node with such pods must not look empty.
         if !too_small.is_empty() && (start == 0 || layer.nodes.len() <= FEW_NODES) {
-            let (names, width) = (format!("{} ", too_small.join(", ")), area.width - start);
+            let names = format!("{} ", too_small.join(", "));
+            let width = area.width - start;
             let fits = text::width(&names) <= usize::from(width);
             let words = if fits { names } else { format!("{} ", counted(too_small.len(), "small pod")) };
             cx.put(buf, area.x + start, area.y, width, &words, Role::Text);

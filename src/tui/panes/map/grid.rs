@@ -65,6 +65,7 @@ impl Grid {
             44..110 => NOTE_WIDTH,
             _ => 2 * NOTE_WIDTH,
         };
+
         let available = width.saturating_sub(name_width + note_width + groups.columns.len() * GAP);
         let needs: Vec<usize> = (groups.columns.iter().enumerate())
             .map(|(column, name)| {
@@ -72,10 +73,12 @@ impl Grid {
                 (largest * pitch).max(text::width(name))
             })
             .collect();
+
         // What a small column does not need goes to the others.
         let total = |cap: usize| needs.iter().map(|need| cap.min(*need)).sum::<usize>();
         let cap = (1..=available).rev().find(|cap| total(*cap) <= available).unwrap_or(1);
         let widths = needs.iter().map(|need| cap.min(*need)).collect();
+
         Self { name_width, widths, pitch, row_gap, per_cell: 1 }
     }
 
@@ -110,20 +113,27 @@ impl Grid {
         cx: &Cx<'_>,
     ) -> Vec<Spot> {
         let part = |x: usize, y: usize, width: usize| {
-            let (x, y) = (area.x.saturating_add(length(x)), area.y.saturating_add(length(y)));
+            let x = area.x.saturating_add(length(x));
+            let y = area.y.saturating_add(length(y));
             Some(Rect::new(x, y, length(width), 1).intersection(area)).filter(|part| !part.is_empty())
         };
         let put_name = |buf: &mut Buffer, part: Option<Rect>, name: &str, role| {
             let Some(Rect { x, y, width, .. }) = part else { return };
             cx.put(buf, x, y, width, &text::truncate_middle(name, usize::from(width), cx.glyphs), role);
         };
+
         let has_headings = groups.has_headings() && area.height > 1;
-        for (column, name) in groups.columns.iter().enumerate().filter(|_| has_headings) {
-            put_name(buf, part(self.offset(column), 0, self.widths[column] + GAP - 1), name, Role::Muted);
+        if has_headings {
+            for (column, name) in groups.columns.iter().enumerate() {
+                put_name(buf, part(self.offset(column), 0, self.widths[column] + GAP - 1), name, Role::Muted);
+            }
         }
-        let (mut spots, mut top) = (Vec::new(), usize::from(has_headings));
+
+        let mut spots = Vec::new();
+        let mut top = usize::from(has_headings);
         let phrases = picture.notes.iter().filter_map(|note| note.first());
         let first_width = phrases.map(|(words, _)| text::width(words)).max().unwrap_or(0).min(NOTE_WIDTH);
+
         for ((name, row), note) in groups.rows.iter().zip(&groups.blocks).zip(&picture.notes) {
             put_name(buf, part(0, top, self.name_width.saturating_sub(GAP)), name, Role::Name);
             let notes = part(self.offset(row.len()), top, usize::from(area.width));
@@ -131,23 +141,29 @@ impl Grid {
             {
                 text::put_line(buf, x, y, width, &phrase_line(note, first_width, width, cx), cx.glyphs);
             }
+
             for line in 0..self.row_height(row) {
                 for (column, block) in row.iter().enumerate() {
                     let Some(space) = part(self.offset(column), top + line, self.widths[column]) else {
                         continue;
                     };
-                    let (per_line, pitch) = (self.per_line(column), length(self.pitch));
+                    let per_line = self.per_line(column);
+                    let pitch = length(self.pitch);
                     let cells = block.chunks(self.per_cell).skip(line * per_line).take(per_line);
                     for (nodes, x) in cells.zip((space.x..space.right()).step_by(self.pitch)) {
                         let area = Rect { x, width: pitch.min(space.right() - x), ..space };
                         self.draw_cell(buf, picture, Spot { area, node: nodes[0] }, cx);
                         let node = cursor.filter(|cursor| nodes.contains(cursor)).unwrap_or(nodes[0]);
-                        spots.extend(picture.is_match[node].then_some(Spot { area, node }));
+                        if picture.is_match[node] {
+                            spots.push(Spot { area, node });
+                        }
                     }
                 }
             }
+
             top += self.row_height(row) + self.row_gap;
         }
+
         if let Some(spot) = spots.iter().find(|spot| cx.focused && Some(spot.node) == cursor) {
             self.draw_cursor(buf, spot.area, cx);
         }

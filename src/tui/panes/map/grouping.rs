@@ -68,8 +68,8 @@ impl Groups {
         rank: impl Fn(usize) -> R,
     ) -> Self {
         let (by_row, by_column): (Vec<_>, Vec<_>) = nodes.iter().map(|node| grouping.place(node)).unzip();
-        let ((rows, row_of), (columns, column_of)) =
-            (axis(&by_row, limits.0, &rank), axis(&by_column, limits.1, &rank));
+        let (rows, row_of) = axis(&by_row, limits.0, &rank);
+        let (columns, column_of) = axis(&by_column, limits.1, &rank);
         let mut blocks = vec![vec![Vec::new(); columns.len()]; rows.len()];
         for (node, (row, column)) in row_of.into_iter().zip(column_of).enumerate() {
             blocks[row][column].push(node);
@@ -98,15 +98,19 @@ fn axis<R: Ord + Copy>(
 ) -> (Vec<String>, Vec<usize>) {
     let mut counts: BTreeMap<Option<&str>, (R, Reverse<usize>)> = BTreeMap::new();
     for (node, value) in values.iter().enumerate() {
-        let (lowest, Reverse(n)) = counts.entry(*value).or_insert((rank(node), Reverse(0)));
-        (*lowest, *n) = (rank(node).min(*lowest), *n + 1);
+        let (lowest, Reverse(count)) = counts.entry(*value).or_insert((rank(node), Reverse(0)));
+        *lowest = rank(node).min(*lowest);
+        *count += 1;
     }
+
+    // Beyond the limit, the values with the lowest rank and the most nodes are kept. The rest share one group.
     let mut kept: Vec<Option<&str>> = counts.keys().copied().collect();
     if kept.len() > limit.max(1) {
         kept.sort_by_key(|value| counts[value]);
         kept.truncate(limit.saturating_sub(1));
     }
     kept.sort_by_key(|value| (value.is_none(), *value));
+
     let name = |value: &Option<&str>| match value {
         Some(value) => text::clean(value).into_owned(),
         None if counts.len() == 1 => String::new(),
@@ -118,6 +122,7 @@ fn axis<R: Ord + Copy>(
         _ if kept.is_empty() => names.push(String::new()),
         n => names.push(format!("{n} others")),
     }
+
     let indexes: BTreeMap<Option<&str>, usize> = kept.iter().copied().zip(0..).collect();
     (names, values.iter().map(|value| indexes.get(value).copied().unwrap_or(kept.len())).collect())
 }

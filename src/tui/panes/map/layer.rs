@@ -113,16 +113,18 @@ impl Layer {
             Topic::WhatIf => finished_what_if(view).map(|report| Self::of_what_if(report, view)),
             Topic::Audit => finished_audit(view).map(|report| Self::of_audit(report, view)),
         };
-        layer.unwrap_or_else(|| {
-            let mut layer = Self::blank(view.scheduler.nodes.clone(), String::new());
-            if let Topic::Pod(key) = topic {
-                layer.title = format!("load; {key} is not evaluated");
-            } else {
-                let next = view.scheduler.active_q.first();
-                layer.pod = next.map(|row| Arc::new(PodInfo::new(Arc::clone(&row.pod))));
-            }
-            layer.with_load(view)
-        })
+        if let Some(layer) = layer {
+            return layer;
+        }
+
+        let mut layer = Self::blank(view.scheduler.nodes.clone(), String::new());
+        if let Topic::Pod(key) = topic {
+            layer.title = format!("load; {key} is not evaluated");
+        } else {
+            let next = view.scheduler.active_q.first();
+            layer.pod = next.map(|row| Arc::new(PodInfo::new(Arc::clone(&row.pod))));
+        }
+        layer.with_load(view)
     }
 
     fn blank(nodes: Vec<Arc<NodeInfo>>, title: String) -> Self {
@@ -166,18 +168,23 @@ impl Layer {
         if nodes.is_empty() {
             return;
         }
+
         let is_alike = |other: &Class| other.sign == class.sign && other.brief == class.brief;
-        let at = self.classes.iter().position(is_alike).unwrap_or(self.classes.len());
-        match self.classes.get_mut(at) {
-            Some(alike) => (alike.count, alike.label) = (alike.count.map(|n| n + nodes.len()), class.brief),
+        let index = self.classes.iter().position(is_alike).unwrap_or(self.classes.len());
+        match self.classes.get_mut(index) {
+            Some(alike) => {
+                alike.count = alike.count.map(|n| n + nodes.len());
+                alike.label = class.brief;
+            }
             None => self.classes.push(class),
         }
-        let class = &mut self.classes[at];
+
+        let class = &mut self.classes[index];
         let is_counted = class.is_result || class.count.is_some() || class.sign == Sign::Load;
         for node in nodes {
             let mark = &mut self.marks[*node];
-            class.is_drawn |= *mark.class.get_or_insert(at) == at;
-            mark.counted = mark.counted.or(is_counted.then_some(at));
+            class.is_drawn |= *mark.class.get_or_insert(index) == index;
+            mark.counted = mark.counted.or(is_counted.then_some(index));
         }
     }
 
@@ -237,6 +244,7 @@ impl Layer {
             layer.paint_winner(&pod.spec.node_name, &format!("has {}", pod.key()), "has the pod");
             return Some(layer.with_load(view));
         }
+
         let diagnosis = view.diagnoser.as_ref()?.diagnose(pod).filter(|it| it.funnel.n_nodes > 0)?;
         let info = Arc::new(PodInfo::new(Arc::clone(pod)));
         let reason = view.diagnoser.as_ref()?.displacement(&pod.key());
@@ -244,10 +252,13 @@ impl Layer {
             && let Some(PendingReason::Displaced(displacement)) = reason.as_deref()
         {
             layer.title = format!("why each node rejects {} after the other Pending pods", pod.key());
-            displacement.placed.iter().for_each(|pod| layer.add_arriving(pod));
+            for placed in displacement.placed.iter() {
+                layer.add_arriving(placed);
+            }
             layer.paint_funnel(&displacement.funnel);
             return Some(Self { pod: Some(info), ..layer });
         }
+
         layer.title = match diagnosis.funnel.n_feasible {
             0 => format!("why each node rejects {}", pod.key()),
             _ => format!("where {} fits", pod.key()),
@@ -255,11 +266,13 @@ impl Layer {
         if has_predicted_pods(view) {
             layer.title.push_str("; load with predicted pods");
         }
+
         if let DiagnosisOutcome::Preempts { node, victims } = &diagnosis.outcome {
             let label = format!("would preempt {} on {node}", counted(victims.len(), "pod"));
             layer.paint_winner(node, &label, "would preempt");
             layer.leaving.extend(victims.iter().cloned());
         }
+
         layer.paint_funnel(&diagnosis.funnel);
         layer.pools = PoolArrivals::new(&diagnosis, |node| layer.index_of(node));
         Some(Self { pod: Some(info), ..layer })
@@ -278,29 +291,34 @@ impl Layer {
             let rejected: BTreeSet<&Str> = funnel.rows.iter().flat_map(|row| &row.nodes).collect();
             let feasible =
                 self.indexes(self.nodes.iter().map(|it| it.name()).filter(|it| !rejected.contains(it)));
-            self.paint(
-                &feasible,
-                Class::new(Sign::Feasible, Some(feasible.len()), "feasible").result("feasible"),
-            );
+            let class = Class::new(Sign::Feasible, Some(feasible.len()), "feasible").result("feasible");
+            self.paint(&feasible, class);
         }
-        if let Some(row) = funnel.rows.last().filter(|_| funnel.n_feasible == 0)
+        if funnel.n_feasible == 0
+            && let Some(row) = funnel.rows.last()
             && let Obstacle::Insufficient(resource) | Obstacle::TooSmall(resource) = &row.reason
         {
             self.paint_closest(row, resource);
         }
+
         self.paint_states();
         for row in funnel.rows.iter().rev() {
-            let (nodes, reason) = (self.indexes(&row.nodes), &row.reason);
+            let nodes = self.indexes(&row.nodes);
+            let reason = &row.reason;
             if let Obstacle::Insufficient(resource) | Obstacle::TooSmall(resource) = reason {
                 self.resource.get_or_insert_with(|| resource.clone());
             }
+
             let (sign, label) = match reason {
                 Obstacle::Insufficient(resource) => (Sign::Insufficient, format!("Insufficient {resource}")),
                 Obstacle::TooSmall(resource) => (Sign::TooSmall, format!("too little {resource} in total")),
                 Obstacle::Lacks(_) => (Sign::TooSmall, reason.to_string()),
                 _ => (Sign::of_plugin(reason.plugin()), reason.to_string()),
             };
-            if let Some(taint) = row.taint.as_ref().filter(|_| sign == Sign::Taint) {
+
+            if sign == Sign::Taint
+                && let Some(taint) = &row.taint
+            {
                 self.details.extend(nodes.iter().map(|at| (*at, names::taint(taint))));
             }
             self.paint_rejected(&nodes, sign, &label);
@@ -314,7 +332,8 @@ impl Layer {
             shortages.filter_map(|(n, node)| Some((*n, self.index_of(node)?))).collect();
         let words = |shortage: i64| format!("{resource} {} short", amount::short(resource, shortage));
         self.details.extend(shortages.iter().map(|(shortage, at)| (*at, words(*shortage))));
-        let (least, most) = (shortages.iter().min(), shortages.iter().max());
+        let least = shortages.iter().min();
+        let most = shortages.iter().max();
         if let Some((shortage, at)) = least.filter(|least| most.is_some_and(|most| most.0 > least.0)) {
             self.paint(&[*at], Class::new(Sign::Closest, None, &format!("closest: {}", words(*shortage))));
         }
@@ -323,6 +342,7 @@ impl Layer {
     fn of_cycle(trace: &CycleTrace, view: &SessionView) -> Self {
         let mut nodes = trace.nodes().to_vec();
         nodes.sort_by(|a, b| a.name().cmp(b.name()));
+
         let is_predicted = decision_in(view, trace.number) == DecisionMode::Predicted;
         let subject = match (&trace.score, trace.preemption()) {
             (Some(_), _) => "scores",
@@ -337,6 +357,7 @@ impl Layer {
             None => format!("{prefix}{subject} for {}, cycle {}{age}", trace.pod_key(), trace.number),
         };
         let mut layer = Self { pod: Some(Arc::clone(&trace.pod_info)), ..Self::blank(nodes, title) };
+
         if let Some(node) = trace.selected_node() {
             layer.paint_winner(node, &format!("selected {node}"), "selected");
             if !matches!(trace.outcome, CycleOutcome::Unschedulable { .. } | CycleOutcome::Error { .. }) {
@@ -346,6 +367,7 @@ impl Layer {
         if let Some(evidence) = trace.preemption() {
             layer.paint_preemption(evidence);
         }
+
         let with_verdict = |verdict: NodeVerdict| {
             let verdicts = trace.filter.iter().flat_map(|filter| &filter.verdicts).zip(trace.nodes());
             layer.indexes(verdicts.filter(|(other, _)| **other == verdict).map(|(_, node)| node.name()))
@@ -358,6 +380,7 @@ impl Layer {
             None => class,
         };
         layer.paint(&feasible, class);
+
         let rest = if trace.filter.is_none() { layer.unpainted() } else { Vec::new() };
         layer.paint_states();
         layer.paint_filter_rejections(trace);
@@ -367,6 +390,7 @@ impl Layer {
             Some(verdict) => layer.paint_counted(&rest, Sign::OtherReason, &reasons_of(&verdict.status)),
             None => layer.paint_counted(&rest, Sign::NotEvaluated, "not evaluated yet"),
         }
+
         layer
     }
 
@@ -394,20 +418,26 @@ impl Layer {
         let plugins: BTreeSet<&str> = summary.by_reason().iter().map(|it| it.plugin).collect();
         let mut groups: Vec<_> = plugins.into_iter().flat_map(|plugin| summary.groups_of(plugin)).collect();
         groups.sort_by_key(|group| Reverse(group.positions.len()));
+
         for group in groups {
             let nodes: Vec<_> = group.positions.iter().filter_map(|at| trace.nodes().get(*at)).collect();
             let indexes = self.indexes(nodes.iter().map(|node| node.name()));
             let resource = group.status.reasons().iter().find_map(|reason| reason.resource());
             self.resource = self.resource.take().or(resource.cloned());
+
             let sign = Sign::of_plugin(group.plugin);
             let label = match group.plugin {
                 // An extender's reason is free text, which does not show where it comes from.
                 EXTENDER_NAME => format!("{EXTENDER_NAME}: {}", reasons_of(&group.status)),
                 _ => reasons_of(&group.status),
             };
-            for (node, at) in nodes.iter().zip(&indexes).filter(|_| sign == Sign::Taint) {
-                let taints = trace.evidence(group.plugin, node).taints;
-                self.details.extend(taints.first().map(|taint| (*at, names::taint(taint))));
+
+            if sign == Sign::Taint {
+                for (node, index) in nodes.iter().zip(&indexes) {
+                    if let Some(taint) = trace.evidence(group.plugin, node).taints.first() {
+                        self.details.insert(*index, names::taint(taint));
+                    }
+                }
             }
             self.paint_rejected(&indexes, sign, &label);
         }
@@ -417,10 +447,12 @@ impl Layer {
         if let Some(node) = &evidence.selected {
             self.paint_winner(node, &format!("nominated {node}"), "nominated");
         }
+
         let others = evidence.candidates.iter().filter(|candidate| !evidence.is_selected(candidate));
         let others = self.indexes(others.map(|candidate| &candidate.node_name));
         let label = if others.len() == 1 { "other candidate" } else { "other candidates" };
         self.paint(&others, Class::new(Sign::Candidate, Some(others.len()), label).result("can preempt"));
+
         for candidate in &evidence.candidates {
             let victims = &candidate.victims.pods;
             let highest = victims.iter().map(|victim| victim.priority).max().unwrap_or_default();
@@ -435,7 +467,10 @@ impl Layer {
                 counted(victims.len(), "victim"),
                 names::priority(highest)
             );
-            self.details.extend(self.index_of(&candidate.node_name).map(|at| (at, detail)));
+
+            if let Some(node) = self.index_of(&candidate.node_name) {
+                self.details.insert(node, detail);
+            }
             self.leaving.extend(victims.iter().map(|victim| victim.pod.key()));
         }
     }
@@ -450,6 +485,7 @@ impl Layer {
             (&[Some(Harm::Unknown)], Sign::Unknown, "unknown"),
             (&[None], Sign::Unchanged, "safe to lose"),
         ];
+
         for (harms, sign, label) in classes {
             let checks = report.checks.iter().filter(|it| it.disruption.kind != DisruptionKind::ZoneOutage);
             let names: BTreeSet<&Str> =
@@ -459,45 +495,54 @@ impl Layer {
             let class = Class::new(sign, Some(nodes.len()), label);
             layer.paint(&nodes, if sign == Sign::Unchanged { class } else { class.result(label) });
         }
+
         layer.paint_states();
         layer.paint_counted(&layer.unpainted(), Sign::NotEvaluated, "added since");
+
         for node in layer.indexes(&report.removal.order) {
             let detail = format!("{}, removable", layer.describe(node).unwrap_or_default());
             layer.details.insert(node, detail);
         }
+
         layer
     }
 
     fn of_what_if(report: &WhatIfReport, view: &SessionView) -> Self {
         let mut layer = Self::blank(view.scheduler.nodes.clone(), String::from("simulated moves"));
-        let (mut lost, mut gained) = (BTreeMap::<usize, usize>::new(), BTreeMap::<usize, usize>::new());
-        let (mut blocked, mut harmed) = (BTreeSet::new(), BTreeSet::new());
+        let mut lost = BTreeMap::<usize, usize>::new();
+        let mut gained = BTreeMap::<usize, usize>::new();
+        let mut blocked = BTreeSet::new();
+        let mut harmed = BTreeSet::new();
+
         for effect in &report.pods {
             let [from, to] = [&effect.from, &effect.to].map(|node| layer.index_of(node.as_ref()?));
             if effect.outcome == PodOutcome::Blocked {
                 blocked.extend(from);
                 continue;
             }
-            harmed.extend(from.filter(|_| effect.is_harmful()));
+
+            if effect.is_harmful() {
+                harmed.extend(from);
+            }
             if let Some(from) = from {
                 *lost.entry(from).or_default() += 1;
                 layer.leaving.insert(effect.pod.clone());
             }
             if let Some(to) = to {
                 *gained.entry(to).or_default() += 1;
-                let pod = view.scheduler.pods.get(&effect.pod);
-                layer
-                    .arriving
-                    .entry(to)
-                    .or_default()
-                    .extend(pod.map(|pod| Arc::new(PodInfo::new(Arc::clone(pod)))));
+                let arriving = layer.arriving.entry(to).or_default();
+                if let Some(pod) = view.scheduler.pods.get(&effect.pod) {
+                    arriving.push(Arc::new(PodInfo::new(Arc::clone(pod))));
+                }
             }
         }
+
         for node in lost.keys().chain(gained.keys()) {
             let change = |verb: &str, n: Option<&usize>| n.map(|n| format!("{verb} {}", counted(*n, "pod")));
             let changes = [change("loses", lost.get(node)), change("gains", gained.get(node))];
             layer.details.insert(*node, changes.into_iter().flatten().collect::<Vec<_>>().join(", "));
         }
+
         let moves = |verb: &str, counts: &BTreeMap<usize, usize>| {
             (
                 Vec::from_iter(counts.keys().copied()),
@@ -513,6 +558,7 @@ impl Layer {
         for (sign, (nodes, label), brief) in classes {
             layer.paint(&nodes, Class::new(sign, Some(nodes.len()), &label).result(brief));
         }
+
         let unchanged = layer.unpainted();
         layer.paint_states();
         layer.paint_counted(&unchanged, Sign::Unchanged, "unchanged");

@@ -68,7 +68,8 @@ pub struct NodeMap {
 
 impl NodeMap {
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<Picture>> {
-        let (grouping, find) = (self.grouping.clone(), self.find.clone());
+        let grouping = self.grouping.clone();
+        let find = self.find.clone();
         let topic = match (Topic::of(cx.selected, cx.view), self.picture.query().map(|query| &query.topic)) {
             // The keys answer for the selected pod, so the title must name it.
             (topic, _) if cx.focused => topic,
@@ -78,10 +79,13 @@ impl NodeMap {
         };
         let is_displaced = matches!((&topic, &cx.view.diagnoser), (Topic::Pod(pod), Some(it)) if it.displacement(pod).is_some());
         let query = Query { topic, is_displaced, grouping, find, limits: self.limits };
+
         let picture = self.picture.update(&query, cx.job_request(freshness), |_| {
-            let (query, view) = (query.clone(), cx.view.clone());
+            let query = query.clone();
+            let view = cx.view.clone();
             move || Picture::new(&query, &view)
         })?;
+
         if self.cursor_in(&picture).is_none() {
             let first = picture.groups.nodes().map(|(node, _)| node).find(|node| picture.is_match[*node]);
             self.cursor = first.map(|node| picture.layer.nodes[node].name().clone());
@@ -117,14 +121,15 @@ impl NodeMap {
         remarks: &[String],
         cx: &Cx<'_>,
     ) -> Rect {
-        let selected =
-            self.cursor_in(picture).filter(|_| cx.focused && area.height > 1 && self.caption.is_none());
+        let shows_selection = cx.focused && area.height > 1 && self.caption.is_none();
+        let selected = if shows_selection { self.cursor_in(picture) } else { None };
         let mut lines = picture.legend(remarks, area.width, area.height - u16::from(selected.is_some()), cx);
         if let Some(node) = selected {
             let mut phrases = vec![(picture.layer.nodes[node].name().to_string(), Role::Accent)];
             phrases.extend(picture.node_note(node));
             lines.push(phrase_line(&phrases, 0, area.width, cx));
         }
+
         let top = area.y + u16::from(text::length(lines.len()) < area.height);
         for (line, y) in lines.iter().zip(top..area.bottom()) {
             text::put_line(buf, area.x, y, area.width, line, cx.glyphs);
@@ -165,22 +170,30 @@ impl Pane for NodeMap {
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let Some(picture) = self.picture.get() else { return Line::from("nodes") };
-        let (n_nodes, n_matching) =
-            (picture.is_match.len(), picture.is_match.iter().filter(|it| **it).count());
+        let n_nodes = picture.is_match.len();
+        let n_matching = picture.is_match.iter().filter(|it| **it).count();
         let count = if n_matching < n_nodes {
             format!(" {n_matching} of {n_nodes}")
         } else {
             format!(" {}", input::count(cx.view, Kind::Node, n_nodes))
         };
+
         let is_load = self.picture.query().is_some_and(|query| query.topic == Topic::Load);
-        let subject = self.caption.as_ref().filter(|_| is_load).unwrap_or(&picture.layer.title);
-        let order = self.is_ranked.then(|| String::from("sorted"));
+        let subject = match &self.caption {
+            Some(caption) if is_load => caption,
+            _ => &picture.layer.title,
+        };
+        let mut parts = vec![subject.clone()];
+        if self.is_ranked {
+            parts.push(String::from("sorted"));
+        }
         let has_key = cx.focused || cx.shown.contains(&PaneId::Pending) && cx.view.fork_view.is_none();
-        let way_out =
-            (has_key && self.is_preview(cx)).then(|| format!("{} shows the load", cx.key(Action::Back)));
-        let parts = [subject.clone()].into_iter().chain(order).chain(way_out);
+        if has_key && self.is_preview(cx) {
+            parts.push(format!("{} shows the load", cx.key(Action::Back)));
+        }
+
         let style = cx.theme.style(Role::Muted).not_bold();
-        let parts = parts.map(|part| text::span(format!(" {} {part}", cx.glyphs.dot), style));
+        let parts = parts.into_iter().map(|part| text::span(format!(" {} {part}", cx.glyphs.dot), style));
         [Span::raw("nodes"), Span::styled(count, cx.theme.style(Role::Strong))]
             .into_iter()
             .chain(parts)
@@ -188,10 +201,12 @@ impl Pane for NodeMap {
     }
 
     fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
-        let (nodes, width) = (&cx.view.scheduler.nodes, width.saturating_sub(2));
+        let nodes = &cx.view.scheduler.nodes;
+        let width = width.saturating_sub(2);
         if nodes.len() >= FILLS_FROM {
             return Content::Fill;
         }
+
         let grid = {
             let mut measured = self.measured.borrow_mut();
             if measured.0 != nodes.len() {
@@ -200,6 +215,7 @@ impl Pane for NodeMap {
             }
             Grid::preferred(&measured.1, width).height(&measured.1).saturating_add(FOOT)
         };
+
         Bars::preferred_height(nodes.len(), width).map_or(Content::Lines(grid), |bars| Content::Shrinking {
             lines: bars + FOOT,
             from: text::length(nodes.len()),
@@ -217,6 +233,7 @@ impl Pane for NodeMap {
         if self.picture.query().is_none_or(|query| query.find != self.find) {
             self.sync(Freshness::SameQuery, cx);
         }
+
         match action {
             Action::Open => Outcome::open(self.selected(cx)),
             Action::Back if self.is_preview(cx) => Outcome::Request(Request::ClosePreview),
@@ -245,13 +262,23 @@ impl Pane for NodeMap {
             self.limits =
                 if has_bars { (usize::MAX, usize::MAX) } else { Grid::limits(body.width, body.height) };
         }
-        (self.drawn, self.caption) = (None, None);
-        let Some(picture) = self.sync(Freshness::Any, cx).filter(|_| !area.is_empty()) else { return };
+
+        self.drawn = None;
+        self.caption = None;
+        let Some(picture) = self.sync(Freshness::Any, cx) else { return };
+        if area.is_empty() {
+            return;
+        }
         if picture.layer.nodes.is_empty() {
             return frame::empty(whole, buf, &super::nodes::empty_message(cx), cx);
         }
+
         let cursor = self.cursor_in(&picture);
-        let mut remarks = Vec::from_iter(cursor.is_none().then(|| String::from("No node matches")));
+        let mut remarks = Vec::new();
+        if cursor.is_none() {
+            remarks.push(String::from("No node matches"));
+        }
+
         // Bars have their notes, so they can do without the legend.
         let (spots, height) = if let Some(bars) = Bars::fit(&picture, area.width, area.height) {
             self.caption = Some(bars.caption());
@@ -261,6 +288,7 @@ impl Pane for NodeMap {
             let scale =
                 |grid: &Grid| (grid.per_cell > 1).then(|| format!("1 cell = {} nodes", grid.per_cell));
             let mut grid = Grid::fit(&picture.groups, body.width, body.height);
+
             // The cells make room for a long legend, as long as each row keeps a line.
             remarks.extend(picture.layer.pools.remarks(self.grouping == Grouping::PoolAndZone));
             let legend = picture.legend(
@@ -275,10 +303,12 @@ impl Pane for NodeMap {
                 body.height = height;
                 grid = Grid::fit(&picture.groups, body.width, height);
             }
+
             remarks.extend(scale(&grid));
             let groups = if grid.per_cell > 1 || self.is_ranked { &picture.ranked } else { &picture.groups };
             (grid.draw(body, buf, &picture, groups, cursor, cx), grid.height(groups).min(body.height))
         };
+
         let rest = self.render_foot(frame::below(area, height.into()), buf, &picture, &remarks, cx);
         if self.caption.is_none() {
             render_most_notable(frame::below(rest, 1), buf, &picture, cursor, cx);

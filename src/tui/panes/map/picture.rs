@@ -75,6 +75,7 @@ impl Picture {
             (layer.class_of(node).map_or(u8::MAX, |class| class.sign.rank()), layer.marks[node].class)
         });
         let is_match: Vec<bool> = (0..layer.nodes.len()).map(|node| is_match(&layer, node, query)).collect();
+
         let rank = |at: &usize| (!is_match[*at], layer.marks[*at].class, Reverse(layer.marks[*at].level));
         let mut ranked = groups.clone();
         for block in ranked.blocks.iter_mut().flatten() {
@@ -82,11 +83,14 @@ impl Picture {
         }
         let mut most_notable: Vec<_> = groups.nodes().collect();
         most_notable.sort_by_key(|(node, _)| rank(node));
+
         let note = |nodes: &[usize]| {
-            let arrival = layer.pools.of_nodes(nodes).filter(|_| query.grouping == Grouping::PoolAndZone);
+            let arrival =
+                if query.grouping == Grouping::PoolAndZone { layer.pools.of_nodes(nodes) } else { None };
             arrival.into_iter().chain(row_note(&layer, nodes)).collect()
         };
         let notes = groups.blocks.iter().map(|row| note(&row.concat())).collect();
+
         Self { layer, groups, ranked, most_notable, notes, is_match }
     }
 
@@ -102,14 +106,21 @@ impl Picture {
         let info = self.layer.loaded(node);
         let role = self.layer.class_of(node).map_or(Role::Text, |class| class.sign.role());
         let words = self.layer.describe(node);
+
         let states = STATES
             .into_iter()
             .filter(|(_, name, test)| words != Some(*name) && info.node().is_some_and(|node| test(node)));
         let mut phrases: Vec<Phrase> = states.map(|(sign, name, _)| (name.to_owned(), sign.role())).collect();
-        phrases.extend(words.map(|words| (words.to_owned(), role)));
+        if let Some(words) = words {
+            phrases.push((words.to_owned(), role));
+        }
         phrases.extend(self.layer.pools.of_nodes(&[node]));
-        let taints = info.node().into_iter().flat_map(|node| &node.spec.taints).filter(|_| words.is_none());
-        phrases.extend(taints.map(|taint| (names::taint(taint), Role::StatusPending)));
+        if words.is_none()
+            && let Some(node) = info.node()
+        {
+            phrases.extend(node.spec.taints.iter().map(|taint| (names::taint(taint), Role::StatusPending)));
+        }
+
         let labels =
             self.layer.pod.iter().zip(info.node()).flat_map(|(pod, node)| relevant_labels(&pod.pod, node));
         phrases.extend(labels.map(|label| (label, Role::Text)));
@@ -126,11 +137,13 @@ impl Picture {
         cx: &Cx<'_>,
     ) -> Vec<Line<'static>> {
         let style = |role| cx.theme.style(role);
+
         // An extender can have a reason of its own for every node.
         let more_than_fit = usize::from(max_lines) * usize::from(width) / MIN_ENTRY_WIDTH + 1;
         let mut classes: Vec<_> = self.layer.classes.iter().take(more_than_fit).collect();
         // A scale comes first, and an annotation without a count last.
         classes.sort_by_key(|it| (it.sign != Sign::Load, it.count.is_none() && !it.is_result));
+
         let lines = |is_brief: bool| {
             let remarks = remarks.iter().map(|remark| vec![text::span(remark, style(Role::Strong))]);
             let classes = classes.iter().filter(|class| class.is_drawn || !is_brief).map(|class| {
@@ -146,6 +159,7 @@ impl Picture {
             });
             flow(remarks.chain(classes), width, max_lines)
         };
+
         let full = lines(false);
         let fits = full.len() <= MAX_FULL_LINES && full.iter().all(|line| line.width() <= usize::from(width));
         if fits { full } else { lines(true) }
@@ -187,8 +201,13 @@ pub(super) fn phrase_line(phrases: &[Phrase], first_width: usize, width: u16, cx
 /// Puts entries on lines without splitting any. The last line has all that remain.
 fn flow(entries: impl Iterator<Item = Vec<Span<'static>>>, width: u16, max_lines: u16) -> Vec<Line<'static>> {
     const SEPARATOR: &str = "   ";
+
+    if max_lines == 0 {
+        return Vec::new();
+    }
+
     let mut lines: Vec<Line<'static>> = Vec::new();
-    for entry in entries.filter(|_| max_lines > 0) {
+    for entry in entries {
         let needed = SEPARATOR.len() + entry.iter().map(Span::width).sum::<usize>();
         let is_last = lines.len() == usize::from(max_lines);
         match lines.last_mut() {
@@ -220,9 +239,11 @@ fn row_note(layer: &Layer, nodes: &[usize]) -> Vec<Phrase> {
     for class in nodes.iter().filter_map(|node| layer.marks[*node].counted) {
         *counts.entry(class).or_default() += 1;
     }
+
     let mut classes: Vec<_> = counts.iter().map(|(class, n)| (&layer.classes[*class], *n)).collect();
     classes
         .sort_by_key(|(class, n)| (!class.is_result, if class.is_result { None } else { Some(Reverse(*n)) }));
+
     let n_shown = match classes.first() {
         Some((class, _)) if class.sign == Sign::Load => 0,
         Some((class, _)) if class.is_result => 1,
@@ -249,6 +270,7 @@ fn load(nodes: impl IntoIterator<Item = Arc<NodeInfo>>) -> Vec<Phrase> {
             None => sums.push(used),
         }
     }
+
     let is_main = |used: &&ResourceUse| matches!(&*used.resource, resources::CPU | resources::MEMORY);
     let fullest = sums.iter().min_by_key(|used| Reverse(used.percent())).filter(|used| !is_main(used));
     let phrases = fullest.into_iter().chain(sums.iter().filter(is_main)).filter_map(|used| {

@@ -28,10 +28,12 @@ impl Topic {
         if finished_audit(view).is_some() {
             return Self::Audit;
         }
+
         let is_paused = view.run_state == RunState::Paused;
         // Cycles that follow each other at the rate of frames would flicker. A live session runs even while it is idle.
         let is_idle = view.live.is_some() && view.fork_view.is_none() && view.scheduler.counts.active == 0;
-        let trace = view.scheduler.cycle.as_ref().filter(|_| is_paused || is_idle);
+        let trace = if is_paused || is_idle { view.scheduler.cycle.as_ref() } else { None };
+
         // After a preemption, the pod fits where its victims were, which would contradict the cycle beside the map.
         let is_current = |trace: &CycleTrace| {
             !trace.outcome.is_final()

@@ -45,6 +45,7 @@ impl Classes {
         let mut seen: BTreeMap<_, usize> = BTreeMap::new();
         let mut classes = Self::default();
         let mut last = None;
+
         for (at, verdict) in verdicts(trace).iter().map(class).enumerate() {
             let key = (verdict, taint_of(trace, at));
             // Adjacent nodes often have the same verdict.
@@ -65,6 +66,7 @@ impl Classes {
     pub(super) fn of_scores(trace: &CycleTrace) -> Self {
         let Some(score) = &trace.score else { return Self::default() };
         let chosen = chosen(trace, score);
+
         // There can be as many classes as nodes, so compare scores by hash instead of copying them.
         let mut seen: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
         let mut classes = Self { chosen, ..Self::default() };
@@ -74,9 +76,11 @@ impl Classes {
                 classes.add(class);
                 continue;
             }
+
             let mut hasher = FxHasher::default();
             scores(score, at).for_each(|points| hasher.write_i64(points));
             let alike = seen.entry(hasher.finish()).or_default();
+
             let is_same = |class: &&usize| {
                 classes.all.get(**class).is_some_and(|class| scores(score, class.first).eq(scores(score, at)))
             };
@@ -90,6 +94,7 @@ impl Classes {
             };
             classes.add(class);
         }
+
         classes
     }
 

@@ -124,12 +124,15 @@ impl Drawer<'_> {
         let name_width = widest.max(4).min((area.width / 3).max(8)).min(area.width.saturating_sub(GUTTER));
         let start = area.x + GUTTER + name_width + 1;
         let available = area.right().saturating_sub(start);
+
+        // The tail is the verdict or the total, to the right of the plugin columns.
         let (least_tail, good_tail) = match self.options.kind {
             CellKind::Filter => (18, 35),
             CellKind::Score if available < 40 => (TOTAL, TOTALS),
             CellKind::Score => (TOTALS, TOTALS + FOLDED_NOTE),
         };
         let forms: [(Shorten, u16); 2] = [(|name| name, good_tail), (names::short, least_tail)];
+
         let is_shown = |column: usize| !self.is_folded(column) || selected == Some(column);
         let width_of = |headers: &[String]| -> u16 {
             let shown = headers.iter().enumerate().filter(|(column, _)| is_shown(*column));
@@ -145,8 +148,10 @@ impl Drawer<'_> {
                 break;
             }
         }
+
         let widths: Vec<u16> = headers.iter().map(|header| self.column_width(header)).collect();
         let needed = width_of(&headers);
+
         // When space is tight, columns take priority over the verdict but not over the total.
         let for_both = match self.options.kind {
             CellKind::Filter => RULE + tail_width + 8,
@@ -154,6 +159,7 @@ impl Drawer<'_> {
         };
         let has_tail = available >= for_both || needed + RULE + tail_width <= available;
         let for_columns = if has_tail { available - RULE - tail_width } else { available };
+
         let is_rearranged = needed > for_columns + 1;
         let mut order = match is_rearranged {
             true => self.stats.deciding(self.trace, self.options.kind).to_vec(),
@@ -165,6 +171,7 @@ impl Drawer<'_> {
             order.iter().map(|column| widths.get(*column).copied().unwrap_or_default()).collect();
         let selected = selected.and_then(|selected| order.iter().position(|column| *column == selected));
         let first = first_visible(&in_order, for_columns, selected, first);
+
         let mut columns = Vec::new();
         let mut x = start;
         for (column, width) in order.iter().zip(&in_order).skip(first) {
@@ -174,6 +181,7 @@ impl Drawer<'_> {
             columns.push((*column, x, *width));
             x += width + 1;
         }
+
         let hides_right = first + columns.len() < order.len();
         let tail = has_tail.then(|| (x + 2, area.right().saturating_sub(x + 3)));
         Geometry {
@@ -191,7 +199,8 @@ impl Drawer<'_> {
 
     /// Fits a node's name into the name column. The domain that all nodes share is dropped first.
     fn fitted_name(&self, name: &str, geometry: &Geometry) -> String {
-        let (width, glyphs) = (usize::from(geometry.name_width), self.cx.glyphs);
+        let width = usize::from(geometry.name_width);
+        let glyphs = self.cx.glyphs;
         let host = name.strip_suffix(&self.stats.domain).filter(|host| name.len() > width.max(host.len()));
         let name = host.map_or_else(|| name.to_owned(), |host| format!("{host}{}", glyphs.ellipsis));
         names::middle(&text::clean(&name), width, glyphs)
@@ -226,6 +235,7 @@ impl Drawer<'_> {
             text::put_line(buf, area.x + 1, area.y, area.width.saturating_sub(2), &line, self.cx.glyphs);
         }
         self.render_header(area, buf, geometry, selected_column);
+
         let height = area.bottom().saturating_sub(geometry.first_row);
         let body = Rect { y: geometry.first_row, height, ..area };
         let last = self.model.rows.len().min(cursor.offset() + usize::from(height));
@@ -238,18 +248,24 @@ impl Drawer<'_> {
                     self.render_class(*index, *n, *is_open, line, buf, geometry)
                 }
             }
+
             if is_selected {
                 buf.set_style(line, selection(self.cx));
                 self.mark_cell(line, buf, geometry, selected_column);
             }
         }
+
         frame::scrollbar(body, buf, cursor.offset(), self.model.rows.len(), self.cx);
     }
 
     /// Returns a row's node name and verdict if the verdict is truncated in the row.
     fn truncated_verdict(&self, row: usize, geometry: &Geometry) -> Option<String> {
         let (MatrixRow::Node(index) | MatrixRow::Class { index, .. }) = *self.model.rows.get(row)?;
-        let filter = self.trace.filter.as_ref().filter(|_| self.options.kind == CellKind::Filter)?;
+        if self.options.kind != CellKind::Filter {
+            return None;
+        }
+        let filter = self.trace.filter.as_ref()?;
+
         let verdict = node_verdict_text(self.trace, index, filter.verdicts.get(index)?, usize::MAX);
         // The status symbol takes two columns.
         let available = geometry.tail.map_or(0, |(_, width)| usize::from(width).saturating_sub(2));
@@ -272,6 +288,7 @@ impl Drawer<'_> {
         let Some(y) = geometry.first_row.checked_sub(1).filter(|y| *y >= area.y && *y < area.bottom()) else {
             return;
         };
+
         let heading = self.style(Role::Heading);
         let glyphs = self.cx.glyphs;
         text::put(buf, area.x + GUTTER, y, geometry.name_width, "NODE", heading, glyphs);
@@ -284,14 +301,20 @@ impl Drawer<'_> {
             };
             text::put(buf, *x, y, *width, &label, style, glyphs);
         }
+
         let muted = self.style(Role::Muted);
-        if let Some((_, x, _)) = geometry.columns.first().filter(|_| geometry.hides_left) {
+        if geometry.hides_left
+            && let Some((_, x, _)) = geometry.columns.first()
+        {
             text::put(buf, x - 1, y, 1, glyphs.more_left, muted, glyphs);
         }
-        if let Some((_, x, width)) = geometry.columns.last().filter(|_| geometry.hides_right) {
+        if geometry.hides_right
+            && let Some((_, x, width)) = geometry.columns.last()
+        {
             let x = (x + width).min(area.right() - 1);
             text::put(buf, x, y, 1, glyphs.more_right, muted, glyphs);
         }
+
         self.rule(y, buf, geometry);
         if let Some((x, width)) = geometry.tail {
             let title = match self.options.kind {
@@ -300,15 +323,8 @@ impl Drawer<'_> {
                 CellKind::Score => "TOTAL BEHIND",
             };
             let end = text::put(buf, x, y, width, title, heading, glyphs);
-            text::put(
-                buf,
-                end,
-                y,
-                width - (end - x),
-                &self.folded_note(geometry, width - (end - x)),
-                muted,
-                glyphs,
-            );
+            let rest = width - (end - x);
+            text::put(buf, end, y, rest, &self.folded_note(geometry, rest), muted, glyphs);
         }
     }
 
@@ -316,6 +332,7 @@ impl Drawer<'_> {
     fn folded_note(&self, geometry: &Geometry, width: u16) -> String {
         let n_folded = geometry.n_columns() - geometry.order.len();
         let others = counted(n_folded, "other plugin");
+
         match (self.options.kind, &self.trace.score) {
             _ if n_folded == 0 => String::new(),
             (CellKind::Score, Some(score)) => {
@@ -388,6 +405,7 @@ impl Drawer<'_> {
             NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
         };
         let was_evaluated = matches!(verdict, NodeVerdict::Feasible | NodeVerdict::Rejected(_));
+
         for (column, x, width) in &geometry.columns {
             let code = match (verdict, rejecter) {
                 _ if !was_evaluated => continue,
@@ -403,6 +421,7 @@ impl Drawer<'_> {
             let symbol = centered(self.cx.glyphs.code(code), *width);
             text::put(buf, *x, line.y, *width, &symbol, style, self.cx.glyphs);
         }
+
         let Some((x, width)) = geometry.tail else { return };
         let (sign, style) = match verdict {
             NodeVerdict::Feasible => (self.cx.glyphs.success, self.style(Role::StatusSuccess)),
@@ -412,12 +431,10 @@ impl Drawer<'_> {
             NodeVerdict::Excluded | NodeVerdict::NotEvaluated => (" ", self.style(Role::Muted)),
         };
         let style = style.patch(self.highlight(Phase::Filter));
+
         let mut spans = vec![Span::styled(format!("{sign} "), style)];
-        spans.extend(self.options.query.find.spans(
-            &node_verdict_text(self.trace, index, verdict, usize::from(width.saturating_sub(2))),
-            style,
-            self.cx,
-        ));
+        let words = node_verdict_text(self.trace, index, verdict, usize::from(width.saturating_sub(2)));
+        spans.extend(self.options.query.find.spans(&words, style, self.cx));
         text::put_line(buf, x, line.y, width, &Line::from(spans), self.cx.glyphs);
     }
 
@@ -431,24 +448,25 @@ impl Drawer<'_> {
     ) {
         for (column, x, width) in &geometry.columns {
             let Some(scores) = score.scores.plugins.get(*column) else { continue };
-            let (Some(label), Some(normalized)) =
-                (self.points.of(scores, index), scores.normalized.get(index))
-            else {
-                continue;
-            };
+            let Some(label) = self.points.of(scores, index) else { continue };
+            let Some(normalized) = scores.normalized.get(index) else { continue };
             let style = self.cx.theme.score(*normalized, MAX_NODE_SCORE).patch(self.highlight(Phase::Score));
             let value = text::right(&label.to_string(), usize::from(*width), self.cx.glyphs);
             text::put(buf, *x, line.y, *width, &value, style, self.cx.glyphs);
         }
-        let (Some((x, width)), Some(total)) = (geometry.tail, score.scores.totals.get(index)) else { return };
+
+        let Some((x, width)) = geometry.tail else { return };
+        let Some(total) = score.scores.totals.get(index) else { return };
         let best = self.stats.best.unwrap_or(*total);
         let behind = match best.saturating_sub(*total) {
             0 => String::new(),
             gap => format!("-{gap}"),
         };
+
         let name = node_name(self.trace, CellKind::Score, index);
         let (_, mut style) = self.mark(&name);
         style = style.patch(self.highlight(Phase::Score));
+
         let end = text::put(buf, x, line.y, width, &format!("{total:>5}"), style, self.cx.glyphs);
         let rest = width.saturating_sub(end - x);
         if rest >= TOTALS - TOTAL {
@@ -471,6 +489,7 @@ impl Drawer<'_> {
         let muted = self.style(Role::Muted);
         let label = format!("{sign} {n} more like {}", self.fitted_name(&name, geometry));
         let columns_end = geometry.tail.map_or(line.right(), |(x, _)| x.saturating_sub(2));
+
         let message = match self.options.kind {
             CellKind::Filter => {
                 let verdict = self.trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index));
@@ -482,14 +501,18 @@ impl Drawer<'_> {
                 total.map(|total| format!("{total:>5}"))
             }
         };
+
         if text::width(&label) > usize::from(columns_end.saturating_sub(line.x)) {
             let whole = format!("{label}: {}", message.unwrap_or_default().trim_start());
             text::put(buf, line.x, line.y, line.width, &whole, muted, glyphs);
             return;
         }
+
         text::put(buf, line.x, line.y, line.width, &label, muted, glyphs);
         self.rule(line.y, buf, geometry);
-        if let (Some((x, width)), Some(message)) = (geometry.tail, message) {
+        if let Some((x, width)) = geometry.tail
+            && let Some(message) = message
+        {
             text::put(buf, x, line.y, width, &message, muted, glyphs);
         }
     }
@@ -502,11 +525,13 @@ impl Drawer<'_> {
         let n_unevaluated = self.stats.n_unevaluated;
         let unevaluated =
             (n_unevaluated > 0).then(|| Span::styled(format!("{dot}{n_unevaluated} not evaluated"), muted));
+
         let Model { n_matching, n_nodes, .. } = self.model;
         if n_matching < n_nodes {
             spans.push(Span::styled(format!("{n_matching} of {n_nodes} shown"), self.style(Role::Match)));
             spans.push(Span::styled(dot.clone(), muted));
         }
+
         match self.options.kind {
             CellKind::Filter => {
                 let Some(filter) = &self.trace.filter else { return Line::default() };
@@ -517,7 +542,9 @@ impl Drawer<'_> {
                 spans.push(Span::styled("Filter: ", self.style(Role::Label)));
                 spans.push(Span::styled(counts, self.style(role)));
                 spans.extend(unevaluated);
-                let (words, count) = (self.style(Role::Text), self.style(Role::StatusUnschedulable));
+
+                let words = self.style(Role::Text);
+                let count = self.style(Role::StatusUnschedulable);
                 if has_rows {
                     for (plugin, n) in &self.stats.rejections {
                         spans.push(Span::styled(dot.clone(), muted));
@@ -542,7 +569,10 @@ impl Drawer<'_> {
                 }
             }
         }
-        spans.extend(self.hint.map(|hint| text::span(format!("{dot}{hint}"), muted)));
+
+        if let Some(hint) = self.hint {
+            spans.push(text::span(format!("{dot}{hint}"), muted));
+        }
         Line::from(spans)
     }
 }
@@ -558,11 +588,13 @@ fn first_visible(widths: &[u16], available: u16, selected: Option<usize>, first:
     if whole <= u32::from(available) + 1 {
         return 0;
     }
+
     let mut first = first.min(widths.len().saturating_sub(1));
     let Some(selected) = selected else { return first };
     if selected < first {
         return selected;
     }
+
     let span = |from: usize| -> u32 {
         widths.iter().take(selected + 1).skip(from).map(|width| u32::from(*width) + 1).sum()
     };

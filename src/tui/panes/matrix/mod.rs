@@ -135,12 +135,14 @@ impl Cache {
             _ => Arc::new(CycleStats::new(&trace, before.map(|cache| (&*cache.trace, &*cache.stats)))),
         };
         stats.precompute(&trace, options.kind);
+
         let model = Model::new(&trace, &options, &stats);
         let rows = model.rows.iter().enumerate().filter_map(|(at, row)| match row {
             MatrixRow::Node(node) => Some((node_name(&trace, options.kind, *node), at)),
             MatrixRow::Class { .. } => None,
         });
-        let rejected = (options.kind == CellKind::Score && trace.score.is_some()).then(|| {
+
+        let rejected = if options.kind == CellKind::Score && trace.score.is_some() {
             stats.precompute(&trace, CellKind::Filter);
             let options = ViewOptions {
                 kind: CellKind::Filter,
@@ -151,8 +153,11 @@ impl Cache {
                 query: options.query.clone(),
             };
             let model = Model::new(&trace, &options, &stats).only_rejected(&trace);
-            (options, model)
-        });
+            Some((options, model))
+        } else {
+            None
+        };
+
         Self { rows_of_nodes: rows.collect(), trace, options, stats, model, rejected }
     }
 
@@ -168,7 +173,8 @@ impl Cache {
 
     /// Returns the class that a node can be folded into, if any.
     fn class_of(&self, node: &Str) -> Option<String> {
-        let (trace, kind) = (&self.trace, self.options.kind);
+        let trace = &self.trace;
+        let kind = self.options.kind;
         let at = match kind {
             CellKind::Filter => trace.snapshot.position(node)?,
             CellKind::Score => trace.score.as_ref()?.nodes.iter().position(|name| name == node)?,
@@ -218,6 +224,7 @@ impl MatrixPane {
             _ => trace.nodes().len(),
         };
         let fits = n_nodes <= usize::from(self.settings.height);
+
         let order = match kind {
             CellKind::Filter => {
                 // A node that was selected without scores comes first.
@@ -233,6 +240,7 @@ impl MatrixPane {
             }
             CellKind::Score => self.settings.score_order.clone().unwrap_or(Order::Best),
         };
+
         ViewOptions {
             kind,
             order,
@@ -249,13 +257,16 @@ impl MatrixPane {
             self.cache = Prepared::default();
             return None;
         };
+
         self.is_predicted = predicted::cycle_decision(trace.number, cx) == DecisionMode::Predicted;
         let options = self.options(trace);
         // The cache key is `settings`, not `options`: a newer cycle can change the view options without any user input.
         let cache = self.cache.update(&self.settings, cx.job_request(freshness), |before| {
-            let (trace, height) = (Arc::clone(trace), self.settings.height);
+            let trace = Arc::clone(trace);
+            let height = self.settings.height;
             move || Cache::new(trace, options, height, before.as_deref())
         })?;
+
         // A cursor on the first row stays there, whichever node is first now, unless it is on a chosen cell.
         let is_chosen =
             self.column.is_some() && self.settings.chosen.is_some_and(|(cycle, _)| cycle == trace.number);
@@ -265,6 +276,7 @@ impl MatrixPane {
         }
         let find = |key: &RowKey| if is_on_top { None } else { cache.row_of(key) };
         self.cursor.sync_by(cache.model.rows.len(), |index| cache.key(index), find);
+
         if self.cache.query() == Some(&self.settings) && self.seek(&cache) {
             return self.sync(freshness, cx);
         }
@@ -306,6 +318,7 @@ impl MatrixPane {
         if let Some(column) = self.column.as_ref().and_then(|column| position(column)) {
             return Some((column, true));
         }
+
         let decided = match self.cache.get()?.options.kind {
             CellKind::Filter => {
                 let verdict = trace.filter.as_ref()?.verdicts.get(self.selected_index()?)?;
@@ -322,6 +335,7 @@ impl MatrixPane {
         if let Some(column) = decided {
             return Some((column, true));
         }
+
         // Users usually check resource fit first.
         let column = position(FIT).unwrap_or_default();
         (!plugins.is_empty()).then_some((column, false))
@@ -329,7 +343,8 @@ impl MatrixPane {
 
     fn move_column(&mut self, trace: &CycleTrace, forward: bool) {
         let plugins = self.plugins();
-        let Some((at, _)) = self.selected_column(trace) else { return };
+        let Some((selected, _)) = self.selected_column(trace) else { return };
+
         // Move to the adjacent column in display order. The folded columns follow, and appear when they are selected.
         let Some(Cache { stats, options, .. }) = self.cache.get().map(Arc::as_ref) else { return };
         let mut order: Vec<usize> = match &self.drawn {
@@ -341,9 +356,10 @@ impl MatrixPane {
             order.retain(|column| !is_folded(column));
             order.extend((0..plugins.len()).filter(is_folded));
         }
-        let at = order.iter().position(|column| *column == at).unwrap_or_default();
-        let to = if forward { at + 1 } else { at.saturating_sub(1) };
-        if let Some(plugin) = order.get(to).and_then(|column| plugins.get(*column)) {
+
+        let position = order.iter().position(|column| *column == selected).unwrap_or_default();
+        let target = if forward { position + 1 } else { position.saturating_sub(1) };
+        if let Some(plugin) = order.get(target).and_then(|column| plugins.get(*column)) {
             self.column = Some(Str::from(*plugin));
         }
     }
@@ -382,7 +398,8 @@ impl MatrixPane {
 
     /// Folds or unfolds the class of the selected row.
     fn toggle_class(&mut self) {
-        let (Some(index), Some(cache)) = (self.selected_index(), self.cache.get()) else { return };
+        let Some(index) = self.selected_index() else { return };
+        let Some(cache) = self.cache.get() else { return };
         let classes = cache.stats.classes(&cache.trace, cache.options.kind);
         if !classes.can_fold(index) {
             return;
@@ -418,6 +435,7 @@ impl MatrixPane {
         else {
             return area;
         };
+
         let needed = |model: &Model, n_head: u16| text::length(model.rows.len()).saturating_add(n_head);
         let scores_height = needed(scores, n_head);
         let spare = area.height.saturating_sub(scores_height);
@@ -428,12 +446,15 @@ impl MatrixPane {
         };
         let for_scores = (area.height - height).min(scores_height.saturating_add(1));
         let section = Rect { y: area.y + for_scores, height, ..area };
+
         let hint =
             format!("{} shows all nodes", cx.key_in(Action::NextMode, &[Context::Matrix, Context::List]));
-        let (points, hint) = (self.points, cx.focused.then_some(hint.as_str()));
+        let points = self.points;
+        let hint = cx.focused.then_some(hint.as_str());
         let has_all_columns = self.has_all_columns();
         let drawer = Drawer { trace, options, stats, model, points, has_all_columns, hint, cx };
         drawer.render(section, buf, &drawer.geometry(section, N_HEAD, None, 0), &Cursor::default(), None);
+
         self.rejected_area = Rect { y: section.y + N_HEAD, height: height.saturating_sub(N_HEAD), ..section };
         Rect { height: for_scores, ..area }
     }
@@ -470,6 +491,7 @@ impl Pane for MatrixPane {
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
+
         let mut spans = vec![Span::raw("matrix")];
         if let Some(Cache { trace, options, .. }) = self.cache.get().map(Arc::as_ref) {
             if self.is_predicted || cx.view.certainty.is_some() {
@@ -479,20 +501,22 @@ impl Pane for MatrixPane {
             if !cx.shown.contains(&PaneId::Cycle) {
                 spans.push(text::span(format!(" of {}", trace.pod_key()), cx.theme.style(Role::Name)));
             }
+
             let mut parts = match options.kind {
                 CellKind::Filter => {
-                    let n = explain::counted(trace.nodes().len(), "node");
-                    format!(" {dot} filter {dot} {n}")
+                    let nodes = explain::counted(trace.nodes().len(), "node");
+                    format!(" {dot} filter {dot} {nodes}")
                 }
                 CellKind::Score => {
-                    let n = trace.score.as_ref().map_or(0, |score| score.nodes.len());
-                    let n = explain::counted(n, "node");
-                    format!(" {dot} score {dot} {} {dot} {n}", self.points.as_str())
+                    let n_scored = trace.score.as_ref().map_or(0, |score| score.nodes.len());
+                    let nodes = explain::counted(n_scored, "node");
+                    format!(" {dot} score {dot} {} {dot} {nodes}", self.points.as_str())
                 }
             };
             parts.push_str(&format!(" {dot} {}", options.order.text(options.is_reversed)));
             spans.push(Span::styled(parts, muted));
         }
+
         Line::from(spans)
     }
 
@@ -559,51 +583,55 @@ impl Pane for MatrixPane {
                 }
             }
         }
+
         self.sync(Freshness::Any, cx);
         Outcome::Changed
     }
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
-        let area = area.intersection(buf.area);
-        (self.drawn, self.rejected_area) = (None, Rect::ZERO);
+        let mut area = area.intersection(buf.area);
+        self.drawn = None;
+        self.rejected_area = Rect::ZERO;
         if area.is_empty() {
             return;
         }
-        let error = self
-            .settings
-            .query
-            .error
-            .iter()
-            .flat_map(|error| text::wrap(error, usize::from(area.width.saturating_sub(2))));
-        let mut area = area;
-        for line in error.take(usize::from(area.height / 2)).collect::<Vec<_>>() {
-            cx.put(buf, area.x + 1, area.y, area.width - 1, &line, Role::Error);
-            area = frame::below(area, 1);
+
+        if let Some(error) = &self.settings.query.error {
+            let lines = text::wrap(error, usize::from(area.width.saturating_sub(2)));
+            for line in lines.iter().take(usize::from(area.height / 2)) {
+                cx.put(buf, area.x + 1, area.y, area.width - 1, line, Role::Error);
+                area = frame::below(area, 1);
+            }
         }
+
         let n_head = if area.height >= SHARED_HEIGHT_MIN && self.has_summary(cx) { N_HEAD } else { 1 };
         self.area = frame::below(area, n_head.into());
         self.settings.height = self.area.height;
         let Some(trace) = self.sync(Freshness::Any, cx) else {
-            if cx.view.scheduler.cycle.is_some() {
-                return;
+            if cx.view.scheduler.cycle.is_none() {
+                frame::empty(area, buf, &step_hint(cx), cx);
             }
-            frame::empty(area, buf, &step_hint(cx), cx);
             return;
         };
+
         let area = self.render_rejected(area, n_head, buf, cx);
         self.area.height = area.height.saturating_sub(n_head);
+
         let selected_column = self.selected_column(&trace).filter(|(_, is_marked)| *is_marked);
         let selected_column = selected_column.map(|(column, _)| column);
         // Scroll only to a user-selected column. Following each row's deciding column would make the matrix
         // jump.
-        let scroll_target = selected_column.filter(|_| self.column.is_some());
+        let scroll_target = if self.column.is_some() { selected_column } else { None };
+
         let Some(Cache { options, stats, model, .. }) = self.cache.get().map(Arc::as_ref) else { return };
         if let Some(why) = empty_message(&trace, options, model, cx) {
             frame::empty(area, buf, &why, cx);
             return;
         }
+
         self.cursor.set_height(usize::from(self.area.height));
-        let (points, has_all_columns) = (self.points, self.has_all_columns());
+        let points = self.points;
+        let has_all_columns = self.has_all_columns();
         let drawer = Drawer { trace: &trace, options, stats, model, points, has_all_columns, hint: None, cx };
         let geometry = drawer.geometry(area, n_head, scroll_target, self.first_column);
         self.first_column = geometry.first;
@@ -614,6 +642,7 @@ impl Pane for MatrixPane {
     fn accessible_text(&self) -> Option<Vec<String>> {
         let cache = self.cache.get().filter(|cache| !cache.model.rows.is_empty())?;
         let Cache { trace, options, stats, model, rejected, .. } = &**cache;
+
         let label = |kind: CellKind, index: usize| match kind {
             CellKind::Filter => Some(match trace.filter.as_ref()?.verdicts.get(index)? {
                 NodeVerdict::Rejected(status) => {
@@ -629,6 +658,7 @@ impl Pane for MatrixPane {
                 Some(format!("total {}{}", scores.totals.get(index)?, points.collect::<String>()))
             }
         };
+
         let sections =
             [(options, model)].into_iter().chain(rejected.iter().map(|(options, model)| (options, model)));
         let rows =
@@ -639,6 +669,7 @@ impl Pane for MatrixPane {
             }
             MatrixRow::Class { index, n, .. } => format!("{n} more like {}", node_name(trace, kind, index)),
         });
+
         let head = if options.kind == CellKind::Score {
             stats.choice.clone()
         } else {
@@ -653,14 +684,15 @@ impl Pane for MatrixPane {
             let row = usize::from(position.y - self.rejected_area.y);
             return Outcome::changed_if(self.open_rejected(row, cx).is_some());
         }
-        let (Some(geometry), Some(cache)) = (&self.drawn, self.cache.get()) else {
-            return Outcome::Ignored;
-        };
+        let Some(geometry) = &self.drawn else { return Outcome::Ignored };
+        let Some(cache) = self.cache.get() else { return Outcome::Ignored };
+
         let plugin = geometry.column_at(position.x).and_then(|column| self.plugins().get(column).copied());
         let row = usize::from(position.y.saturating_sub(self.area.y)) + self.cursor.offset();
         if !self.area.contains(position) || row >= cache.model.rows.len() {
             return Outcome::Ignored;
         }
+
         self.pending_selection = None;
         let was_selected = self.cursor.index() == Some(row);
         self.cursor.select(row, |index| cache.key(index));
@@ -684,6 +716,7 @@ impl Pane for MatrixPane {
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(node) = subject.node() else { return false };
         let Some(trace) = cx.view.scheduler.cycle.clone() else { return false };
+
         if let Subject::Cell { plugin, kind, .. } = subject {
             let has_run = match kind {
                 CellKind::Filter => trace.filter.is_some(),
@@ -694,12 +727,12 @@ impl Pane for MatrixPane {
                 self.column = Some(plugin.clone());
             }
         }
+
         self.pending_selection = Some(PendingSelection { node: node.clone(), unfolded: None });
         // Navigating to a node shows its details page, which must not wait for the matrix.
-        self.sync(
-            if matches!(subject, Subject::Cell { .. }) { Freshness::Newest } else { Freshness::Any },
-            cx,
-        );
+        let freshness =
+            if matches!(subject, Subject::Cell { .. }) { Freshness::Newest } else { Freshness::Any };
+        self.sync(freshness, cx);
         self.cursor.key() == Some(&RowKey::Node(node.clone()))
     }
 

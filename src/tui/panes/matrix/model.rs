@@ -122,17 +122,19 @@ impl Model {
         let Some(filter) = &trace.filter else { return Self::default() };
         let verdicts = &filter.verdicts;
         let n_nodes = nodes.len().min(verdicts.len());
+
         let row_filter = Filter::new(&options.query, trace);
         let mut indexes: Vec<usize> = (0..n_nodes)
             .map(|i| (i + filter.start_index) % n_nodes)
             .filter(|index| {
                 let node = &nodes[*index];
                 let scored =
-                    options.query.is_on().then(|| stats.scored(trace).get(node.name()).copied()).flatten();
+                    if options.query.is_on() { stats.scored(trace).get(node.name()).copied() } else { None };
                 let verdict = Some(&verdicts[*index]);
                 row_filter.matches(RowData { name: node.name(), node: Some(node), verdict, scored })
             })
             .collect();
+
         match &options.order {
             Order::Visit if options.is_reversed => indexes.reverse(),
             Order::Visit => {}
@@ -150,6 +152,7 @@ impl Model {
                 sort(&mut indexes, options, key);
             }
         }
+
         let n_matching = indexes.len();
         Self { rows: rows(indexes, trace, options, stats), n_matching, n_nodes }
     }
@@ -158,6 +161,7 @@ impl Model {
         let Some(score) = &trace.score else { return Self::default() };
         let row_filter = Filter::new(&options.query, trace);
         let n_nodes = score.nodes.len();
+
         let needs_nodes = options.query.is_on() || options.order == Order::Zone;
         let positions: Vec<Option<usize>> = if needs_nodes {
             score.nodes.iter().map(|name| trace.snapshot.position(name)).collect()
@@ -172,13 +176,16 @@ impl Model {
             let position = positions.get(index).copied().flatten()?;
             trace.filter.as_ref()?.verdicts.get(position)
         };
+
         let mut indexes: Vec<usize> = (0..n_nodes)
             .filter(|index| {
                 let name = &score.nodes[*index];
-                let (node, verdict) = (node(*index), verdict(*index));
+                let node = node(*index);
+                let verdict = verdict(*index);
                 row_filter.matches(RowData { name, node, verdict, scored: Some(*index) })
             })
             .collect();
+
         let total = |index: &usize| score.scores.totals.get(*index).copied().unwrap_or_default();
         match &options.order {
             Order::Visit if options.is_reversed => indexes.reverse(),
@@ -199,6 +206,7 @@ impl Model {
                 sort(&mut indexes, options, |at| Reverse((key(at), total(at))));
             }
         }
+
         let n_matching = indexes.len();
         Self { rows: rows(indexes, trace, options, stats), n_matching, n_nodes }
     }
@@ -236,6 +244,7 @@ fn sort_by_zone<'t>(
     for ((zone, name), at) in keys.into_iter().zip(indexes.drain(..)) {
         zones.entry(zone).or_default().push((name, at));
     }
+
     for mut nodes in zones.into_values() {
         nodes.sort();
         indexes.extend(nodes.into_iter().map(|(_, at)| at));
@@ -258,6 +267,7 @@ fn result_sort_key<'t>(
     const PASSED: u8 = 0;
     const REJECTED: u8 = 1;
     const NOT_EVALUATED: u8 = 2;
+
     let Some(column) = column else { return (NOT_EVALUATED, Reverse(0), &[]) };
     match verdict {
         NodeVerdict::Feasible => (PASSED, Reverse(0), &[]),
@@ -306,7 +316,7 @@ fn folded(indexes: &[usize], trace: &CycleTrace, classes: &Classes, options: &Vi
             *n += 1;
         }
     }
-    let mut has_started = vec![false; classes.len()];
+
     let is_toggled = |(class, n): (usize, &usize)| {
         *n >= FOLD_THRESHOLD && options.toggled.contains(&classes.name(class, trace, options.kind))
     };
@@ -315,12 +325,15 @@ fn folded(indexes: &[usize], trace: &CycleTrace, classes: &Classes, options: &Vi
     } else {
         n_matching.iter().enumerate().map(is_toggled).collect()
     };
+
+    let mut has_started = vec![false; classes.len()];
     let mut rows = Vec::new();
     for index in indexes {
         let class = classes.class_of(*index);
         let n = n_matching.get(class).copied().unwrap_or_default();
         let is_toggled = is_toggled.get(class) == Some(&true);
         let folds = options.folds && !classes.stays_unfolded(class, n);
+
         if n < FOLD_THRESHOLD || !folds && !is_toggled {
             rows.push(MatrixRow::Node(*index));
         } else if let Some(has_started) = has_started.get_mut(class).filter(|has_started| !**has_started) {

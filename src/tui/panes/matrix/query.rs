@@ -85,11 +85,13 @@ pub(super) struct Query {
 
 impl Query {
     pub(super) fn parse(text: &str) -> Self {
-        let (mut query, whole) = (Self::default(), Find::new(text));
+        let mut query = Self::default();
+        let whole = Find::new(text);
         if whole.selects_labels() {
             query.terms.push(Term { is_negated: false, predicate: Predicate::Selector(whole) });
             return query;
         }
+
         for word in words(text) {
             let (is_negated, rest) = match word.strip_prefix('!') {
                 Some(rest) => (true, rest),
@@ -98,10 +100,12 @@ impl Query {
             if rest.is_empty() {
                 continue;
             }
+
             match parse_term(rest) {
                 Ok(predicate) => {
-                    if let (Predicate::Text(find) | Predicate::Name(find) | Predicate::Reason(find), false) =
-                        (&predicate, is_negated)
+                    if !is_negated
+                        && let Predicate::Text(find) | Predicate::Name(find) | Predicate::Reason(find) =
+                            &predicate
                     {
                         query.find = find.clone();
                     }
@@ -110,6 +114,7 @@ impl Query {
                 Err(error) => query.error = query.error.or_else(|| Some(error.to_string())),
             }
         }
+
         query
     }
 
@@ -168,6 +173,7 @@ fn parse_keyed_term(key: &str, value: &str) -> Result<Predicate, TermError> {
     if value.is_empty() {
         return Err(TermError::MissingValue { key, expected });
     }
+
     Ok(match key.as_str() {
         "name" => Predicate::Name(Find::new(value)),
         "reason" => Predicate::Reason(Find::new(value)),
@@ -209,6 +215,7 @@ impl<'t> Filter<'t> {
     pub(super) fn new(query: &'t Query, trace: &'t CycleTrace) -> Self {
         let mut exact_values = BTreeSet::new();
         let mut columns = Vec::new();
+
         for term in &query.terms {
             let has_label =
                 |key: &str, value: &str| trace.nodes().iter().any(|node| label(node, key) == Some(value));
@@ -231,6 +238,7 @@ impl<'t> Filter<'t> {
             }
             columns.push(column);
         }
+
         Self { query, trace, exact_values, columns }
     }
 
@@ -248,6 +256,7 @@ impl<'t> Filter<'t> {
             _ => None,
         };
         let reasons = |find: &Find| reasons(status).any(|reason| find.matches([reason]));
+
         match predicate {
             Predicate::Text(find) => {
                 find.matches([row.name.as_ref(), status.map_or("", Status::plugin)]) || reasons(find)

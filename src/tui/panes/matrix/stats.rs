@@ -59,9 +59,11 @@ impl CycleStats {
             let words = if it.reason.as_str().is_empty() { it.plugin } else { it.reason.abbreviated() };
             (words.to_owned(), it.positions.len())
         });
+
         let mut rejections: Vec<(&'static str, usize)> =
             by_plugin.iter().map(|it| (it.plugin, it.n)).collect();
         rejections.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
+
         Self {
             n_feasible: trace.filter.as_ref().map_or(0, |filter| filter.n_feasible()),
             best: trace.score.as_ref().and_then(|score| score.scores.totals.iter().copied().max()),
@@ -120,6 +122,7 @@ impl CycleStats {
     pub(super) fn folded(&self, trace: &CycleTrace, kind: CellKind) -> &[bool] {
         // The author of a rule or of another plugin looks for its column, even if it changes nothing.
         let is_custom = |plugin: &str| !is_in_tree(plugin) && trace.explainers.get(plugin).is_some();
+
         self.by_kind[kind as usize].folded.get_or_init(|| match (kind, &trace.filter, &trace.score) {
             (CellKind::Filter, Some(filter), _) => {
                 let rejects = |plugin: &str| self.rejections.iter().any(|(other, _)| *other == plugin);
@@ -161,14 +164,17 @@ fn previous_width(
     kind: CellKind,
 ) -> Option<usize> {
     let width = stats.by_kind[kind as usize].width.get().copied()?;
+
     let is_same = match kind {
         CellKind::Filter => {
-            let (new, old) = (trace.nodes(), before.nodes());
+            let new = trace.nodes();
+            let old = before.nodes();
             let same = |(a, b): (&Arc<NodeInfo>, &Arc<NodeInfo>)| Arc::ptr_eq(a, b) || a.name() == b.name();
             new.len() == old.len() && new.iter().zip(old).all(same)
         }
         CellKind::Score => {
-            let (new, old) = (&trace.score.as_ref()?.nodes, &before.score.as_ref()?.nodes);
+            let new = &trace.score.as_ref()?.nodes;
+            let old = &before.score.as_ref()?.nodes;
             new.len() == old.len() && new.iter().zip(old).all(|(a, b)| Str::ptr_eq(a, b) || a == b)
         }
     };

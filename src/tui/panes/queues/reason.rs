@@ -37,15 +37,18 @@ impl CauseCache {
             let limit = if cx.jobs.is_some() { MAX_BACKGROUND_EVALUATIONS } else { MAX_INLINE_EVALUATIONS };
             self.pods = first_rejected(rows, limit, cx);
         }
+
         // A job costs another frame, even if it has nothing to do.
         if self.pods.is_empty() {
             return None;
         }
+
         let uids: Vec<Uid> = self.pods.iter().map(|pod| pod.uid().clone()).collect();
         let request =
             JobRequest { stamp: ViewStamp::of_diagnoser(diagnoser), ..cx.job_request(Freshness::Any) };
         self.causes.update(&uids, request, |before| {
-            let (pods, diagnoser) = (self.pods.clone(), Arc::clone(diagnoser));
+            let pods = self.pods.clone();
+            let diagnoser = Arc::clone(diagnoser);
             move || Causes::new(&pods, &diagnoser, before.as_deref())
         })
     }
@@ -82,22 +85,23 @@ impl Causes {
 
     /// Returns why the pod of a row was rejected, by this scheduler or else by the cluster's.
     pub(super) fn reason(&self, row: &QueueRow, cx: &Cx<'_>) -> Option<String> {
-        let cause = self.by_pod.get(row.pod.uid()).and_then(Option::as_deref);
-        let reason = match (cause.filter(|_| needs_diagnosis(row, cx)), &row.message) {
-            (Some(cause), _) => cause.to_owned(),
-            (None, Some(message)) => rejections(message).to_owned(),
-            (None, None) => {
-                let verdict = cx.view.input.verdict(&row.pod)?;
-                return Some(format!("In the cluster: {}", rejections(&verdict.recorded.message)));
-            }
-        };
-        Some(reason)
+        if let Some(cause) = self.by_pod.get(row.pod.uid()).and_then(Option::as_deref)
+            && needs_diagnosis(row, cx)
+        {
+            return Some(cause.to_owned());
+        }
+        if let Some(message) = &row.message {
+            return Some(rejections(message).to_owned());
+        }
+
+        let verdict = cx.view.input.verdict(&row.pod)?;
+        Some(format!("In the cluster: {}", rejections(&verdict.recorded.message)))
     }
 }
 
 /// Returns the diagnoser, unless the nodes are unknown: it would report that there are none.
 fn diagnoser<'a>(cx: &Cx<'a>) -> Option<&'a Arc<Diagnoser>> {
-    cx.view.diagnoser.as_ref().filter(|_| !cx.view.input.is_unknown(Kind::Node))
+    if cx.view.input.is_unknown(Kind::Node) { None } else { cx.view.diagnoser.as_ref() }
 }
 
 /// Returns as many rejected pods as `limit` evaluations can diagnose.

@@ -91,7 +91,8 @@ pub(super) struct RowBuilder<'a> {
 impl RowBuilder<'_> {
     fn row(&self, pod: &Pod, attempts: Option<u32>, reason: Vec<Span<'static>>) -> Row {
         let style = |role| self.cx.theme.style(role);
-        let (key, priority) = (pod.key(), pod.priority());
+        let key = pod.key();
+        let priority = pod.priority();
         let mut cells = vec![
             Cell::default(),
             spans(names::pod(&key, self.cx)),
@@ -116,6 +117,7 @@ impl RowBuilder<'_> {
             let backoff = if row.is_error_backoff { "Error backoff" } else { "Backoff" };
             parts.push(vec![self.span(format!("{backoff} ends in {left}"), Role::QueueBackoff)]);
         }
+
         if let Some(message) = row.hold() {
             parts.push(vec![self.span(format!("{} Held: {message}", self.cx.glyphs.gate), Role::QueueGated)]);
         } else if let Some(node) = &row.nominated_node {
@@ -130,6 +132,7 @@ impl RowBuilder<'_> {
             let role = if row.is_error_backoff { Role::StatusError } else { Role::StatusUnschedulable };
             parts.push(vec![self.span(reason, role)]);
         }
+
         let separator = self.span(format!(" {} ", self.cx.glyphs.dot), Role::Muted);
         self.row(&row.pod, Some(row.attempts), parts.join(&separator))
     }

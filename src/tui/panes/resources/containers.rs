@@ -68,6 +68,7 @@ impl Containers {
             _ if pod.status.phase.is_empty() => "Pending",
             _ => &pod.status.phase,
         };
+
         let role = match status {
             "Running" => Role::StatusSuccess,
             "Scheduled" => Role::Text,

@@ -32,9 +32,12 @@ const OMITTED_EVENTS: &str =
     "Of the Events in the input, only the latest that can explain a Pending pod are kept.";
 
 pub(super) fn columns(kind: ResourceKind) -> Vec<GridColumn> {
-    let (namespace, name, age) =
-        (GridColumn::text("NAMESPACE"), GridColumn::name("NAME"), GridColumn::right("AGE"));
-    let (left, right) = (GridColumn::left, GridColumn::right);
+    let namespace = GridColumn::text("NAMESPACE");
+    let name = GridColumn::name("NAME");
+    let age = GridColumn::right("AGE");
+    let left = GridColumn::left;
+    let right = GridColumn::right;
+
     match kind {
         ResourceKind::Pods => {
             let state = [
@@ -178,9 +181,11 @@ fn age(since: Time, view: &SessionView) -> Duration {
     let in_session = view.now.saturating_since(since);
     let is_from_input = view.live.is_none() && (since > view.now || in_session > view.elapsed);
     let inventory = &view.input.inventory;
-    match inventory.captured_at.filter(|_| is_from_input && !inventory.has_session_clock) {
-        Some(captured) => captured.saturating_since(since).saturating_add(view.elapsed),
-        None => in_session,
+    match inventory.captured_at {
+        Some(captured) if is_from_input && !inventory.has_session_clock => {
+            captured.saturating_since(since).saturating_add(view.elapsed)
+        }
+        _ => in_session,
     }
 }
 
@@ -195,11 +200,13 @@ pub(super) struct Unwatched {
 
 impl Unwatched {
     pub(super) fn fetch(list: &ResourceList, view: &SessionView) -> Self {
-        let (namespace, inventory) = (list.namespace.as_ref(), &view.input.inventory);
+        let namespace = list.namespace.as_ref();
+        let inventory = &view.input.inventory;
         let is_dump = inventory.is_snapshot && !unwatched::is_watched(view);
         let is_absent =
             |kind: &str| is_dump && !matches!(inventory.coverage(kind), Coverage::Listed | Coverage::Present);
         let absent = || format!("The input does not have all {}.", list.kind.plural());
+
         let mut this = Self::default();
         match list.kind {
             ResourceKind::Pods => {
@@ -227,6 +234,7 @@ impl Unwatched {
             ResourceKind::PodDisruptionBudgets => this.gap = is_absent("PodDisruptionBudget").then(absent),
             ResourceKind::Namespaces => {}
         }
+
         this
     }
 }
@@ -250,9 +258,11 @@ impl Listing {
             ResourceKind::Events => Some(events(unwatched.events.as_deref(), cx)),
             ResourceKind::Namespaces => cluster().as_ref().map(namespaces),
         };
+
         let is_listed =
             |record: &Record| list.namespace.as_ref().is_none_or(|it| *it == record.key.namespace);
         let records = records.into_iter().flatten().filter(is_listed);
+
         let notes = match (list.kind, cx.view.controllers.as_deref()) {
             (ResourceKind::Workloads(None), Some(it)) => ("simulated controllers", controller_notes(it)),
             _ => ("", Vec::new()),
@@ -273,6 +283,7 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, read: Option<&PodRows>, 
         }
         (Some(cluster), None, None) => cluster.api().objects().pods.values().cloned().collect(),
     };
+
     let finished = read.map_or(&cx.view.input.inventory.finished_pods, |read| &read.finished);
     if !finished.is_empty() {
         let is_listed = |pod: &&Arc<Pod>| {
@@ -285,11 +296,13 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, read: Option<&PodRows>, 
         pods.sort_by_cached_key(|pod| pod.key());
         pods.dedup_by_key(|pod| pod.key());
     }
+
     let known = read.map_or(&cx.view.input.inventory.pod_columns, |read| &read.columns);
     let events = cx.view.controllers.iter().flat_map(|controllers| controllers.events.iter().rev());
     let events = events
         .filter(|it| owner.as_ref().is_some_and(|(kind, key)| it.kind == kind.as_str() && it.object == *key));
     let notes = events.map(|it| (it.note.clone(), if it.is_warning { Role::Warning } else { Role::Text }));
+
     Listing {
         resources: pods
             .iter()
@@ -303,39 +316,42 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, read: Option<&PodRows>, 
 fn workloads(cluster: &Sandbox, kind: Option<WorkloadKind>) -> Vec<Record> {
     let statuses = cluster.controllers_view().map(|view| view.workloads).unwrap_or_default();
     let statuses: BTreeMap<_, _> = statuses.into_iter().map(|row| ((row.kind, row.key), row.note)).collect();
+
     let mut all: Vec<_> = cluster.workloads().iter().collect();
     all.retain(|it| kind.is_none_or(|kind| kind == it.workload.kind()));
     all.sort_by_cached_key(|it| it.workload.key());
+
     let mut records = Vec::new();
-    for it in all {
-        let (workload, metadata) = (it.workload, &it.workload.metadata);
+    for entry in all {
+        let workload = entry.workload;
+        let metadata = &workload.metadata;
         let progress = cluster.workloads().progress(workload);
         let (desired, pods) = progress.map(|it| (it.desired, it.pods)).unwrap_or_default();
         let is_old_revision = workload.kind() == WorkloadKind::ReplicaSet && metadata.controller().is_some();
         if kind.is_none() && is_old_revision && desired == 0 && pods.is_empty() {
             continue;
         }
+
         let n_ready = pods.iter().filter(|it| it.is_ready).count();
         let n_pending = pods.iter().filter(|it| !it.pod.is_assigned()).count();
         let status = statuses.get(&(workload.kind(), workload.key())).filter(|status| !status.is_empty());
-        let inferred = if it.origin == WorkloadOrigin::Inferred { "inferred" } else { "" };
+        let is_inferred = entry.origin == WorkloadOrigin::Inferred;
         let created = cluster.inventory().workloads_created.get(&(workload.kind(), workload.key())).copied();
+        let default_status = if is_inferred { "inferred" } else { "" };
         let values = vec![
-            if inferred.is_empty() || it.is_simulated {
-                count(desired, false)
-            } else {
-                text("?", Role::Muted)
-            },
+            if is_inferred && !entry.is_simulated { text("?", Role::Muted) } else { count(desired, false) },
             count(pods.len(), false),
             count(n_ready, n_ready < desired),
             count(n_pending, n_pending > 0),
-            Value::Age(created.or(metadata.creation_timestamp).filter(|_| inferred.is_empty())),
-            text(status.map_or(inferred, String::as_str), Role::Muted),
+            Value::Age(if is_inferred { None } else { created.or(metadata.creation_timestamp) }),
+            text(status.map_or(default_status, String::as_str), Role::Muted),
         ];
+
         let with_kind = WorkloadName { kind: workload.kind_name().into(), key: workload.key() }.to_string();
         let name = if kind.is_some() { &*metadata.name } else { with_kind.as_str() };
         records.push(Record::new(metadata, name, values, Subject::Workload(workload.kind(), workload.key())));
     }
+
     records
 }
 
@@ -362,12 +378,9 @@ fn claims(cluster: &Sandbox) -> Vec<Record> {
             text(claim.spec.storage_class_name.as_deref().unwrap_or_default(), Role::Text),
             Value::Age(metadata.creation_timestamp),
         ];
-        Record::new(
-            metadata,
-            &metadata.name,
-            values,
-            Subject::Object(Kind::PersistentVolumeClaim, metadata.key()),
-        )
+
+        let subject = Subject::Object(Kind::PersistentVolumeClaim, metadata.key());
+        Record::new(metadata, &metadata.name, values, subject)
     });
     records.collect()
 }
@@ -378,8 +391,10 @@ fn budgets(cx: &Cx<'_>) -> Vec<Record> {
         Some(IntOrString::String(percent)) => count(percent, false),
         None => text("N/A", Role::Muted),
     };
+
     let records = cx.view.scheduler.pdbs.iter().map(|budget| {
-        let (metadata, status) = (&budget.metadata, &budget.status);
+        let metadata = &budget.metadata;
+        let status = &budget.status;
         let values = vec![
             limit(&budget.spec.min_available),
             limit(&budget.spec.max_unavailable),
@@ -399,6 +414,7 @@ fn namespaces(cluster: &Sandbox) -> Vec<Record> {
     let mut all: BTreeMap<&Str, Option<&ObjectMeta>> =
         objects.pods.namespaces().map(|it| (it, None)).collect();
     all.extend(objects.namespaces.values().map(|it| (&it.metadata.name, Some(&it.metadata))));
+
     let records = all.into_iter().map(|(name, metadata)| {
         let n_pending = objects.pods_in(name).filter(|pod| !pod.is_assigned() && !pod.is_terminal()).count();
         let values = vec![
@@ -419,8 +435,10 @@ fn namespaces(cluster: &Sandbox) -> Vec<Record> {
 
 /// Returns the Events of the input, of the scheduler and of the simulated controllers, newest first.
 fn events(read: Option<&EventRows>, cx: &Cx<'_>) -> Vec<Record> {
-    let (view, inventory) = (cx.view, &cx.view.input.inventory);
+    let view = cx.view;
+    let inventory = &cx.view.input.inventory;
     let mut events = Vec::new();
+
     let mut add =
         |source: &str, (kind, key): (&str, &NamespacedName), at, is_warning, reason: &str, note: &str| {
             let (type_, role) = if is_warning { ("Warning", Role::Warning) } else { ("Normal", Role::Text) };
@@ -435,6 +453,7 @@ fn events(read: Option<&EventRows>, cx: &Cx<'_>) -> Vec<Record> {
                 text(source, Role::Muted),
                 text(note, Role::Text),
             ];
+
             let (subject, labels) = match kind {
                 "Pod" => (Some(Subject::Pod(key.clone())), view.scheduler.pods.get(key)),
                 "Node" => (Some(Subject::Node(key.name.clone())), None),
@@ -451,18 +470,24 @@ fn events(read: Option<&EventRows>, cx: &Cx<'_>) -> Vec<Record> {
             };
             events.push((at.map_or(Duration::MAX, |at| age(at, view)), record));
         };
+
     let own = if view.live.is_some() || view.replay.is_some() { "schedscope" } else { "simulated" };
     for it in read.iter().flat_map(|read| &read.rows) {
         add("cluster", it.object.parts(), it.at, it.is_warning, &it.reason, &it.message);
     }
+
     // The cluster's own list has those that this scheduler has written.
-    for it in view.scheduler.events.iter().rev().filter(|_| read.is_none()) {
-        let source = if predicted::is_unwritten(it, cx) { "predicted" } else { own };
-        add(source, ("Pod", &it.regarding), Some(it.at), it.type_ == "Warning", it.reason, &it.note);
+    if read.is_none() {
+        for it in view.scheduler.events.iter().rev() {
+            let source = if predicted::is_unwritten(it, cx) { "predicted" } else { own };
+            add(source, ("Pod", &it.regarding), Some(it.at), it.type_ == "Warning", it.reason, &it.note);
+        }
     }
+
     for it in view.controllers.iter().flat_map(|controllers| controllers.events.iter().rev()) {
         add("simulated", (it.kind, &it.object), Some(it.at), it.is_warning, it.reason, &it.note);
     }
+
     if read.is_none() {
         for (pod, it) in &inventory.scheduling_events {
             add("cluster", ("Pod", pod), it.last_seen, true, "FailedScheduling", &it.message);

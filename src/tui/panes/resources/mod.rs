@@ -41,23 +41,32 @@ impl ResourcesPane {
             self.rows = Prepared::default();
         }
         self.gap.clone_from(&unwatched.gap);
+
         // The diagnoser's copy of the cluster changes at most once a second, which limits the work for many pods.
         let is_from_view = match self.list.kind {
             ResourceKind::Events => cx.view.fetcher.is_none(),
             kind => kind == ResourceKind::PodDisruptionBudgets,
         };
-        let diagnoser = cx.view.diagnoser.as_ref().filter(|_| !is_from_view);
-        let stamp = diagnoser.map_or_else(|| ViewStamp::of(cx.view), ViewStamp::of_diagnoser);
+        let stamp = match &cx.view.diagnoser {
+            Some(diagnoser) if !is_from_view => ViewStamp::of_diagnoser(diagnoser),
+            _ => ViewStamp::of(cx.view),
+        };
         let request = JobRequest { stamp, ..cx.job_request(freshness) };
+
         let prepared = self.rows.update_quickly(&self.table.query, request, |before, reuses_view| {
-            let (list, query) = (self.list.clone(), self.table.query.clone());
-            let listing = before.filter(|_| reuses_view).map(|before| Arc::clone(&before.0));
+            let list = self.list.clone();
+            let query = self.table.query.clone();
+            let listing = match before {
+                Some(before) if reuses_view => Some(Arc::clone(&before.0)),
+                _ => None,
+            };
             cx.job(move |cx| {
                 let listing = listing.unwrap_or_else(|| Arc::new(Listing::new(&list, &unwatched, cx)));
                 let rows = query.rows(listing.resources.iter().cloned(), cx);
                 (listing, rows)
             })
         })?;
+
         self.table.sync(&prepared.1);
         Some(prepared)
     }
@@ -100,18 +109,22 @@ impl Pane for ResourcesPane {
             && !self.table.query.find.is_on()
             && let Some(parent) = self.parent.take()
         {
-            ((self.list, self.table), self.rows) = (parent, Prepared::default());
+            (self.list, self.table) = parent;
+            self.rows = Prepared::default();
             return Outcome::Changed;
         }
+
         let Some(prepared) = self.sync(Freshness::SameQuery, cx) else { return Outcome::Ignored };
         if action != Action::Open {
             return Outcome::changed_if(self.table.handle(action, &prepared.1));
         }
+
         let (namespace, owner) = match self.selected(cx) {
             Some(Subject::Workload(kind, key)) => (key.namespace, Some((kind, key.name))),
             Some(Subject::Object(Kind::Namespace, key)) => (key.name, None),
             subject => return Outcome::open(subject),
         };
+
         let list = ResourceList { kind: ResourceKind::Pods, namespace: Some(namespace), owner };
         let mut table = std::mem::take(&mut self.table);
         table.query.find.set(None);
@@ -125,11 +138,13 @@ impl Pane for ResourcesPane {
         let Some(prepared) = self.sync(Freshness::Any, cx) else {
             return frame::empty(area, buf, &format!("Listing the {}...", self.list.kind.plural()), cx);
         };
+
         let (listing, rows) = &*prepared;
         let (title, notes) = &listing.notes;
         if !notes.is_empty() {
             area = put_details_below(area, buf, rows.len() + 1, title, notes, cx);
         }
+
         let width = area.width.saturating_sub(2);
         for line in
             self.gap.iter().flat_map(|gap| text::wrap(gap, width.into())).take(usize::from(area.height / 2))
@@ -137,6 +152,7 @@ impl Pane for ResourcesPane {
             cx.put(buf, area.x + 1, area.y, width, &line, Role::Warning);
             area = frame::below(area, 1);
         }
+
         let if_empty = self.empty_message(cx);
         self.table.render(area, buf, (&listing::columns(self.list.kind), rows), &if_empty, cx);
     }

@@ -31,7 +31,8 @@ impl Ink {
     /// Returns the style of a whole cell. In color it is solid, so the glyph shows only where color is missing.
     fn fill(self, cx: &Cx<'_>) -> Style {
         let color = cx.theme.style(self.2).fg;
-        Style { fg: color, bg: color.filter(|_| !cx.glyphs.is_ascii), ..Style::new() }
+        let bg = if cx.glyphs.is_ascii { None } else { color };
+        Style { fg: color, bg, ..Style::new() }
     }
 }
 
@@ -78,6 +79,7 @@ impl Track {
             Self::WouldPreempt,
             Self::Wait(50),
         ];
+
         let is_shown = |track: &Self| match track {
             Self::Wait(_) => Self::Wait(100).value(total) > 0,
             _ => track.value(total) > 0,
@@ -186,6 +188,7 @@ impl Chart<'_> {
                 self.cx.put(buf, x, y + height - 1, 1, self.cx.glyphs.pending, Role::Muted);
             }
         }
+
         for row in 0..height {
             let value = match row {
                 0 => Some(max),
@@ -199,6 +202,7 @@ impl Chart<'_> {
                 value.map_or(RULE, |_| Ink("┤", "+", Role::Border)).put(buf, self.x - 1, y + row, self.cx);
             }
         }
+
         let counts = &self.cx.view.scheduler.counts;
         let depths = [counts.active, counts.backoff, counts.unschedulable];
         let x = self.x + self.scale.width + 1;
@@ -217,6 +221,7 @@ impl Chart<'_> {
             // Counts become rates, or columns with one more bin would stand out.
             (_, n) => n.saturating_mul(1 << 20).div_ceil(column.n_bins),
         };
+
         let values: Vec<u64> = self.columns.iter().map(value).collect();
         let max = values.iter().copied().max().unwrap_or(0).max(1);
         // An eighth of a row stays free, so that the tracks do not touch.
@@ -225,6 +230,7 @@ impl Chart<'_> {
         for (x, value) in (self.x..).zip(values) {
             self.bar(buf, Rect::new(x, y, 1, height), &[(value, Ink("█", "#", role))], top);
         }
+
         let bottom = y + height.saturating_sub(1);
         if height > 1 {
             let peak = self.columns.iter().map(|column| track.value(&column.bin)).max().unwrap_or(0);
@@ -244,7 +250,9 @@ impl Chart<'_> {
         let step = if layers.len() > 1 && !self.cx.theme.has_colors() { 8 } else { 1 };
         let n_steps = usize::from(area.height) * 8 / step;
         let shown = || layers.iter().filter(|(value, _)| *value > 0);
-        let (mut sum, mut top) = (0_u128, 0);
+
+        let mut sum = 0_u128;
+        let mut top = 0;
         let mut tops = Vec::new();
         for ((value, ink), n_above) in shown().zip((0..shown().count()).rev()) {
             sum += u128::from(*value);
@@ -253,6 +261,7 @@ impl Chart<'_> {
             top = usize::try_from(scaled).unwrap_or(usize::MAX).min(highest).max(top + 1);
             tops.push((top * step, *ink));
         }
+
         let eighths = if self.cx.glyphs.is_ascii { ASCII_EIGHTHS } else { EIGHTHS };
         for (y, floor) in (area.y..area.bottom()).rev().zip((0..top * step).step_by(8)) {
             let mut above = tops.iter().filter(|(top, _)| *top > floor);
@@ -272,8 +281,11 @@ impl Chart<'_> {
 
     /// Returns the column of the current position, unless that is the end.
     fn cursor(&self) -> Option<u16> {
-        let column = self.scale.columns_of(self.current).last();
-        column.filter(|_| self.cx.view.position.is_past()).map(|column| self.x + column)
+        if !self.cx.view.position.is_past() {
+            return None;
+        }
+
+        self.scale.columns_of(self.current).last().map(|column| self.x + column)
     }
 
     /// Draws a line through the current position. It comes first, so that it hides no values.
@@ -284,22 +296,28 @@ impl Chart<'_> {
     }
 
     pub fn axis(&self, buf: &mut Buffer, y: u16) {
-        let (cx, width, cursor) = (self.cx, self.scale.width, self.cursor());
+        let cx = self.cx;
+        let width = self.scale.width;
+        let cursor = self.cursor();
         cx.put(buf, self.x, y, width, &cx.glyphs.border.horizontal_top.repeat(width.into()), Role::Border);
+
         let is_now = self.scale.axis == Axis::Time && cx.view.live.is_some() && cx.view.fork_view.is_none();
         let mut end = self.x + width;
         if is_now && width > 4 {
             end -= 4;
             cx.put(buf, end, y, 4, " now", Role::Label);
         }
+
         for (column, label) in self.scale.ticks() {
-            let (x, label) = (self.x + column, format!("{label} "));
+            let x = self.x + column;
+            let label = format!("{label} ");
             let limit = cursor.filter(|cursor| *cursor > x).map_or(end, |cursor| cursor.min(end));
             if usize::from(x) + 1 + label.len() <= usize::from(limit) {
                 Ink("┴", "+", Role::Muted).put(buf, x, y, cx);
                 cx.put(buf, x + 1, y, end - x - 1, &label, Role::Label);
             }
         }
+
         if let Some(x) = cursor {
             CURSOR.put(buf, x, y, cx);
         }
@@ -309,22 +327,21 @@ impl Chart<'_> {
     pub fn marks(&self, buf: &mut Buffer, y: u16, has_texts: bool) {
         let timeline = self.scale.timeline;
         let (notes, markers): (Vec<_>, Vec<_>) = timeline.marks.iter().partition(|mark| mark.is_note);
+        let notes = notes.into_iter().map(|note| (note, MARKER));
         let edits = timeline.edits.iter().map(|edit| (edit, EDIT));
+        let markers = markers.into_iter().map(|marker| (marker, MARKER));
+
+        // Of the marks in one column, the one at the current position is shown, or else the last.
         let mut by_column: Vec<Option<(&TimelineMark, Ink)>> = vec![None; self.columns.len()];
         let is_current = |mark: &TimelineMark| mark.at.position == self.current.position;
-        // Of the marks in one column, the one at the current position is shown, or else the last.
-        for (mark, ink) in notes
-            .into_iter()
-            .map(|it| (it, MARKER))
-            .chain(edits)
-            .chain(markers.into_iter().map(|it| (it, MARKER)))
-        {
+        for (mark, ink) in notes.chain(edits).chain(markers) {
             if let Some(column) = by_column.get_mut(usize::from(self.scale.columns_of(mark.at).start))
                 && (is_current(mark) || column.is_none_or(|(other, _)| !is_current(other)))
             {
                 *column = Some((mark, ink));
             }
         }
+
         let mut end = self.area.right();
         for (x, shown) in (self.x..self.x + self.scale.width).zip(by_column).rev() {
             let Some((mark, ink)) = shown else { continue };

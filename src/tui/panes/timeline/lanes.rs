@@ -57,8 +57,9 @@ impl<'a> Workload<'a> {
     pub fn selected(find: &Find, cx: &Cx<'a>) -> Self {
         let all = &cx.view.timeline.lanes;
         // A filter searches all pods.
-        let pod = cx.selected.and_then(Subject::pod).filter(|_| !find.is_on());
+        let pod = if find.is_on() { None } else { cx.selected.and_then(Subject::pod) };
         let selected = pod.and_then(|pod| Some((pod, all.get(pod)?)));
+
         let is_shown = |(key, lane): &(&NamespacedName, &Lane)| match selected {
             Some((pod, its)) if its.owner.is_some() => {
                 lane.owner == its.owner && key.namespace == pod.namespace
@@ -67,12 +68,14 @@ impl<'a> Workload<'a> {
             None => !find.is_on() || find.matches([key.to_string().as_str()]),
         };
         let mut lanes: Vec<_> = all.iter().map(|(key, lane)| (key, &**lane)).filter(is_shown).collect();
+
         lanes.sort_by_cached_key(|(_, lane)| {
             let first = lane.steps.front().map(|(at, _)| *at).unwrap_or_default();
             let last = lane.steps.back().filter(|(_, stage)| stage.is_final());
             let length = last.map_or(Duration::MAX, |(at, _)| at.elapsed.saturating_sub(first.elapsed));
             (selected.is_none().then_some(Reverse(length)), first.position)
         });
+
         Self { name: selected.map(|(pod, lane)| lane.owner.as_ref().unwrap_or(&pod.name)), lanes }
     }
 }
@@ -102,9 +105,11 @@ pub(super) fn draw_legend(chart: &Chart<'_>, buf: &mut Buffer, y: u16, heading: 
 }
 
 pub(super) fn draw(chart: &Chart<'_>, buf: &mut Buffer, y: u16, name: &str, lane: &Lane, name_role: Role) {
-    let (cx, scale) = (chart.cx, chart.scale);
+    let cx = chart.cx;
+    let scale = chart.scale;
     let name = names::middle(&text::clean(name), usize::from(chart.label_width()), cx.glyphs);
     cx.put(buf, chart.area.x, y, chart.label_width(), &name, name_role);
+
     let n_scanned = chart.columns.iter().take_while(|column| column.is_scanned).count();
     let mut cells: Vec<Option<PodStage>> = vec![None; n_scanned];
     for (index, (at, stage)) in lane.steps.iter().enumerate() {
@@ -121,6 +126,7 @@ pub(super) fn draw(chart: &Chart<'_>, buf: &mut Buffer, y: u16, name: &str, lane
             }
         }
     }
+
     if let Some((since, (first, _))) = lane.dropped_since.zip(lane.steps.front()) {
         for column in scale.columns_of(since).start..scale.columns_of(*first).start {
             Ink("…", ".", Role::Muted).put(buf, chart.x + column, y, cx);
@@ -131,6 +137,7 @@ pub(super) fn draw(chart: &Chart<'_>, buf: &mut Buffer, y: u16, name: &str, lane
             appearance(stage, cx).1.put(buf, x, y, cx);
         }
     }
+
     let (status, role) = status(lane, chart.current, cx);
     chart.remark(buf, y, 0, &status, role);
 }

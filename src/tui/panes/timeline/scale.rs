@@ -75,6 +75,7 @@ impl Scale<'_> {
         let edge = |column: u16| {
             u64::try_from(u128::from(column) * self.n_bins() / u128::from(self.width)).unwrap_or(u64::MAX)
         };
+
         let column = |column: u16| {
             let first = edge(column);
             let n_bins = (edge(column + 1) - first).max(1);
@@ -86,13 +87,14 @@ impl Scale<'_> {
             }
             Column { bin, n_bins, is_scanned }
         };
+
         (0..self.width).map(column).collect()
     }
 
     /// Returns the column and the label of each tick.
     pub fn ticks(&self) -> Vec<(u16, String)> {
         let millis = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
-        let origin = self.origin.filter(|_| self.axis == Axis::Time);
+        let origin = if self.axis == Axis::Time { self.origin } else { None };
         let offset = origin.map_or(0, |origin| millis(origin.saturating_since(Time::ZERO)));
         let (first, last) = match self.axis {
             Axis::Time => {
@@ -100,6 +102,7 @@ impl Scale<'_> {
             }
             Axis::Order => (0, self.end.position as u64),
         };
+
         let least =
             last.saturating_sub(first).saturating_mul(TICK_GAP).div_ceil(u64::from(self.width.max(1)));
         let interval = match self.axis {
@@ -110,6 +113,7 @@ impl Scale<'_> {
             }
             _ => round_up(least),
         };
+
         let tick = |n: u64| {
             let value = n * interval - offset;
             let point = Point {
