@@ -67,21 +67,29 @@ pub fn classify(api_version: &str, kind: &str, read: impl FnOnce() -> Option<Val
     if !is_operator_kind && !is_replication_controller && creates_no_pods(group) {
         return Classified::Irrelevant;
     }
+
     let object = read().unwrap_or_default();
     // These two kinds default to one replica. In other kinds, a missing count may mean anything.
     let has_replicas = object["spec"]["replicas"].is_i64() || is_replication_controller || kind == "Rollout";
-    let custom = CustomType { api_version: api_version.to_owned(), kind: kind.to_owned() };
     // Such a controller also creates claims, under names that are not known.
     let has_claims = object["spec"]["volumeClaimTemplates"][0].is_object();
-    match (has_replicas && !has_claims).then(|| read_workload(custom, &object)).flatten() {
-        Some(workload) => Classified::Workload(Box::new(workload)),
-        None if is_operator_kind || has_containers(&object["spec"]) => Classified::NotSimulated,
-        // An OpenShift Template creates nothing once it is stored, but a handwritten one is meant to be processed.
-        None if object["metadata"]["uid"].is_null() && has_containers(&object["objects"]) => {
-            Classified::NotSimulated
-        }
-        None => Classified::Irrelevant,
+    let custom = CustomType { api_version: api_version.to_owned(), kind: kind.to_owned() };
+    if has_replicas
+        && !has_claims
+        && let Some(workload) = read_workload(custom, &object)
+    {
+        return Classified::Workload(Box::new(workload));
     }
+
+    if is_operator_kind || has_containers(&object["spec"]) {
+        return Classified::NotSimulated;
+    }
+
+    // An OpenShift Template creates nothing once it is stored, but a handwritten one is meant to be processed.
+    if object["metadata"]["uid"].is_null() && has_containers(&object["objects"]) {
+        return Classified::NotSimulated;
+    }
+    Classified::Irrelevant
 }
 
 /// Whether the group is built in, or belongs to a policy engine, whose rules look like pod templates.
@@ -116,6 +124,7 @@ fn read_workload(custom: CustomType, object: &Value) -> Option<Workload> {
     if metadata.namespace.is_empty() {
         metadata.namespace = "default".into();
     }
+
     let selector = &spec["selector"];
     let selector = if selector.get("matchLabels").or_else(|| selector.get("matchExpressions")).is_some() {
         LabelSelector::deserialize(selector).ok()?
@@ -124,15 +133,18 @@ fn read_workload(custom: CustomType, object: &Value) -> Option<Workload> {
             Deserialize::deserialize(selector).unwrap_or_else(|_| template.metadata.labels.clone());
         LabelSelector { match_labels, ..LabelSelector::default() }
     };
+
     let replicas = Deserialize::deserialize(&spec["replicas"]).ok()?;
     let set = ReplicaSetSpec { replicas, selector: Some(selector), template, min_ready_seconds: 0 };
     let is_stored = !metadata.resource_version.is_empty();
     let template_digest = TemplateDigest::read(&spec["template"], is_stored, object[RECORDED_FIELD].as_str());
+
     let spec = if custom.kind == "Rollout" {
         as_deployment(set, rollout_strategy(&spec["strategy"]))
     } else {
         WorkloadSpec::ReplicaSet(Box::new(set))
     };
+
     let workload = Workload { custom: Some(custom), template_digest, ..Workload::new(metadata, spec) };
     workload.check().is_ok().then_some(workload)
 }
@@ -173,37 +185,47 @@ pub fn classify_by_dependents(
     for name in custom_types.chain(not_simulated.keys().cloned()) {
         ignored.remove(&name);
     }
+
     let pods = objects.iter().filter(|object| matches!(object, Object::Pod(_)));
     let pods = pods.map(|pod| (None, pod.metadata()));
     let workloads = controller_objects.iter().filter_map(|object| match object {
         ControllerObject::Workload(workload) => Some((Some(workload.kind()), &workload.metadata)),
         ControllerObject::NodeGroup(_) => None,
     });
+
     let mut owner_types = BTreeSet::new();
     let mut controlled: BTreeMap<(String, NamespacedName), WorkloadKind> = BTreeMap::new();
     for (kind, metadata) in pods.chain(workloads) {
         let is_custom = |owner: &&OwnerReference| WorkloadKind::of_owner(owner) == WorkloadKind::Custom;
         let Some(owner) = metadata.controller().filter(is_custom) else { continue };
         owner_types.insert(format!("{}/{}", owner.api_version, owner.kind));
-        let key = NamespacedName::new(metadata.namespace.clone(), owner.name.as_str());
-        controlled.extend(kind.map(|kind| ((owner.kind.clone(), key), kind)));
+        if let Some(kind) = kind {
+            let key = NamespacedName::new(metadata.namespace.clone(), owner.name.as_str());
+            controlled.insert((owner.kind.clone(), key), kind);
+        }
     }
+
     for name in owner_types {
         if let Some(count) = ignored.remove(&name) {
             *not_simulated.entry(name).or_default() += count;
         }
     }
+
     // All custom kinds share one `WorkloadKind`, so only one of them can have a given name.
     let mut names = BTreeSet::new();
     controller_objects.retain_mut(|object| {
         let ControllerObject::Workload(workload) = object else { return true };
         let Some(CustomType { api_version, kind }) = workload.custom.clone() else { return true };
+
         let dependent = controlled.get(&(kind.clone(), workload.key())).copied();
         if dependent.is_some_and(|kind| kind != WorkloadKind::ReplicaSet) || !names.insert(workload.key()) {
             *not_simulated.entry(format!("{api_version}/{kind}")).or_default() += 1;
             return false;
         }
-        if let (Some(_), WorkloadSpec::ReplicaSet(set)) = (dependent, &workload.spec) {
+
+        if dependent.is_some()
+            && let WorkloadSpec::ReplicaSet(set) = &workload.spec
+        {
             workload.spec = as_deployment(ReplicaSetSpec::clone(set), Strategy::default());
         }
         true

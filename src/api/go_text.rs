@@ -40,6 +40,7 @@ impl GoDuration {
         if rest.is_empty() {
             return None;
         }
+
         let mut total: u64 = 0;
         while !rest.is_empty() {
             let (amount, tail) = split_amount(rest)?;
@@ -47,6 +48,7 @@ impl GoDuration {
             total = total.checked_add(part).filter(|total| *total <= MAX_MAGNITUDE)?;
             rest = tail;
         }
+
         match (is_negative, i64::try_from(total)) {
             (true, _) => 0_i64.checked_sub_unsigned(total).map(Self),
             (false, Ok(nanos)) => Some(Self(nanos)),
@@ -75,7 +77,8 @@ impl Amount<'_> {
         let whole = if self.whole.is_empty() { 0 } else { self.whole.parse::<u64>().ok()? };
         let nanos = whole.checked_mul(self.nanos_per_unit).filter(|nanos| *nanos <= MAX_MAGNITUDE)?;
         // Digits beyond what 63 bits hold are dropped, and the product is a float, as in Go.
-        let (mut digits, mut scale) = (0_u64, 1_f64);
+        let mut digits = 0_u64;
+        let mut scale = 1_f64;
         for digit in self.fraction.bytes().map(|byte| u64::from(byte - b'0')) {
             let next = digits.checked_mul(10).and_then(|shifted| shifted.checked_add(digit));
             let Some(next) = next.filter(|next| *next <= MAX_MAGNITUDE) else { break };
@@ -112,12 +115,14 @@ impl fmt::Display for GoDuration {
         if nanos == 0 {
             return f.write_str("0s");
         }
+
         let (unit, digits, name) = match nanos {
             0..1_000 => (1, 0, "ns"),
             1_000..1_000_000 => (1_000, 3, "\u{b5}s"),
             1_000_000..SECOND => (1_000_000, 6, "ms"),
             _ => (SECOND, 9, "s"),
         };
+
         let whole = nanos / unit;
         let (hours, minutes) = if unit == SECOND { (whole / 3_600, whole / 60 % 60) } else { (0, 0) };
         if hours > 0 {
@@ -126,6 +131,7 @@ impl fmt::Display for GoDuration {
         if hours > 0 || minutes > 0 {
             write!(f, "{minutes}m")?;
         }
+
         let whole = if unit == SECOND { whole % 60 } else { whole };
         let fraction = format!("{:0digits$}", nanos % unit);
         let fraction = fraction.trim_end_matches('0');

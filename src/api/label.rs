@@ -150,7 +150,8 @@ mod tests {
         for key in ["tier", "Rack_07.b", "9", "app.kubernetes.io/part-of", "3scale.net/Zone", &longest] {
             assert_eq!(key_errors(key), Vec::<String>::new(), "{key}");
         }
-        let (long_name, long_prefix) = (format!("{longest}n"), format!("d{longest}"));
+        let long_name = format!("{longest}n");
+        let long_prefix = format!("d{longest}");
         for key in
             ["", "gpu model", ".tier", "tier_", "Acme.io/tier", "acme.io/", "a/b/c", &long_name, &long_prefix]
         {

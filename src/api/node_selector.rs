@@ -85,15 +85,16 @@ impl Parser {
                     operator,
                 }),
                 (_, values) => {
-                    let path = field::child(path, "values");
-                    Err(FieldErrors(vec![FieldError::invalid(
-                        path,
+                    let error = FieldError::invalid(
+                        field::child(path, "values"),
                         json_list(values),
                         "must have one element",
-                    )]))
+                    );
+                    Err(FieldErrors(vec![error]))
                 }
             }
         });
+
         let can_match = self.errors.len() == earlier_errors && labels.len() + fields.len() > 0;
         can_match.then(|| Term { labels: Selector::new(labels), fields })
     }

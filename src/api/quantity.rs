@@ -203,8 +203,10 @@ impl Quantity {
     ///
     /// As in Kubernetes, the result depends on the notation: it is `None` for `1.0`, `1000m`, `1.5Gi` and `1Pi`.
     pub fn as_int64(self) -> Option<i64> {
-        let value = self.mantissa_at(0).filter(|_| self.compact && self.scale >= 0)?;
-        i64::try_from(value).ok()
+        if !self.compact || self.scale < 0 {
+            return None;
+        }
+        i64::try_from(self.mantissa_at(0)?).ok()
     }
 
     /// Returns the approximate amount (`Quantity.AsApproximateFloat64`).
@@ -225,7 +227,8 @@ impl Quantity {
 
     /// Returns the mantissa without trailing zeros, and its power of ten. Equal amounts give equal pairs.
     const fn normalized(self) -> (i128, i32) {
-        let (mut mantissa, mut scale) = (self.mantissa(), self.scale);
+        let mut mantissa = self.mantissa();
+        let mut scale = self.scale;
         if mantissa == 0 {
             return (0, 0);
         }
@@ -238,7 +241,9 @@ impl Quantity {
 
     /// Returns the amount if it is an integer that fits an `i128`.
     fn as_integer(self) -> Option<i128> {
-        self.mantissa_at(0).filter(|_| self.normalized().1 >= 0)
+        let mantissa = self.mantissa_at(0)?;
+        let (_, scale) = self.normalized();
+        (scale >= 0).then_some(mantissa)
     }
 
     /// Returns a string that parses to an [identical](Self::is_identical) quantity. Some results of
@@ -328,11 +333,14 @@ impl Add for Quantity {
             (true, false) if compact => other.scale,
             _ => self.scale.min(other.scale),
         };
-        if let (Some(left), Some(right)) = (self.mantissa_at(scale), other.mantissa_at(scale))
+
+        if let Some(left) = self.mantissa_at(scale)
+            && let Some(right) = other.mantissa_at(scale)
             && let Some(sum) = left.checked_add(right)
         {
             return Self::new(sum, scale, compact && [left, right, sum].into_iter().all(fits_i64), format);
         }
+
         let dominant = if self.scale >= other.scale { self } else { other };
         Self { compact: false, format, ..dominant }
     }

@@ -48,8 +48,8 @@ impl Requirement {
         if !invalid_key.is_empty() {
             errors.push(FieldError::invalid_text(field::child(path, "key"), key, invalid_key.join("; ")));
         }
+
         let values_path = field::child(path, "values");
-        let mut number = 0;
         let wrong_count = match operator {
             Operator::In | Operator::NotIn if values.is_empty() => {
                 Some("for 'in', 'notin' operators, values set can't be empty")
@@ -65,6 +65,8 @@ impl Requirement {
         if let Some(detail) = wrong_count {
             errors.push(FieldError::invalid(&values_path, json_list(values), detail));
         }
+
+        let mut number = 0;
         if matches!(operator, Operator::GreaterThan | Operator::LessThan) {
             for (i, value) in values.iter().enumerate() {
                 match parse_int(value) {
@@ -77,6 +79,7 @@ impl Requirement {
                 }
             }
         }
+
         for (i, value) in values.iter().enumerate() {
             let invalid_value = label::value_errors(value);
             if !invalid_value.is_empty() {
@@ -84,6 +87,7 @@ impl Requirement {
                 errors.push(FieldError::invalid_text(path, value, invalid_value.join("; ")));
             }
         }
+
         FieldErrors(errors).into_result()?;
         let values = values.iter().map(|value| Str::from(value.as_str())).collect();
         Ok(Self { key: Str::from(key), operator, values, number })
@@ -180,6 +184,7 @@ fn parse_requirement(term: &str) -> Result<Requirement, FieldErrors> {
     if let Some(key) = term.strip_prefix('!') {
         return new(key, Operator::DoesNotExist, &[]);
     }
+
     for (word, operator) in [(" notin", Operator::NotIn), (" in", Operator::In)] {
         let Some((key, rest)) = term.split_once(word) else { continue };
         let list = rest.trim().strip_prefix('(').and_then(|rest| rest.strip_suffix(')'));
@@ -188,6 +193,7 @@ fn parse_requirement(term: &str) -> Result<Requirement, FieldErrors> {
             return new(key, operator, &values);
         }
     }
+
     for (symbol, operator) in [
         ("!=", Operator::NotIn),
         ("==", Operator::In),
@@ -199,6 +205,7 @@ fn parse_requirement(term: &str) -> Result<Requirement, FieldErrors> {
             return new(key, operator, &[value.trim().to_owned()]);
         }
     }
+
     new(term, Operator::Exists, &[])
 }
 
@@ -261,10 +268,12 @@ impl Selector {
     /// Returns an error if an operator, a key or a value is invalid.
     pub fn from_label_selector(selector: Option<&LabelSelector>) -> Result<Self, SelectorError> {
         let Some(selector) = selector else { return Ok(Self::nothing()) };
+
         let mut requirements = Vec::new();
         for (key, value) in &selector.match_labels {
             requirements.push(Requirement::new(key, Operator::In, &[value.to_string()], "")?);
         }
+
         for expression in &selector.match_expressions {
             let operator = match expression.operator.as_str() {
                 "In" => Operator::In,
@@ -275,6 +284,7 @@ impl Selector {
             };
             requirements.push(Requirement::new(&expression.key, operator, &expression.values, "")?);
         }
+
         Ok(Self::new(requirements))
     }
 

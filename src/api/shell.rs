@@ -195,6 +195,7 @@ impl ShellCommand {
         if let Some(error) = &self.error {
             return Err(error.clone());
         }
+
         let command =
             if self.program == KUBECTL { self.clone().connection(connection) } else { self.clone() };
         let mut line = self.program.to_owned();
@@ -202,6 +203,7 @@ impl ShellCommand {
             line.push(' ');
             line.push_str(&quote(arg)?);
         }
+
         Ok(match &self.output {
             Output::Inherit => line,
             Output::Write(file) => format!("{line} > {}", quote(file)?),

@@ -198,7 +198,10 @@ impl fmt::Display for StartupError {
             Self::KeyMissing { kind, name, key } => write!(f, "couldn't find key {key} in {kind} {name}"),
             Self::NetworkPlugin { name, error } => {
                 write!(f, "the network plugin type=\"{name}\" failed")?;
-                error.iter().try_for_each(|error| write!(f, ": {error}"))
+                if let Some(error) = error {
+                    write!(f, ": {error}")?;
+                }
+                Ok(())
             }
             _ => {
                 let phrases = PHRASES.iter().find(|(error, _)| error == self).map(|(_, phrases)| *phrases);

@@ -58,7 +58,8 @@ fn with_separators(count: usize) -> String {
 impl fmt::Display for LoadSummary {
     /// Writes one line. It ends with the number of skipped files, if there are any.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (nodes, pods) = (counted(self.nodes, "node"), counted(self.pods, "pod"));
+        let nodes = counted(self.nodes, "node");
+        let pods = counted(self.pods, "pod");
         write!(f, "Loaded {nodes}, {pods} ({} pending) from {}", with_separators(self.pending), self.source)?;
         let details = [
             self.version.map(|version| format!("Kubernetes {version}")),

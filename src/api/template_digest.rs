@@ -67,6 +67,7 @@ pub fn have_same_template(a: &Workload, b: &Workload, ignored_label: &str) -> bo
         (TemplateDigest::Unknown, _) | (_, TemplateDigest::Unknown) => false,
         _ => true,
     };
+
     let comparable = |template: &PodTemplate| {
         let PodTemplate { metadata, spec } = template;
         let mut labels = metadata.labels.clone();
@@ -77,20 +78,25 @@ pub fn have_same_template(a: &Workload, b: &Workload, ignored_label: &str) -> bo
         remove_defaults(&mut rest);
         (labels, PodSpec { volumes: crate::Shared::new(), ..spec.clone() }, rest)
     };
+
     comparable(a.template()) == comparable(b.template())
 }
 
 fn hash(mut template: Value) -> u64 {
     let mut take = |pointer| template.pointer_mut(pointer).map(Value::take).unwrap_or_default();
-    let (mut annotations, mut spec) = (take("/metadata/annotations"), take("/spec"));
+    let mut annotations = take("/metadata/annotations");
+    let mut spec = take("/spec");
+
     if let Some(annotations) = annotations.as_object_mut() {
         annotations.remove(RESTARTED_AT);
     }
+
     if let Some(spec) = spec.as_object_mut() {
         if let Some(account) = spec.get("serviceAccount").cloned() {
             spec.entry("serviceAccountName").or_insert(account);
         }
         spec.retain(|name, _| !TYPED_FIELDS.split_ascii_whitespace().any(|typed| typed == name));
+
         let lists =
             spec.iter_mut().filter(|(name, _)| matches!(name.as_str(), "containers" | "initContainers"));
         let containers = lists.filter_map(|(_, list)| list.as_array_mut()).flatten();
@@ -101,6 +107,7 @@ fn hash(mut template: Value) -> u64 {
             container.retain(|name, value| name != "imagePullPolicy" || *value != default);
         }
     }
+
     let mut rest = json!({"annotations": annotations, "spec": spec});
     remove_defaults(&mut rest);
     rest.sort_all_objects();
@@ -128,7 +135,9 @@ fn remove_defaults(value: &mut Value) -> bool {
             !fields.is_empty()
         }
         Value::Array(items) => {
-            items.iter_mut().for_each(|item| _ = remove_defaults(item));
+            for item in items.iter_mut() {
+                remove_defaults(item);
+            }
             !items.is_empty()
         }
         Value::String(text) => !text.is_empty(),

@@ -139,11 +139,13 @@ pub fn human_duration(duration: Duration) -> String {
 /// Formats a duration with about two significant figures, like the AGE column of kubectl.
 pub fn format_age(duration: Duration) -> String {
     let seconds = duration.as_secs();
-    let (minutes, hours) = (seconds / 60, seconds / 3600);
+    let minutes = seconds / 60;
+    let hours = seconds / 3600;
     let two_units = |high: u64, unit: &str, low: u64, lower: &str| match low {
         0 => format!("{high}{unit}"),
         _ => format!("{high}{unit}{low}{lower}"),
     };
+
     match (minutes, hours) {
         (0..2, _) => format!("{seconds}s"),
         (2..10, _) => two_units(minutes, "m", seconds % 60, "s"),
@@ -163,12 +165,14 @@ pub fn parse_human_duration(text: &str) -> Option<Duration> {
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
         return Duration::try_from_secs_f64(text.parse().ok()?).ok();
     }
+
     let mut rest = text;
     let mut total = Duration::ZERO;
     while !rest.is_empty() {
         let (number, after) = rest.split_at_checked(rest.find(|c: char| !c.is_ascii_digit() && c != '.')?)?;
         let unit_end = after.find(|c: char| c.is_ascii_digit()).unwrap_or(after.len());
         let (unit, after) = after.split_at_checked(unit_end)?;
+
         let seconds = match unit {
             "ms" => 0.001,
             "s" => 1.0,
@@ -177,10 +181,12 @@ pub fn parse_human_duration(text: &str) -> Option<Duration> {
             "d" => 86_400.0,
             _ => return None,
         };
+
         let number: f64 = number.parse().ok()?;
         total = total.checked_add(Duration::try_from_secs_f64(number * seconds).ok()?)?;
         rest = after;
     }
+
     (!text.is_empty()).then_some(total)
 }
 

@@ -18,6 +18,20 @@ const REDACTED: &[u8] = b"***HIDDEN***";
 const MAX_ERRORS: usize = 100;
 /// The number of bytes of an error that are examined.
 const MAX_ERROR_LENGTH: usize = 400;
+/// The starts of kubectl's error messages.
+const ERROR_PREFIXES: &[&str] =
+    &["Error from server", "error: ", "Unable to connect to ", "The connection to "];
+/// The starts of the warnings and status messages of kubectl and Helm.
+const MESSAGE_PREFIXES: &[&str] = &[
+    "Warning: ",
+    "WARNING: ",
+    "No resources found",
+    "Cluster info dumped to ",
+    "Flag --",
+    "Pulled: ",
+    "Digest: sha256:",
+    "Release \"",
+];
 
 /// A line that is not part of a manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,28 +52,14 @@ impl Noise {
         if matches!(line.first()?, b' ' | b'\t' | b'-' | b'#' | b'{' | b'"') {
             return None;
         }
+
         let starts_with =
             |prefixes: &[&str]| prefixes.iter().any(|prefix| line.starts_with(prefix.as_bytes()));
         if line.starts_with(LOG_START) {
             Some(Self::LogStart)
-        } else if starts_with(&[
-            "Error from server",
-            "error: ",
-            "Unable to connect to ",
-            "The connection to ",
-        ]) {
+        } else if starts_with(ERROR_PREFIXES) {
             Some(Self::Error)
-        } else if starts_with(&[
-            "Warning: ",
-            "WARNING: ",
-            "No resources found",
-            "Cluster info dumped to ",
-            "Flag --",
-            "Pulled: ",
-            "Digest: sha256:",
-            "Release \"",
-        ]) || is_klog(line)
-        {
+        } else if starts_with(MESSAGE_PREFIXES) || is_klog(line) {
             Some(Self::Message)
         } else if line.starts_with(b"===") || is_prompt(line) {
             Some(Self::Heading)
@@ -235,6 +235,7 @@ impl Transcript {
             // Doubling would reserve far more than the size limit of the input.
             self.text.reserve_exact(input.len().max(self.text.len() / 4));
         }
+
         let mut start = 0;
         for end in memchr::memchr_iter(b'\n', input) {
             self.text.extend_from_slice(input.get(start..end).unwrap_or_default());
@@ -244,6 +245,7 @@ impl Transcript {
             start = end + 1;
         }
         self.text.extend_from_slice(input.get(start..).unwrap_or_default());
+
         let tail = self.text.len().saturating_sub(LOG_LINE_TAIL);
         if self.log_end.is_some() && tail > self.line_start {
             self.text.drain(self.line_start..tail);
@@ -271,6 +273,7 @@ impl Transcript {
         {
             self.findings.has_forged_marker |= self.ended_logs.contains(marker);
         }
+
         if self.log_end.is_some() {
             // The marker follows the log directly, even if that does not end with a line feed.
             if let Some(end) = self.log_end.take_if(|end| line.ends_with(end)) {
@@ -297,6 +300,7 @@ impl Transcript {
                 }
             }
         }
+
         self.text.truncate(self.line_start);
         self.document.spare_line = Some(self.line_start..self.line_start);
     }
@@ -310,6 +314,7 @@ impl Transcript {
         if line.is_empty() || line.starts_with(b"#") {
             return;
         }
+
         let spare_line = self.document.spare_line.take();
         if line.starts_with(b"---") {
             self.document = Document::default();
@@ -319,7 +324,10 @@ impl Transcript {
             self.document.spare_line = Some(self.line_start..self.text.len());
         } else if line.starts_with(b"apiVersion:") {
             let is_complete = self.document.is_list || self.document.is_followed;
-            if let Some(spare_line) = spare_line.filter(|_| self.document.has_api_version && is_complete) {
+            if self.document.has_api_version
+                && is_complete
+                && let Some(spare_line) = spare_line
+            {
                 self.text.splice(spare_line, *b"---");
                 self.document.is_list = false;
             }

@@ -37,7 +37,8 @@ impl Url {
     /// Returns the URL with its credentials removed, for a command that the user can run.
     pub fn without_credentials(&self) -> String {
         let parts = Parts::split(&self.secret);
-        let (scheme, address) = (self.secret.get(..parts.userinfo.start), self.secret.get(parts.address));
+        let scheme = self.secret.get(..parts.userinfo.start);
+        let address = self.secret.get(parts.address);
         format!("{}{}", scheme.unwrap_or_default(), address.unwrap_or_default())
     }
 
@@ -99,14 +100,19 @@ impl Parts {
             |scheme: &str| scheme.is_empty() || scheme.ends_with(':') && !scheme.contains(['@', '?', '#']);
         let scheme = url.split_once("//").filter(|(scheme, _)| is_scheme(scheme));
         let (start, rest) = scheme.map_or((0, url), |(scheme, rest)| (scheme.len() + "//".len(), rest));
+
         let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
         // A password may contain an unescaped delimiter, so the userinfo extends to the last `@` of the whole URL.
-        let userinfo = rest.rsplit_once('@').map(|(userinfo, _)| userinfo);
-        let userinfo = userinfo.filter(|_| authority.contains([':', '@']));
+        let may_have_userinfo = authority.contains([':', '@']);
+        let userinfo = match rest.rsplit_once('@') {
+            Some((userinfo, _)) if may_have_userinfo => Some(userinfo),
+            _ => None,
+        };
         if userinfo.is_some_and(|userinfo| userinfo.contains(['?', '#'])) {
             // The text on either side of the `@` may be secret: a password before it, or a query after it.
             return Self { userinfo: start..url.len(), address: url.len()..url.len() };
         }
+
         let address_start = start + userinfo.map_or(0, |userinfo| userinfo.len() + 1);
         let address = url.get(address_start..).and_then(|rest| rest.split(['?', '#']).next());
         Self {
@@ -158,6 +164,7 @@ fn secrets_of_word(word: &str) -> Vec<Range<usize>> {
         let unescaped = secrets_of_word(&word.replace('\\', ""));
         return unescaped.into_iter().map(|secret| original(secret.start)..original(secret.end)).collect();
     }
+
     let has_query = word.split_once('?').is_some_and(|(_, query)| query.contains('='));
     // An image with a tag and a digest has the same shape as `user:password@host`.
     let has_password =

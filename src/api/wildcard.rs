@@ -4,28 +4,32 @@
 pub fn matches(pattern: &str, text: &str) -> bool {
     let pattern: Vec<char> = pattern.chars().collect();
     let text: Vec<char> = text.chars().collect();
-    let (mut p, mut t) = (0, 0);
+
+    let mut pattern_index = 0;
+    let mut text_index = 0;
+    // The index of the latest `*`, and the end of the text that it matches so far.
     let mut star: Option<(usize, usize)> = None;
-    while t < text.len() {
-        match pattern.get(p) {
+    while text_index < text.len() {
+        match pattern.get(pattern_index) {
             Some('*') => {
-                star = Some((p, t));
-                p += 1;
+                star = Some((pattern_index, text_index));
+                pattern_index += 1;
             }
-            Some(c) if *c == '?' || text.get(t) == Some(c) => {
-                p += 1;
-                t += 1;
+            Some(c) if *c == '?' || text.get(text_index) == Some(c) => {
+                pattern_index += 1;
+                text_index += 1;
             }
-            _ => match star {
-                Some((at, consumed)) => {
-                    star = Some((at, consumed + 1));
-                    (p, t) = (at + 1, consumed + 1);
-                }
-                None => return false,
-            },
+            _ => {
+                // Backtrack: the latest `*` matches one more character.
+                let Some((star_index, star_end)) = star else { return false };
+                star = Some((star_index, star_end + 1));
+                pattern_index = star_index + 1;
+                text_index = star_end + 1;
+            }
         }
     }
-    pattern.iter().skip(p).all(|c| *c == '*')
+
+    pattern.iter().skip(pattern_index).all(|c| *c == '*')
 }
 
 #[cfg(test)]

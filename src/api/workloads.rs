@@ -81,6 +81,7 @@ impl WorkloadKind {
         if text.eq_ignore_ascii_case(Self::Custom.as_str()) {
             return Some(Self::Custom);
         }
+
         let short = |kind: Self| match kind {
             Self::Custom => "",
             Self::CronJob => "cj",
@@ -90,6 +91,7 @@ impl WorkloadKind {
             Self::StatefulSet => "sts",
             Self::DaemonSet => "ds",
         };
+
         Self::ALL.iter().copied().find(|kind| {
             let name = kind.as_str().to_ascii_lowercase();
             text == name || text == short(*kind) || text.strip_suffix('s') == Some(&name)
@@ -284,7 +286,8 @@ struct RawWorkload<S: Default> {
 impl Workload {
     /// Creates a workload of a built-in kind, without a status.
     pub fn new(metadata: ObjectMeta, spec: WorkloadSpec) -> Self {
-        let (status, template_digest) = (WorkloadStatus::default(), TemplateDigest::Unknown);
+        let status = WorkloadStatus::default();
+        let template_digest = TemplateDigest::Unknown;
         Self { metadata, spec, status, custom: None, template_digest }
     }
 
@@ -307,6 +310,7 @@ impl Workload {
             let RawWorkload { metadata, spec, status } = RawWorkload::<S>::deserialize(deserializer)?;
             Ok(Workload { status, ..Workload::new(metadata, make(Box::new(spec))) })
         }
+
         match kind {
             WorkloadKind::Custom => Err(serde::de::Error::custom("the kind has no fixed schema")),
             WorkloadKind::CronJob => read(deserializer, WorkloadSpec::CronJob),
@@ -445,6 +449,7 @@ impl Workload {
     pub fn check(&self) -> Result<(), WorkloadValidationError> {
         let invalid =
             |path: &str, reason: String| Err(WorkloadValidationError { path: path.to_owned(), reason });
+
         let template = if self.kind() == WorkloadKind::CronJob {
             "spec.jobTemplate.spec.template"
         } else {
@@ -453,8 +458,10 @@ impl Workload {
         if let Some((field, reason)) = self.template().spec.find_negative_quantity() {
             return invalid(&format!("{template}.spec.{field}"), reason);
         }
-        let negative = self.replicas().filter(|replicas| *replicas < 0);
-        if let Some(replicas) = negative {
+
+        if let Some(replicas) = self.replicas()
+            && replicas < 0
+        {
             let path = if self.kind() == WorkloadKind::Job { "spec.parallelism" } else { "spec.replicas" };
             return invalid(path, format!("{replicas} is negative"));
         }
@@ -466,46 +473,38 @@ impl Workload {
                 format!("start plus replicas must not exceed {}", i32::MAX),
             );
         }
+
         let restart = self.template().spec.restart_policy();
         let restart_path = format!("{template}.spec.restartPolicy");
-        match &self.spec {
-            WorkloadSpec::CronJob(_) | WorkloadSpec::Job(_) => {
-                if restart == "Always" {
-                    return invalid(
-                        &restart_path,
-                        "the pods of a job need OnFailure or Never here".to_owned(),
-                    );
-                }
-                if let WorkloadSpec::Job(spec) = &self.spec
-                    && spec.completion_mode == "Indexed"
-                    && spec.completions.is_none()
-                {
-                    return invalid("spec.completions", "it is missing: an Indexed job needs it".to_owned());
-                }
-                Ok(())
+        if matches!(self.spec, WorkloadSpec::CronJob(_) | WorkloadSpec::Job(_)) {
+            if restart == "Always" {
+                return invalid(&restart_path, "the pods of a job need OnFailure or Never here".to_owned());
             }
-            _ => {
-                if restart != "Always" {
-                    return invalid(
-                        &restart_path,
-                        format!("{restart:?} is not supported here, only Always is"),
-                    );
-                }
-                let Some(selector) = self.label_selector() else {
-                    return invalid("spec.selector", "it is missing".to_owned());
-                };
-                match Selector::from_label_selector(Some(selector)) {
-                    Err(error) => invalid("spec.selector", error.to_string()),
-                    Ok(selector) if selector.is_empty() => {
-                        invalid("spec.selector", "it is empty: it would select every pod".to_owned())
-                    }
-                    Ok(selector) if !selector.matches(&self.template().metadata.labels) => {
-                        let reason = "the selector does not match the labels of the template".to_owned();
-                        invalid("spec.template.metadata.labels", reason)
-                    }
-                    Ok(_) => Ok(()),
-                }
+            if let WorkloadSpec::Job(spec) = &self.spec
+                && spec.completion_mode == "Indexed"
+                && spec.completions.is_none()
+            {
+                return invalid("spec.completions", "it is missing: an Indexed job needs it".to_owned());
             }
+            return Ok(());
+        }
+        if restart != "Always" {
+            return invalid(&restart_path, format!("{restart:?} is not supported here, only Always is"));
+        }
+
+        let Some(selector) = self.label_selector() else {
+            return invalid("spec.selector", "it is missing".to_owned());
+        };
+        match Selector::from_label_selector(Some(selector)) {
+            Err(error) => invalid("spec.selector", error.to_string()),
+            Ok(selector) if selector.is_empty() => {
+                invalid("spec.selector", "it is empty: it would select every pod".to_owned())
+            }
+            Ok(selector) if !selector.matches(&self.template().metadata.labels) => {
+                let reason = "the selector does not match the labels of the template".to_owned();
+                invalid("spec.template.metadata.labels", reason)
+            }
+            Ok(_) => Ok(()),
         }
     }
 }

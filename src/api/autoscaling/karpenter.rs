@@ -50,17 +50,21 @@ struct Budget {
 impl Disruption {
     fn consolidation(&self) -> Consolidation {
         let is_blocked = |reason: &str| {
-            let mut closed = self
-                .budgets
+            self.budgets
                 .iter()
-                .filter(|it| it.schedule.is_none() && matches!(it.nodes.as_deref(), Some("0" | "0%")));
-            closed.any(|budget| budget.reasons.as_ref().is_none_or(|all| all.iter().any(|it| it == reason)))
+                .filter(|budget| {
+                    budget.schedule.is_none() && matches!(budget.nodes.as_deref(), Some("0" | "0%"))
+                })
+                .any(|budget| {
+                    budget.reasons.as_ref().is_none_or(|reasons| reasons.iter().any(|it| it == reason))
+                })
         };
-        let keeps_used =
+
+        let keeps_used_nodes =
             self.consolidation_policy.as_deref() == Some("WhenEmpty") || is_blocked("Underutilized");
-        if self.consolidate_after.as_deref() == Some("Never") || keeps_used && is_blocked("Empty") {
+        if self.consolidate_after.as_deref() == Some("Never") || keeps_used_nodes && is_blocked("Empty") {
             Consolidation::Never
-        } else if keeps_used {
+        } else if keeps_used_nodes {
             Consolidation::WhenEmpty
         } else {
             Consolidation::WhenUnderutilized
@@ -122,7 +126,8 @@ impl Requirement {
 impl NodePool {
     /// Converts the pool. `expects_status` is false for a handwritten one, and in versions without conditions.
     pub(crate) fn into_group(self, expects_status: bool) -> NodeGroup {
-        let (fault, consolidation) = (self.fault(expects_status), self.spec.disruption.consolidation());
+        let fault = self.fault(expects_status);
+        let consolidation = self.spec.disruption.consolidation();
         let Self { metadata, spec: PoolSpec { template, mut limits, weight, replicas, .. }, status } = self;
         let count = |nodes: Quantity| u32::try_from(nodes.value().max(0)).unwrap_or(u32::MAX);
         let max = limits.remove(NODES).map_or(u32::MAX, count);
@@ -161,6 +166,7 @@ impl NodePool {
         let unmet = |type_: &str| {
             conditions.iter().find(|it| it.type_ == type_ && it.status != "True").cloned().map(Box::new)
         };
+
         if let Some(index) = self.spec.template.spec.requirements.iter().position(|it| !it.is_valid()) {
             let field = format!("spec.template.spec.requirements[{index}]");
             Some(Fault::Invalid(format!("{field}: the operator is unknown, or needs one integer")))

@@ -106,11 +106,16 @@ pub fn describes_instance(key: &str) -> bool {
 ///
 /// Source: "Amazon EC2 instance type naming conventions". In `m6g.large`, the option `g` is a Graviton processor.
 pub fn implied_labels(instance_type: &str, provider: &str) -> Option<Labels> {
-    let (family, size) = instance_type.split_once('.').filter(|_| EC2_PROVIDERS.contains(&provider))?;
+    if !EC2_PROVIDERS.contains(&provider) {
+        return None;
+    }
+
+    let (family, size) = instance_type.split_once('.')?;
     let (category, rest) = family.split_at(family.find(|c: char| c.is_ascii_digit())?);
     if !PLAIN_CATEGORIES.contains(&category) && !["d", "g", "i", "p", "x"].contains(&category) {
         return None;
     }
+
     let options = rest.trim_start_matches(|c: char| c.is_ascii_digit());
     let parts = [
         ("category", category),
@@ -118,11 +123,14 @@ pub fn implied_labels(instance_type: &str, provider: &str) -> Option<Labels> {
         ("generation", rest.strip_suffix(options)?),
         ("size", size),
     ];
+
     let mut labels = Labels::default();
     labels.extend(parts.map(|(key, value)| (format!("{provider}/instance-{key}").into(), value.into())));
     labels.insert(INSTANCE_TYPE.into(), instance_type.into());
     if PLAIN_CATEGORIES.contains(&category) {
-        labels.insert(ARCH.into(), if options.starts_with('g') { "arm64" } else { "amd64" }.into());
+        let arch = if options.starts_with('g') { "arm64" } else { "amd64" };
+        labels.insert(ARCH.into(), arch.into());
     }
+
     Some(labels)
 }

@@ -275,6 +275,7 @@ const CUSTOM: Retain = Fields("", &[("spec", &WORKLOAD_SPEC), ("status", &CUSTOM
 fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
     let group = api_group(api_version);
     let is_built_in = supported_versions(kind).iter().any(|version| api_group(version) == group);
+
     match kind {
         "Event" if group.is_empty() => &Report(&Fields(
             "count eventTime firstTimestamp involvedObject lastTimestamp reason reportingComponent series type",
@@ -373,6 +374,7 @@ pub fn retain_allowed_fields(
     let mut result = Map::new();
     result.insert("apiVersion".to_owned(), api_version.into());
     result.insert("kind".to_owned(), kind.into());
+
     if retain(&mut metadata, &METADATA, additions) {
         result.insert("metadata".to_owned(), metadata);
     }
@@ -381,6 +383,7 @@ pub fn retain_allowed_fields(
     {
         result.extend(fields);
     }
+
     result.into()
 }
 
@@ -429,9 +432,11 @@ fn retain(value: &mut Value, part: &Retain, additions: Additions<'_>) -> bool {
             return !items.is_empty();
         }
         (Value::Object(fields), Fields(whole, nested)) => fields.retain(|name, value| {
-            let inner = || nested.iter().find(|(field, _)| *field == name.as_str() || *field == "*");
-            whole.split_ascii_whitespace().any(|field| field == name)
-                || inner().is_some_and(|(_, part)| retain(value, part, additions))
+            if whole.split_ascii_whitespace().any(|field| field == name) {
+                return true;
+            }
+            let inner = nested.iter().find(|(field, _)| *field == name.as_str() || *field == "*");
+            inner.is_some_and(|(_, part)| retain(value, part, additions))
         }),
         (Value::Object(fields), Annotations) => {
             let matches =

@@ -173,12 +173,14 @@ impl DumpMetadata {
         if let Some(version) = &self.server_version {
             inventory.set_server_version(version.clone(), self.emulated_version.clone());
         }
+
         // An inventory has no API groups, and a custom kind may have the name of a built-in kind.
         let mut seen = BTreeSet::new();
         for ResourceOutcome { resource, outcome } in &self.resources {
             if !seen.insert(&resource.kind) {
                 continue;
             }
+
             let is_listed_elsewhere = *inventory.coverage(&resource.kind) == Coverage::Listed;
             let coverage = match outcome {
                 ListOutcome::Listed | ListOutcome::NotServed => Coverage::Listed,

@@ -15,12 +15,12 @@ pub fn scheduler_flags<'a>(
 ) -> Option<BTreeMap<String, String>> {
     // Splitting also finds the command in a shell script.
     let words: Vec<&str> = arguments.flat_map(str::split_whitespace).collect();
-    let image = image.rsplit('/').next().and_then(|it| it.split([':', '@']).next());
-    words
-        .iter()
-        .filter_map(|word| word.rsplit('/').next())
-        .chain(image)
-        .find(|it| *it == "kube-scheduler")?;
+    let image_name = image.rsplit('/').next().and_then(|name| name.split([':', '@']).next());
+    let programs = words.iter().filter_map(|word| word.rsplit('/').next());
+    if !programs.chain(image_name).any(|program| program == "kube-scheduler") {
+        return None;
+    }
+
     let mut flags = BTreeMap::<String, String>::new();
     for (index, word) in words.iter().enumerate() {
         let Some(flag) = word.strip_prefix("--") else { continue };
@@ -29,12 +29,14 @@ pub fn scheduler_flags<'a>(
         if !FLAGS.contains(&name) {
             continue;
         }
+
         // A list may have a space after each comma.
         let mut value = first.to_owned();
         while let Some(next) = rest.next().filter(|next| value.ends_with(',') && !next.starts_with('-')) {
             value.push_str(next);
         }
         let value = value.trim_matches(['"', '\'']);
+
         let entry = flags.entry(name.to_owned()).or_default();
         if name == "feature-gates" {
             let gates = entry.split(',').chain(value.split(',')).filter(|gate| !gate.is_empty());
@@ -43,6 +45,7 @@ pub fn scheduler_flags<'a>(
             value.clone_into(entry);
         }
     }
+
     Some(flags)
 }
 

@@ -37,12 +37,13 @@ pub(super) fn read(
             if !NAMESPACES.contains(&namespace) {
                 return Some(Ok(Item::UntrustedStatus(namespace.into())));
             }
-            Autoscaling::of_groups(Status::groups_in(
-                text_at(nodes, root, &["data", "status"]).unwrap_or_default(),
-            ))
+
+            let status = text_at(nodes, root, &["data", "status"]).unwrap_or_default();
+            Autoscaling::of_groups(Status::groups_in(status))
         }
         _ => return None,
     };
+
     Some(Ok(Item::Autoscaling(Box::new(found))))
 }
 

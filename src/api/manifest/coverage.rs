@@ -46,17 +46,20 @@ impl CoverageEvidence {
         if is_namesake(&item_type) {
             return;
         }
+
         let is_cluster_scoped =
             find_kind(&item_type.api_version, &item_type.kind).is_some_and(|kind| !kind.is_namespaced());
         let lists = self.kinds.entry(item_type.kind.into()).or_default();
         if is_cluster_scoped || namespaces.len() > 1 {
             lists.is_cluster_wide = true;
-        } else if let Some(scope) =
-            scope.or_else(|| file_scope.cloned()).or_else(|| namespaces.first().cloned())
-        {
-            lists.scopes.insert(scope);
-        } else {
-            lists.n_empty += 1;
+            return;
+        }
+
+        match scope.or_else(|| file_scope.cloned()).or_else(|| namespaces.first().cloned()) {
+            Some(scope) => {
+                lists.scopes.insert(scope);
+            }
+            None => lists.n_empty += 1,
         }
     }
 

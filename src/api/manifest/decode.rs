@@ -152,6 +152,7 @@ impl<'t, 'a> Decoder<'t, 'a> {
     /// through JSON can produce one.
     fn integer(self, min: i64, max: i64) -> Result<i64, DecodeError> {
         const EXPECTED: &str = "a whole number";
+
         let text = match self.value() {
             Value::Plain(text) => text,
             Value::Text(text) if matches!(resolve(text), Scalar::Int(_)) => {
@@ -161,6 +162,7 @@ impl<'t, 'a> Decoder<'t, 'a> {
             }
             _ => return Err(self.mismatch(EXPECTED)),
         };
+
         let number = match resolve(text) {
             Scalar::Null => Some(0),
             Scalar::Int(number) => Some(number),
@@ -172,6 +174,7 @@ impl<'t, 'a> Decoder<'t, 'a> {
             Scalar::Large(_) => None,
             _ => return Err(self.mismatch(EXPECTED)),
         };
+
         match number {
             Some(number) if (min..=max).contains(&number) => Ok(number),
             _ => Err(self.error(format_args!("{text} is out of range, which is {min} to {max}"))),

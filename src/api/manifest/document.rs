@@ -52,15 +52,18 @@ pub(super) fn read(text: &str, options: ReadOptions<'_>) -> Vec<Document> {
             ..Document::default()
         }];
     }
+
     let mut documents = Vec::new();
     for (base, part) in split(text) {
         if options.budget.check().is_err() {
             break;
         }
+
         let mut parsed = parse(part, base, options);
         if parsed.error.is_some() && options.rules != Rules::Verbatim && part.contains(REDACTED) {
             parsed = parse(&part.replace(REDACTED, REDACTED_SCALAR), base, options);
         }
+
         if let Some((problem, mut partial)) = parsed.error {
             options.budget.spend(ITEM_MEMORY, part.len());
             let has_objects = partial.items.iter().any(Item::is_kubernetes_object);
@@ -80,8 +83,10 @@ pub(super) fn read(text: &str, options: ReadOptions<'_>) -> Vec<Document> {
             // With the original text, errors in the configuration have the line numbers of the document.
             part.clone_into(text);
         }
+
         documents.append(&mut parsed.documents);
     }
+
     for (position, document) in documents.iter_mut().enumerate() {
         document.number = position + 1;
     }
@@ -98,14 +103,19 @@ struct Parsed {
 
 fn parse(part: &str, base: usize, options: ReadOptions<'_>) -> Parsed {
     let is_flow = part.trim_start().starts_with(['{', '[']);
-    let json = match is_flow.then(|| DocumentReader::new(Json::new(part, base), is_flow, options).read_all())
-    {
-        Some(json) if json.error.is_none() || options.budget.check().is_err() => return json,
-        json => json,
-    };
-    let yaml = DocumentReader::new(Yaml::new(part, base), is_flow, options).read_all();
+    let read_yaml = || DocumentReader::new(Yaml::new(part, base), is_flow, options).read_all();
+    if !is_flow {
+        return read_yaml();
+    }
+
+    let json = DocumentReader::new(Json::new(part, base), is_flow, options).read_all();
+    if json.error.is_none() || options.budget.check().is_err() {
+        return json;
+    }
+
     // If both parsers fail, a quoted key indicates that the input is meant to be JSON.
-    json.filter(|_| yaml.error.is_some() && looks_like_json(part)).unwrap_or(yaml)
+    let yaml = read_yaml();
+    if yaml.error.is_some() && looks_like_json(part) { json } else { yaml }
 }
 
 fn looks_like_json(part: &str) -> bool {
@@ -162,24 +172,40 @@ struct Chunk {
     end: usize,
 }
 
+/// How much of a [`Chunk`] is decoded at the end of a list item.
+#[derive(Clone, Copy)]
+struct ChunkProgress {
+    n_results: usize,
+    n_list_items: usize,
+    offset: usize,
+}
+
 /// Decodes items from the end of an item on, as long as the results do not depend on their position.
 ///
 /// The last of them is left to the caller, which needs its tree if a syntax error follows.
 fn read_chunk(json: Json<'_>, list: &List, options: ReadOptions<'_>) -> Chunk {
-    // The number of results, the number of list items and the offset, before and after the latest item.
-    let mut before = (0, 0, json.offset());
-    let mut after = before;
-    let (mut reader, mut items) = (DocumentReader::new(json, true, options), Items::default());
-    reader.offset = before.2;
-    while reader.read_item(list, &mut items) == Ok(true)
-        && items.buffered.is_empty()
-        && items.decoded.items.iter().skip(after.0).all(Item::is_position_independent)
-    {
-        (before, after) = (after, (items.decoded.items.len(), items.position, reader.events.offset()));
+    let start = ChunkProgress { n_results: 0, n_list_items: 0, offset: json.offset() };
+    let mut reader = DocumentReader::new(json, true, options);
+    reader.offset = start.offset;
+
+    let mut items = Items::default();
+    let mut before_latest = start;
+    let mut after_latest = start;
+    while reader.read_item(list, &mut items) == Ok(true) && items.buffered.is_empty() {
+        if !items.decoded.items.iter().skip(after_latest.n_results).all(Item::is_position_independent) {
+            break;
+        }
+        before_latest = after_latest;
+        after_latest = ChunkProgress {
+            n_results: items.decoded.items.len(),
+            n_list_items: items.position,
+            offset: reader.events.offset(),
+        };
     }
-    let ((len, count, end), mut items) = (before, items.decoded.items);
-    items.truncate(len);
-    Chunk { items, count, end }
+
+    let mut items = items.decoded.items;
+    items.truncate(before_latest.n_results);
+    Chunk { items, count: before_latest.n_list_items, end: before_latest.offset }
 }
 
 /// A parser of a part.
@@ -217,8 +243,15 @@ struct DocumentReader<'a, 'o, E> {
 
 impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
     fn new(events: E, is_flow: bool, options: ReadOptions<'o>) -> Self {
-        let (anchors, head, item) = Default::default();
-        Self { events, is_flow, options, offset: 0, anchors, head, item }
+        Self {
+            events,
+            is_flow,
+            options,
+            offset: 0,
+            anchors: Anchors::default(),
+            head: Builder::default(),
+            item: Builder::default(),
+        }
     }
 
     fn read_all(mut self) -> Parsed {
@@ -227,11 +260,13 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
             let mut items = Items::default();
             self.head.clear();
             self.item.clear();
+
             let result = match self.events.next() {
                 Ok(None) => return Parsed { documents, error: None },
                 Ok(Some(first)) => self.read_document(first, &mut items),
                 Err(error) => Err(error),
             };
+
             match result {
                 Ok(document) => documents.extend(document),
                 Err(syntax) => return Parsed { documents, error: Some(self.salvage(syntax, items)) },
@@ -294,14 +329,17 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
             charge(self.options.budget, &self.head, 0, start)?;
             return Ok(Some(self.finish_list(std::mem::take(items))));
         }
+
         let mut complete = self.head.feed(first, &mut self.anchors)?;
-        let (mut has_items, mut ends_with_items) = (false, false);
+        let mut has_items = false;
+        let mut ends_with_items = false;
         let mut snapshot: Option<Items<'a>> = None;
         while !complete && !self.is_rest_too_large() {
             let token = self.next()?;
             let is_list = token.event == Event::SeqStart;
             if is_list && self.head.is_at("items") {
-                (has_items, ends_with_items) = (true, true);
+                has_items = true;
+                ends_with_items = true;
                 let default = item_type(self.head.partial(), 0, self.options.default_type);
                 self.read_items(token, &List { name: "items", default }, items)?;
             } else if is_list && let Some(list) = snapshot_list(&self.head) {
@@ -316,15 +354,22 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
                 ends_with_items &= complete;
             }
         }
+
         // The text of lists has been accounted for with their items.
         let text = if has_items || snapshot.is_some() { 0 } else { self.offset.saturating_sub(start) };
         charge(self.options.budget, &self.head, text, start)?;
+
         let head = &self.head.nodes;
         if is_null(head, 0) {
             return Ok(None);
         }
-        let (kind, has_version) = (text_at(head, 0, &["kind"]), get(head, 0, "apiVersion").is_some());
-        if let Some(snapshot) = snapshot.filter(|_| get(head, 0, "kind").is_none() && !has_version) {
+
+        let kind = text_at(head, 0, &["kind"]);
+        let has_version = get(head, 0, "apiVersion").is_some();
+        if let Some(snapshot) = snapshot
+            && get(head, 0, "kind").is_none()
+            && !has_version
+        {
             let mut document = snapshot.decoded;
             if get(head, 0, SNAPSHOT_CONFIGURATION).is_some_and(|at| !is_null(head, at)) {
                 document.items.push(Item::SimulatorConfiguration);
@@ -332,24 +377,25 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
             self.report_head_problem(&mut document);
             return Ok(Some(document));
         }
+
         let is_object =
             if self.head.is_too_large() { may_be_single_object(head, 0) } else { is_single_object(head, 0) };
         if has_items && !is_object && kind.map_or(!is_verbatim, |kind| kind.ends_with("List")) {
             let is_truncated = kind.is_none() && has_version && ends_with_items && !self.is_flow;
             let items = std::mem::take(items);
-            return Ok(Some(if is_truncated {
-                self.finish_truncated(items)
-            } else {
-                self.finish_list(items)
-            }));
+            let document = if is_truncated { self.finish_truncated(items) } else { self.finish_list(items) };
+            return Ok(Some(document));
         }
+
         let mut document = Document::default();
         self.head_reader().object(0, &mut document);
         Ok(Some(document))
     }
 
     fn head_reader(&self) -> ObjectReader<'_, 'a> {
-        let (nodes, problem, options) = (&self.head.nodes, self.head.problem.as_ref(), self.options);
+        let nodes = &self.head.nodes;
+        let problem = self.head.problem.as_ref();
+        let options = self.options;
         ObjectReader { nodes, problem, default: options.default_type, list: "items", at: None, options }
     }
 
@@ -402,11 +448,15 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
         let Some(later) = self.events.as_json().and_then(|json| json.guess_later_item(CHUNK_SIZE)) else {
             return self.read_items_until(self.offset + CHUNK_SIZE, list, items);
         };
+
         let ReadOptions { rules, default_type, default_namespace, retains_unstructured, budget, .. } =
             self.options;
         let start = later.offset();
-        let (mut later, mut interner) = (Some(later), worker.interner.take());
-        let (mut has_more, mut chunk) = (Ok(true), None);
+        let mut later = Some(later);
+        let mut interner = worker.interner.take();
+        let mut has_more = Ok(true);
+        let mut chunk = None;
+
         (worker.join)(&mut || has_more = self.read_items_until(start - 1, list, items), &mut || {
             let cell = RefCell::new(std::mem::take(&mut interner));
             let options = ReadOptions {
@@ -422,6 +472,8 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
             interner = cell.into_inner();
         });
         worker.interner.replace(interner);
+
+        // The worker's items are valid only if this thread has arrived exactly where the worker started.
         if has_more == Ok(true)
             && let Some(mut chunk) = chunk
             && let Some(json) = self.events.as_json().filter(|json| json.offset() == start)
@@ -451,20 +503,28 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
                 token = self.next()?;
             }
         }
+
         charge(self.options.budget, &self.item, self.offset.saturating_sub(start), start)?;
         let position = items.position;
         items.position += 1;
         items.len_before_last = items.decoded.items.len();
+
         let is_map = self.item.nodes.first().is_some_and(|node| node.value == Value::Map);
         let kind_may_follow = list.default.is_none() && !list.name.is_empty() && !self.item.is_too_large();
         if is_map && kind_may_follow && text_at(&self.item.nodes, 0, &["kind"]).is_none() {
-            let (nodes, problem) = (std::mem::take(&mut self.item.nodes), self.item.problem.take());
+            let nodes = std::mem::take(&mut self.item.nodes);
+            let problem = self.item.problem.take();
             items.buffered.push(BufferedItem { nodes, problem, position });
         } else {
-            let (nodes, problem, options) = (&self.item.nodes, self.item.problem.as_ref(), self.options);
-            let (default, at) = (list.default.as_ref(), Some(position));
-            ObjectReader { nodes, problem, default, list: list.name, at, options }
-                .object(0, &mut items.decoded);
+            let reader = ObjectReader {
+                nodes: &self.item.nodes,
+                problem: self.item.problem.as_ref(),
+                default: list.default.as_ref(),
+                list: list.name,
+                at: Some(position),
+                options: self.options,
+            };
+            reader.object(0, &mut items.decoded);
         }
         Ok(true)
     }
@@ -472,7 +532,9 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
     fn decode_buffered(&self, Items { mut decoded, buffered, .. }: Items<'a>) -> Document {
         let default = item_type(&self.head.nodes, 0, self.options.default_type);
         for BufferedItem { nodes, problem, position } in &buffered {
-            let (problem, default, at) = (problem.as_ref(), default.as_ref(), Some(*position));
+            let problem = problem.as_ref();
+            let default = default.as_ref();
+            let at = Some(*position);
             ObjectReader { nodes, problem, default, list: "items", at, options: self.options }
                 .object(0, &mut decoded);
         }

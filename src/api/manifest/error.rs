@@ -31,8 +31,10 @@ impl Segment {
                 Some(inner) => inner.split_once(']').unwrap_or((inner, "")),
                 None => rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len())),
             };
-            let position = step.parse().ok().filter(|_| rest.starts_with('['));
-            path.push(position.map_or_else(|| Self::Key(step.into()), Self::Index));
+            path.push(match step.parse() {
+                Ok(position) if rest.starts_with('[') => Self::Index(position),
+                _ => Self::Key(step.into()),
+            });
             rest = after.strip_prefix('.').unwrap_or(after);
         }
         path
@@ -41,13 +43,14 @@ impl Segment {
 
 /// Formats a field path in dotted notation: `spec.containers[0].resources.requests.cpu`.
 pub fn path_text(path: &[Segment]) -> String {
+    let is_identifier =
+        |key: &str| !key.is_empty() && key.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-');
+
     let mut text = String::new();
     for segment in path {
         match segment {
             Segment::Index(position) => text.push_str(&format!("[{position}]")),
-            Segment::Key(key)
-                if key.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-') && !key.is_empty() =>
-            {
+            Segment::Key(key) if is_identifier(key) => {
                 if !text.is_empty() {
                     text.push('.');
                 }
@@ -82,11 +85,13 @@ impl Place {
         let left = before.get(line_start..).unwrap_or_default();
         let right = after.split('\n').next().unwrap_or_default().trim_end_matches('\r');
         let column = 1 + left.chars().filter(|c| *c != '\u{feff}').count();
+
         // The line is masked as a whole, because the location may be inside a URL.
         let masked = mask_urls(text.get(line_start..offset + right.len()).unwrap_or_default());
         let masked = mask_private_keys(&masked);
         let masked = mask_continued_key(before.get(..line_start).unwrap_or_default(), masked);
         let (left, right) = masked.split_at_checked(left.len()).unwrap_or_default();
+
         let skipped = left.chars().count().saturating_sub(EXCERPT_SIDE);
         let mut excerpt = String::new();
         if skipped > 0 {
@@ -98,7 +103,9 @@ impl Place {
         if right.chars().nth(EXCERPT_SIDE).is_some() {
             excerpt.push('\u{2026}');
         }
-        Self { line: 1 + before.bytes().filter(|byte| *byte == b'\n').count(), column, excerpt, caret }
+
+        let line = 1 + before.bytes().filter(|byte| *byte == b'\n').count();
+        Self { line, column, excerpt, caret }
     }
 }
 
@@ -169,20 +176,20 @@ impl fmt::Display for ManifestError {
             write!(f, ":{}:{}", location.line, location.column)?;
         }
         write!(f, ": document {}", self.document)?;
+
         for part in [&self.object, &self.path, &self.reason] {
             if !part.is_empty() {
                 write!(f, ": {}", printable_text(part))?;
             }
         }
-        if let Some(location) = self.place.as_ref().filter(|place| !place.excerpt.is_empty()) {
+
+        if let Some(location) = &self.place
+            && !location.excerpt.is_empty()
+        {
             let number = location.line.to_string();
             let margin = " ".repeat(number.len());
-            write!(
-                f,
-                "\n{margin} |\n{number} | {}\n{margin} | {}^",
-                location.excerpt,
-                " ".repeat(location.caret)
-            )?;
+            let indent = " ".repeat(location.caret);
+            write!(f, "\n{margin} |\n{number} | {}\n{margin} | {indent}^", location.excerpt)?;
         }
         Ok(())
     }

@@ -137,6 +137,7 @@ pub(super) fn collect(
         let created = time(&["metadata", "creationTimestamp"]);
         Item::Timestamps(Box::new(Timestamps { namespace, created, written }))
     };
+
     match (api_group(version), kind) {
         ("" | "events.k8s.io", "Event") => {
             let last_seen = EVENT_TIMES.into_iter().filter_map(time).max();
@@ -148,21 +149,23 @@ pub(super) fn collect(
         ("coordination.k8s.io", "Lease") => {
             let renewed = time(&["spec", "renewTime"]);
             into.push(timestamps(renewed));
-            into.extend(renewed.and_then(|renewed| lease(nodes, root, renewed)));
+            if let Some(renewed) = renewed {
+                into.extend(lease(nodes, root, renewed));
+            }
         }
         ("autoscaling", "HorizontalPodAutoscaler") => {
             into.extend(autoscaler(nodes, root, format!("{version}/{kind}"), default_namespace));
         }
         ("", "ConfigMap") => into.extend(embedded_configurations(nodes, root)),
         ("kubescheduler.config.k8s.io", CONFIGURATION_KIND) => {
-            let value = serde_json::Value::deserialize(Decoder::new(nodes, root));
-            into.extend(
-                value.ok().map(|value| Item::Configuration { location: None, text: format!("{value:#}") }),
-            );
+            if let Ok(value) = serde_json::Value::deserialize(Decoder::new(nodes, root)) {
+                into.push(Item::Configuration { location: None, text: format!("{value:#}") });
+            }
         }
         ("config.openshift.io", "Scheduler") => {
-            let profile = text_at(nodes, root, &["spec", "profile"]);
-            into.extend(profile.map(|profile| Item::OpenShiftProfile(profile.to_owned())));
+            if let Some(profile) = text_at(nodes, root, &["spec", "profile"]) {
+                into.push(Item::OpenShiftProfile(profile.to_owned()));
+            }
         }
         _ => {}
     }
@@ -196,9 +199,11 @@ pub(super) fn pod_webhooks(
 fn autoscaler(nodes: &[Node<'_>], root: usize, type_name: String, default_namespace: &str) -> Option<Item> {
     let target = get_path(nodes, root, &["spec", "scaleTargetRef"])?;
     let namespace = text_at(nodes, root, &["metadata", "namespace"]).unwrap_or(default_namespace);
+
     let number = |field| i32::deserialize(Decoder::new(nodes, get_path(nodes, root, &["spec", field])?)).ok();
     let min_replicas = number("minReplicas").unwrap_or(1);
     let name = text_at(nodes, root, &["metadata", "name"]).unwrap_or_default().into();
+
     Some(Item::Autoscaler(Box::new(Autoscaler {
         type_name,
         target_kind: text_at(nodes, target, &["kind"])?.to_owned(),
@@ -215,13 +220,16 @@ fn autoscaler(nodes: &[Node<'_>], root: usize, type_name: String, default_namesp
 /// Returns an Event that reports why a pod is not created, is not scheduled or does not start.
 fn event(nodes: &[Node<'_>], root: usize, last_seen: Option<Time>) -> Option<Item> {
     let object = get(nodes, root, "involvedObject").or_else(|| get(nodes, root, "regarding"))?;
-    let (reason, kind) = (text_at(nodes, root, &["reason"])?, text_at(nodes, object, &["kind"])?);
+    let reason = text_at(nodes, root, &["reason"])?;
+    let kind = text_at(nodes, object, &["kind"])?;
     let namespace =
         text_at(nodes, object, &["namespace"]).or_else(|| text_at(nodes, root, &["metadata", "namespace"]));
     let key = NamespacedName::new(namespace.unwrap_or("default"), text_at(nodes, object, &["name"])?);
+
     let message = text_at(nodes, root, &["message"]).or_else(|| text_at(nodes, root, &["note"]));
     let masked = || message.map(|text| mask_urls(text).into_owned());
     let uid = text_at(nodes, object, &["uid"]).unwrap_or_default().into();
+
     let (error, message) = match (reason, kind) {
         // Karpenter uses the same reason as the scheduler.
         ("FailedScheduling", "Pod") if !observations::is_from_autoscaler(nodes, root) => {
@@ -236,44 +244,57 @@ fn event(nodes: &[Node<'_>], root: usize, last_seen: Option<Time>) -> Option<Ite
         }
         _ => return None,
     };
+
     let event = FailureEvent { uid, reason: reason.into(), error, message, last_seen };
     Some(Item::FailureEvent(Box::new(((kind.into(), key), event))))
 }
 
 /// Returns the container that holds up a Pending pod: the first that has failed, or else the first that is unready.
 pub(super) fn unready_container(nodes: &[Node<'_>], root: usize) -> Option<UnreadyContainer> {
-    let read = |status: usize, is_init: bool| {
-        let exit_code = |state: &str| {
-            let code = get_path(nodes, status, &[state, "terminated", "exitCode"])?;
-            i32::deserialize(Decoder::new(nodes, code)).ok()
-        };
-        let is_set = |field: &str| {
-            get(nodes, status, field)
-                .is_some_and(|at| bool::deserialize(Decoder::new(nodes, at)).is_ok_and(|it| it))
-        };
-        let reason = text_at(nodes, status, &["state", "waiting", "reason"]);
-        // A sidecar holds up the next container only until it has started.
-        let is_done = exit_code("state") == Some(0)
-            || is_set("ready")
-            || is_set("started") && is_sidecar(nodes, root, status);
-        if reason.is_none() && (!is_init || is_done) {
-            return None;
-        }
-        let reason = reason.or_else(|| text_at(nodes, status, &["state", "terminated", "reason"]));
-        Some(UnreadyContainer {
-            name: text_at(nodes, status, &["name"])?.into(),
-            is_init,
-            reason: reason.unwrap_or_default().into(),
-            error: text_at(nodes, status, &["state", "waiting", "message"]).and_then(StartupError::parse),
-            exit_code: exit_code("state").or_else(|| exit_code("lastState")).filter(|code| *code != 0),
-        })
-    };
     let mut unready = Vec::new();
     for (field, is_init) in [("initContainerStatuses", true), ("containerStatuses", false)] {
-        let statuses = get_path(nodes, root, &["status", field]).into_iter().flat_map(|it| items(nodes, it));
-        unready.extend(statuses.filter_map(|status| read(status, is_init)));
+        let Some(statuses) = get_path(nodes, root, &["status", field]) else { continue };
+        unready.extend(
+            items(nodes, statuses).filter_map(|status| read_unready_status(nodes, root, status, is_init)),
+        );
     }
+
     unready.into_iter().min_by_key(|it| matches!(&*it.reason, "" | "ContainerCreating" | "PodInitializing"))
+}
+
+/// Reads a container status of the pod at `root`. Returns `None` if the container does not hold up the pod.
+fn read_unready_status(
+    nodes: &[Node<'_>],
+    root: usize,
+    status: usize,
+    is_init: bool,
+) -> Option<UnreadyContainer> {
+    let exit_code = |state: &str| {
+        let code = get_path(nodes, status, &[state, "terminated", "exitCode"])?;
+        i32::deserialize(Decoder::new(nodes, code)).ok()
+    };
+    let is_set = |field: &str| {
+        get(nodes, status, field)
+            .is_some_and(|at| bool::deserialize(Decoder::new(nodes, at)).is_ok_and(|it| it))
+    };
+
+    let reason = text_at(nodes, status, &["state", "waiting", "reason"]);
+    // A sidecar holds up the next container only until it has started.
+    let is_done = exit_code("state") == Some(0)
+        || is_set("ready")
+        || is_set("started") && is_sidecar(nodes, root, status);
+    if reason.is_none() && (!is_init || is_done) {
+        return None;
+    }
+
+    let reason = reason.or_else(|| text_at(nodes, status, &["state", "terminated", "reason"]));
+    Some(UnreadyContainer {
+        name: text_at(nodes, status, &["name"])?.into(),
+        is_init,
+        reason: reason.unwrap_or_default().into(),
+        error: text_at(nodes, status, &["state", "waiting", "message"]).and_then(StartupError::parse),
+        exit_code: exit_code("state").or_else(|| exit_code("lastState")).filter(|code| *code != 0),
+    })
 }
 
 /// Returns whether a container status belongs to an init container with the restart policy `Always`.
@@ -289,7 +310,8 @@ pub(super) fn is_sidecar(nodes: &[Node<'_>], root: usize, status: usize) -> bool
 fn embedded_configurations(nodes: &[Node<'_>], root: usize) -> Vec<Item> {
     let data = get(nodes, root, "data").into_iter().flat_map(|data| entries(nodes, data));
     let configurations = data.filter_map(|(key, value)| {
-        let (key, value) = (text(nodes, key)?, text(nodes, value).filter(|value| is_configuration(value))?);
+        let key = text(nodes, key)?;
+        let value = text(nodes, value).filter(|value| is_configuration(value))?;
         let namespace = text_at(nodes, root, &["metadata", "namespace"]).unwrap_or("default");
         let name = text_at(nodes, root, &["metadata", "name"]).unwrap_or_default();
         let location = Some(Box::new((NamespacedName::new(namespace, name), key.to_owned())));
@@ -302,8 +324,9 @@ fn embedded_configurations(nodes: &[Node<'_>], root: usize) -> Vec<Item> {
 fn is_configuration(text: &str) -> bool {
     text.contains(CONFIGURATION_KIND)
         && split(text).first().is_some_and(|(_, part)| {
-            let (mut events, mut builder, mut anchors) =
-                (Yaml::new(part, 0), Builder::default(), Anchors::default());
+            let mut events = Yaml::new(part, 0);
+            let mut builder = Builder::default();
+            let mut anchors = Anchors::default();
             while let Ok(Some(token)) = events.next()
                 && builder.feed(token, &mut anchors) == Ok(false)
             {}

@@ -63,11 +63,13 @@ impl Interner {
         {
             return Ok(pod.into());
         }
+
         let mut object = Object::deserialize_kind(kind, Decoder::new(nodes, root))?;
         if let Object::Node(node) = &mut object {
             let node = Arc::make_mut(node);
             node.metadata.labels = self.strings.labels(&node.metadata.labels);
             node.metadata.name = self.strings.get(&node.metadata.name);
+
             let status = &mut node.status;
             for (field, list) in
                 [("capacity", &mut status.capacity), ("allocatable", &mut status.allocatable)]
@@ -78,6 +80,7 @@ impl Interner {
                     *list = shared;
                 }
             }
+
             status.images.shrink_to_fit();
             for image in &mut status.images {
                 image.names = intern(&mut self.image_names, &image.names);
@@ -117,6 +120,8 @@ impl Interner {
                     "securityContext",
                 ],
             );
+
+        // These fields are skipped here and decoded through their caches below.
         let shared = [
             labels,
             annotations,
@@ -133,15 +138,18 @@ impl Interner {
             status,
         ];
         let mut pod = Pod::deserialize(Decoder::new(nodes, root).skipping(&shared)).ok()?;
+
         let Pod { metadata, spec, .. } = &mut pod;
         for name in [&mut metadata.namespace, &mut spec.node_name, &mut spec.scheduler_name] {
             *name = self.strings.get(name);
         }
+
         let mut finish = |labels: Labels| self.strings.labels(&labels);
         metadata.labels = self.labels.decode_with(nodes, labels, &[], &mut finish)?;
         metadata.annotations = self.annotations.decode_with(nodes, annotations, &[], &mut finish)?;
         metadata.owner_references = self.owners.decode(nodes, owners, &[])?;
         spec.node_selector = self.labels.decode_with(nodes, selector, &[], &mut finish)?;
+
         spec.affinity = self.affinities.decode(nodes, affinity, &[])?;
         spec.tolerations = self.tolerations.decode(nodes, tolerations, &[])?;
         spec.topology_spread_constraints = self.constraints.decode(nodes, constraints, &[])?;
@@ -149,6 +157,7 @@ impl Interner {
         spec.init_containers = self.containers.decode(nodes, init, &CONTAINER_FIELDS)?;
         spec.preemption_policy = self.preemption_policies.decode(nodes, policy, &[])?;
         spec.security_context = self.security_contexts.decode(nodes, security, &[])?;
+
         if let Some(volumes) = volumes {
             spec.volumes = self.volumes(nodes, volumes)?.into();
         }
@@ -236,11 +245,13 @@ impl<T: Clone + Default + DeserializeOwned> Memo<T> {
         finish: impl FnOnce(T) -> T,
     ) -> Option<T> {
         let Some(index) = index else { return Some(T::default()) };
+
         self.key.clear();
         encode(nodes, index, item_fields, &mut self.key);
         if let Some(value) = self.values.get(self.key.as_slice()) {
             return Some(value.clone());
         }
+
         let value = finish(T::deserialize(Decoder::new(nodes, index)).ok()?);
         self.key_bytes += self.key.len();
         if self.key_bytes > MAX_KEY_BYTES {

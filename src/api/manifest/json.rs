@@ -102,30 +102,42 @@ impl<'a> Json<'a> {
 
     /// Appends the tree of the mapping or list that starts at the next byte.
     fn container(&mut self, nodes: &mut Vec<Node<'a>>, depth: usize) -> Option<()> {
-        let (index, is_map) = (nodes.len(), self.peek()? == b'{');
+        let index = nodes.len();
+        let is_map = self.peek()? == b'{';
         let (value, close) = if is_map { (Value::Map, b'}') } else { (Value::Seq, b']') };
         nodes.push(Node { value, start: narrow(self.offset()), end: 0 });
         self.at += 1;
         self.skip_space();
+
         // One bit for the length and the last byte of each key. Only keys with the same bit can be equal.
-        let (mut key_bits, mut may_have_duplicate) = (0_u64, false);
+        let mut key_bits = 0_u64;
+        let mut may_have_duplicate = false;
         let mut is_closed = self.eat(close);
         while !is_closed {
             if nodes.len() > MAX_OBJECT_VALUES {
                 return None;
             }
+
             if is_map {
-                let start = self.peek().filter(|byte| *byte == b'"').map(|_| narrow(self.offset()))?;
+                if self.peek()? != b'"' {
+                    return None;
+                }
+                let start = narrow(self.offset());
                 let key = self.string().ok()?;
                 let bit = 1_u64 << ((key.len() * 7 + key.bytes().next_back().map_or(0, usize::from)) % 64);
                 may_have_duplicate |= key_bits & bit != 0;
                 key_bits |= bit;
                 nodes.push(Node { value: Value::Text(key), start, end: narrow(nodes.len() + 1) });
+
                 self.skip_space();
-                self.eat(b':').then_some(())?;
+                if !self.eat(b':') {
+                    return None;
+                }
                 self.skip_space();
             }
-            let (start, end) = (narrow(self.offset()), narrow(nodes.len() + 1));
+
+            let start = narrow(self.offset());
+            let end = narrow(nodes.len() + 1);
             match self.peek()? {
                 b'{' | b'[' if depth >= MAX_DEPTH => return None,
                 b'{' | b'[' => self.container(nodes, depth + 1)?,
@@ -135,16 +147,23 @@ impl<'a> Json<'a> {
                 }
                 _ => nodes.push(Node { value: Value::Plain(self.keyword().ok()?.into()), start, end }),
             }
+
             self.skip_space();
             is_closed = self.eat(close);
             if !is_closed {
-                self.eat(b',').then_some(())?;
+                if !self.eat(b',') {
+                    return None;
+                }
                 self.skip_space();
             }
         }
+
         let end = narrow(nodes.len());
         nodes.get_mut(index)?.end = end;
-        (!may_have_duplicate || duplicate(nodes, index).is_none()).then_some(())
+        if may_have_duplicate && duplicate(nodes, index).is_some() {
+            return None;
+        }
+        Some(())
     }
 
     /// Returns the next eight bytes, of which the first is the least significant.
@@ -318,6 +337,7 @@ impl<'a> Json<'a> {
                 Some(_) => self.skip_characters(),
             }
         }
+
         let rest = self.text.get(start..self.at).unwrap_or_default();
         self.at += 1;
         unescaped.push_str(rest);
@@ -376,10 +396,10 @@ impl<'a> Events<'a> for Json<'a> {
         self.skip_space();
         if self.expect == Expect::Next {
             match (self.peek(), self.open.last()) {
-                (Some(b','), Some(map)) => {
+                (Some(b','), Some(is_map)) => {
                     self.at += 1;
                     self.expect =
-                        if *map { Expect::Key { first: false } } else { Expect::Value { first: false } };
+                        if *is_map { Expect::Key { first: false } } else { Expect::Value { first: false } };
                     self.skip_space();
                 }
                 (Some(b'}'), Some(true)) | (Some(b']'), Some(false)) => {}
@@ -387,6 +407,7 @@ impl<'a> Events<'a> for Json<'a> {
                 _ => return self.unexpected("a comma or a closing bracket"),
             }
         }
+
         let offset = self.base + self.at;
         let event = match (self.expect, self.peek()) {
             (Expect::Document, None) => return Ok(None),

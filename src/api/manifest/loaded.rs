@@ -56,8 +56,10 @@ impl Origin {
         reason: String,
     ) -> ManifestError {
         let place = sources.iter().find(|source| source.name == *self.file).map(|source| {
-            field_place(&source.text, locate(&source.text, self.offset, path).unwrap_or(self.offset), path)
+            let offset = locate(&source.text, self.offset, path).unwrap_or(self.offset);
+            field_place(&source.text, offset, path)
         });
+
         ManifestError {
             source: self.file.to_string(),
             document: self.document,
@@ -144,6 +146,7 @@ impl Loaded {
                     break;
                 }
             }
+
             if let Some(object) = object.and_then(|index| self.objects.get_mut(index)) {
                 object.metadata_mut().name = key.name.clone();
             }
@@ -207,15 +210,15 @@ impl LoadReport {
             let noun = if self.duplicates == 1 { "object" } else { "objects" };
             notes.push(format!("skipped {} duplicate {noun}; the newest copy is used", self.duplicates));
         }
+
         for error in self.skipped.errors.iter().take(MAX_SKIPPED_NOTES) {
             notes.push(format!("skipped {}", error.to_string().lines().next().unwrap_or_default()));
         }
         if self.skipped.total > MAX_SKIPPED_NOTES {
-            notes.push(format!(
-                "and {} more skipped because of errors",
-                self.skipped.total - MAX_SKIPPED_NOTES
-            ));
+            let n_omitted = self.skipped.total - MAX_SKIPPED_NOTES;
+            notes.push(format!("and {n_omitted} more skipped because of errors"));
         }
+
         notes.extend(self.warnings.iter().map(LoadWarning::to_string));
         if self.warnings_total > self.warnings.len() {
             notes.push(format!("and {} more warnings", self.warnings_total - self.warnings.len()));
@@ -320,6 +323,7 @@ impl fmt::Display for LoadWarning {
                 "{file}: its schedulerConfig is not read; save it as a KubeSchedulerConfiguration and pass it with --config"
             ),
         };
+
         f.write_str(&printable_text(&text))
     }
 }

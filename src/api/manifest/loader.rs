@@ -20,7 +20,8 @@ use super::loaded::{FoundConfiguration, GeneratedName, Loaded, Origin, Source, W
 use super::parts::{field_place, unquoted_place};
 use super::{document, replicas, schema, uids};
 use crate::custom_workloads::classify_by_dependents;
-use crate::inventory::SkippedObject;
+use crate::dump::{DumpMetadata, SchedulerPod};
+use crate::inventory::{Inventory, SkippedObject};
 use crate::workloads::ControllerObject;
 use crate::{NamespacedName, Object, Str, control_plane};
 
@@ -77,9 +78,15 @@ pub enum FileOutcome {
 
 impl FileOutcome {
     fn of<'i>(items: impl Iterator<Item = &'i Item>, is_discovered: bool) -> Self {
-        let (mut count, mut invalid, mut foreign, mut configurations) = (0_usize, 0, 0, 0);
-        let (mut has_list, mut has_kubeconfig, mut has_version) = (false, false, false);
+        let mut count = 0_usize;
+        let mut invalid = 0;
+        let mut foreign = 0;
+        let mut configurations = 0;
+        let mut has_list = false;
+        let mut has_kubeconfig = false;
+        let mut has_version = false;
         let mut follows_configuration = false;
+
         for item in items {
             match item {
                 Item::Object(object) => count += usize::from(object.object.is_some()),
@@ -96,10 +103,12 @@ impl FileOutcome {
             }
             follows_configuration = matches!(item, Item::Configuration { .. });
         }
+
         let is_manifest = count > 0 || invalid > 0 || has_list;
         if is_manifest || !is_discovered {
             invalid += foreign;
         }
+
         match (count, invalid) {
             (0, 0) if has_version && !has_list => Self::ServerVersion,
             (0, 0) if !has_list => Self::NotManifest,
@@ -124,7 +133,8 @@ impl Context<'_> {
         let DocumentProblem { object, path, reason, offset, is_syntax, .. } = problem;
         let Source { name, text } = self.source;
         let place = if is_syntax { unquoted_place(text, offset) } else { field_place(text, offset, &path) };
-        let (source, document) = (name.clone(), self.origin.document);
+        let source = name.clone();
+        let document = self.origin.document;
         ManifestError { source, document, object, path: path_text(&path), reason, place: Some(place) }
     }
 
@@ -172,7 +182,8 @@ impl Objects {
     }
 
     fn push(&mut self, object: Box<DecodedObject>, origin: Arc<Origin>) {
-        let (index, has_name) = (self.list.len(), !object.has_generated_name);
+        let index = self.list.len();
+        let has_name = !object.has_generated_name;
         self.list.push((object, origin));
         if has_name {
             let hash = |index: &usize| Self::hash_at(&self.list, *index);
@@ -248,6 +259,7 @@ impl Loader {
             worker: self.worker.as_ref(),
             budget: &self.budget,
         };
+
         if self.budget.check().is_err() {
             return FileOutcome::Invalid;
         }
@@ -264,12 +276,14 @@ impl Loader {
             });
             return FileOutcome::Invalid;
         }
+
         let outcome =
             FileOutcome::of(documents.iter().flat_map(|document| &document.items), file.is_discovered);
         self.loaded.report.sources += 1;
         if outcome == FileOutcome::NotManifest {
             return outcome;
         }
+
         let origin = Origin { file: source.name.as_str().into(), is_lenient, document: 0, offset: 0 };
         self.objects.reserve(documents.iter().flat_map(Document::objects).count());
         let mut has_ignored_settings = false;
@@ -277,6 +291,7 @@ impl Loader {
             self.loaded.report.documents += 1;
             let origin = Arc::new(Origin { document: document.number, ..origin.clone() });
             let context = Context { source, file, origin };
+
             for item in document.items {
                 if file.ignores_settings && item.is_setting() {
                     has_ignored_settings = true;
@@ -285,6 +300,7 @@ impl Loader {
                 }
             }
         }
+
         if has_ignored_settings {
             self.loaded.report.warn(&source.name, || WarningKind::SettingsIgnored);
         }
@@ -298,10 +314,8 @@ impl Loader {
             Item::Object(object) => self.add_object(object, context),
             Item::Unused(type_meta) => {
                 self.coverage.add_type(&type_meta);
-                *report
-                    .unknown
-                    .entry(format!("{}/{}", type_meta.api_version, type_meta.kind))
-                    .or_default() += 1;
+                let type_name = format!("{}/{}", type_meta.api_version, type_meta.kind);
+                *report.unknown.entry(type_name).or_default() += 1;
             }
             Item::NotSimulated(type_meta) => {
                 let TypeMeta { api_version, kind } = *type_meta;
@@ -333,12 +347,9 @@ impl Loader {
             }
             Item::SchedulingEvent(event) => {
                 let (pod, event) = *event;
-                if inventory
-                    .scheduling_events
-                    .get(&pod)
-                    .is_none_or(|known| known.last_seen <= event.last_seen)
-                {
-                    inventory.scheduling_events.insert(pod, event);
+                let events = &mut inventory.scheduling_events;
+                if events.get(&pod).is_none_or(|known| known.last_seen <= event.last_seen) {
+                    events.insert(pod, event);
                 }
             }
             Item::FailureEvent(event) => {
@@ -378,47 +389,64 @@ impl Loader {
                 let (node, count) = *volumes;
                 inventory.volumes_in_use.insert(node, count);
             }
-            Item::Scheduler(scheduler) if !scheduler.is_trusted() => {
-                // One pod stands for its namespace, so that a tenant cannot crowd out the others.
-                let (namespace, _) = scheduler.pod.split_once('/').unwrap_or_default();
-                let prefix = format!("Pod {namespace}/");
-                let known = &mut inventory.untrusted_schedulers;
-                if known.range(prefix.clone()..).next().is_none_or(|next| !next.starts_with(&prefix)) {
-                    known.insert(format!("Pod {}", scheduler.pod));
-                }
-            }
-            Item::Scheduler(scheduler) => {
-                let known = &mut self.loaded.schedulers;
-                if known.len() < MAX_SCHEDULERS && known.iter().all(|known| known.flags != scheduler.flags) {
-                    known.push(*scheduler);
-                }
-            }
-            Item::Dump(metadata) => {
-                let (trusted, untrusted): (Vec<_>, Vec<_>) =
-                    metadata.schedulers.iter().cloned().partition(|scheduler| scheduler.is_trusted());
-                inventory.untrusted_schedulers.extend(untrusted.iter().map(|it| format!("Pod {}", it.pod)));
-                self.loaded.schedulers.extend(trusted);
-                self.loaded.dumps.push(*metadata);
-            }
+            Item::Scheduler(scheduler) => self.add_scheduler(*scheduler),
+            Item::Dump(metadata) => self.add_dump(*metadata),
             Item::ServerVersion(versions) => inventory.set_server_version(versions.0, versions.1),
-            Item::Configuration { location: Some(location), .. }
-                if !control_plane::is_trusted(&location.0.namespace) =>
-            {
-                inventory.untrusted_schedulers.insert(format!("ConfigMap {}", location.0));
-            }
             Item::Configuration { location, text } => {
-                let name = match location.as_deref() {
-                    Some((config_map, key)) => format!("{file}: ConfigMap {config_map}: {key}"),
-                    None => file.clone(),
-                };
-                let config_map = location.map(|location| location.0);
-                let found = &mut self.loaded.scheduler_configurations;
-                if !found.iter().any(|known| known.config_map == config_map && known.source.text == text) {
-                    found.push(FoundConfiguration { source: Source { name, text }, config_map });
-                }
+                self.add_configuration(file, location.map(|it| *it), text)
             }
             Item::SimulatorConfiguration => report.warn(file, || WarningKind::SimulatorConfiguration),
             Item::OpenShiftProfile(profile) => self.loaded.openshift_profile = Some(profile),
+        }
+    }
+
+    fn add_scheduler(&mut self, scheduler: SchedulerPod) {
+        if !scheduler.is_trusted() {
+            // One pod stands for its namespace, so that a tenant cannot crowd out the others.
+            let (namespace, _) = scheduler.pod.split_once('/').unwrap_or_default();
+            let prefix = format!("Pod {namespace}/");
+            let known = &mut self.loaded.inventory.untrusted_schedulers;
+            if known.range(prefix.clone()..).next().is_none_or(|next| !next.starts_with(&prefix)) {
+                known.insert(format!("Pod {}", scheduler.pod));
+            }
+            return;
+        }
+
+        let known = &mut self.loaded.schedulers;
+        if known.len() < MAX_SCHEDULERS && known.iter().all(|known| known.flags != scheduler.flags) {
+            known.push(scheduler);
+        }
+    }
+
+    fn add_dump(&mut self, metadata: DumpMetadata) {
+        for scheduler in &metadata.schedulers {
+            if scheduler.is_trusted() {
+                self.loaded.schedulers.push(scheduler.clone());
+            } else {
+                self.loaded.inventory.untrusted_schedulers.insert(format!("Pod {}", scheduler.pod));
+            }
+        }
+        self.loaded.dumps.push(metadata);
+    }
+
+    /// Adds a scheduler configuration. `location` is the ConfigMap and the key that hold it, if any.
+    fn add_configuration(&mut self, file: &str, location: Option<(NamespacedName, String)>, text: String) {
+        if let Some((config_map, _)) = &location
+            && !control_plane::is_trusted(&config_map.namespace)
+        {
+            self.loaded.inventory.untrusted_schedulers.insert(format!("ConfigMap {config_map}"));
+            return;
+        }
+
+        let name = match &location {
+            Some((config_map, key)) => format!("{file}: ConfigMap {config_map}: {key}"),
+            None => file.to_owned(),
+        };
+        let config_map = location.map(|(config_map, _)| config_map);
+
+        let found = &mut self.loaded.scheduler_configurations;
+        if !found.iter().any(|known| known.config_map == config_map && known.source.text == text) {
+            found.push(FoundConfiguration { source: Source { name, text }, config_map });
         }
     }
 
@@ -428,7 +456,9 @@ impl Loader {
             self.errors.add(|| context.error(problem));
             return;
         }
-        let (kind, key, file) = (problem.kind.clone(), problem.key.clone(), context.source.name.clone());
+        let kind = problem.kind.clone();
+        let key = problem.key.clone();
+        let file = context.source.name.clone();
         self.loaded.inventory.skipped_objects.push(SkippedObject { kind, key, file });
         if problem.is_syntax {
             problem.reason.push_str("; only the complete objects before this position are loaded");
@@ -441,22 +471,29 @@ impl Loader {
         if object.object.is_some() {
             self.coverage.add_kind(&object.kind);
         }
-        let (key, revision) = (object.key(), object.revision());
+
+        let key = object.key();
+        let revision = object.revision();
         self.capture_time.add_creation(revision.created);
         self.capture_time.add_written(object.observed, &key.namespace);
         self.loaded.inventory.is_snapshot |= object.is_from_cluster();
-        let (file, report) = (&context.source.name, &mut self.loaded.report);
+
+        let file = &context.source.name;
+        let report = &mut self.loaded.report;
         let label = || format!("{} {key}", object.kind);
         if object.namespace_dropped {
             report.warn(file, || WarningKind::NamespaceIgnored { object: label() });
         }
+
         let origin = Arc::clone(&context.origin);
-        let position = self.objects.position(&object.kind, &key).filter(|_| !object.has_generated_name);
+        let position =
+            if object.has_generated_name { None } else { self.objects.position(&object.kind, &key) };
         let Some((earlier, earlier_origin)) = position.and_then(|index| self.objects.list.get_mut(index))
         else {
             self.objects.push(object, origin);
             return;
         };
+
         let is_stale = !self.is_verbatim && earlier.revision().is_newer_than(&revision);
         // A dump often has several copies of an object, but a user who names a file expects it to take effect.
         let is_expected = !self.is_verbatim
@@ -465,6 +502,7 @@ impl Loader {
             && (context.file.is_discovered
                 || revision.is_newer_than(&earlier.revision())
                 || object.has_same_content(earlier));
+
         if is_expected {
             report.duplicates += 1;
         } else {
@@ -475,8 +513,10 @@ impl Loader {
                 newer_file,
             });
         }
+
         if !is_stale {
-            (*earlier, *earlier_origin) = (object, origin);
+            *earlier = object;
+            *earlier_origin = origin;
         }
     }
 
@@ -500,10 +540,12 @@ impl Loader {
         if errors.total > 0 {
             return Err(errors);
         }
+
         // An object is not missing if another copy of it is valid.
         loaded.inventory.skipped_objects.retain(|SkippedObject { kind, key, .. }| {
             key.as_ref().is_none_or(|key| objects.position(kind, key).is_none())
         });
+
         drop(objects.positions);
         let objects = objects.list;
         loaded.objects.reserve_exact(objects.len());
@@ -512,24 +554,11 @@ impl Loader {
             let named = objects.iter().filter(|(object, _)| !object.has_generated_name);
             loaded.named = named.map(|(object, _)| (object.kind.clone(), object.key())).collect();
         }
+
         let mut namespaces = BTreeSet::new();
         for (decoded, origin) in objects {
-            loaded.inventory.pending_pods.extend(decoded.pending_pod().map(|pod| (decoded.key(), pod)));
-            if let Some(Object::Pod(pod)) = &decoded.object {
-                loaded
-                    .inventory
-                    .terminating_pods
-                    .extend(pod.metadata.deletion_timestamp.map(|at| (pod.key(), at)));
-            }
-            loaded
-                .inventory
-                .pod_columns
-                .extend(decoded.pod_columns.as_deref().map(|it| (decoded.key(), it.clone())));
-            if let Some(ControllerObject::Workload(workload)) = &decoded.controller_object {
-                let created =
-                    workload.metadata.creation_timestamp.map(|at| ((workload.kind(), workload.key()), at));
-                loaded.inventory.workloads_created.extend(created);
-            }
+            add_to_inventory(&decoded, &mut loaded.inventory);
+
             let prefix = decoded.has_generated_name.then(|| decoded.key());
             let DecodedObject { kind, object, controller_object, offset, .. } = *decoded;
             if let Some(prefix) = prefix {
@@ -539,6 +568,7 @@ impl Loader {
                 loaded.generated.push(GeneratedName { kind, prefix, object, controller_object });
             }
             loaded.controller_objects.extend(controller_object);
+
             let Some(object) = object else { continue };
             match &object {
                 Object::Pod(pod) if pod.is_terminal() => {
@@ -554,33 +584,62 @@ impl Loader {
             loaded.objects.push(object);
             loaded.origins.push(Origin { offset, ..Origin::clone(&origin) });
         }
+
         loaded.inventory.omits_namespaces = coverage.omits_namespaces();
         loaded.inventory.kinds = coverage.finish(&namespaces);
         loaded.inventory.set_captured_at(capture_time.finish());
-        loaded.dumps.iter().for_each(|dump| dump.apply_to(&mut loaded.inventory));
+        for dump in &loaded.dumps {
+            dump.apply_to(&mut loaded.inventory);
+        }
+
         if !loaded.generated.is_empty() {
             loaded.generate_names(options.seed, |_, _| false);
         }
+
         if !is_verbatim {
             uids::make_unique(&mut loaded);
-            loaded.inventory.unprocessed_workloads = replicas::find_unprocessed_workloads(&loaded);
-            loaded.inventory.changing_controllers = replicas::find_changing_controllers(&loaded);
-            loaded.inventory.workload_without_pods = replicas::find_workload_without_pods(&loaded);
-            for autoscaler in autoscalers {
-                if !autoscaler.is_stored && replicas::scales_up(&autoscaler, &loaded) {
-                    *loaded.inventory.not_simulated.entry(autoscaler.type_name).or_default() += 1;
-                }
-                let target = (autoscaler.target_kind.into(), autoscaler.target);
-                loaded.inventory.pod_autoscalers.insert(target, autoscaler.limits);
-            }
-            let Loaded { objects, controller_objects, report, inventory, .. } = &mut loaded;
-            classify_by_dependents(
-                objects,
-                controller_objects,
-                &mut report.unknown,
-                &mut inventory.not_simulated,
-            );
+            analyze_workloads(&mut loaded, autoscalers);
         }
+
         Ok(loaded)
     }
+}
+
+/// Records the details of a pod or workload that the inventory tracks.
+fn add_to_inventory(decoded: &DecodedObject, inventory: &mut Inventory) {
+    if let Some(pod) = decoded.pending_pod() {
+        inventory.pending_pods.insert(decoded.key(), pod);
+    }
+    if let Some(Object::Pod(pod)) = &decoded.object
+        && let Some(deleted) = pod.metadata.deletion_timestamp
+    {
+        inventory.terminating_pods.insert(pod.key(), deleted);
+    }
+    if let Some(columns) = decoded.pod_columns.as_deref() {
+        inventory.pod_columns.insert(decoded.key(), columns.clone());
+    }
+
+    if let Some(ControllerObject::Workload(workload)) = &decoded.controller_object
+        && let Some(created) = workload.metadata.creation_timestamp
+    {
+        inventory.workloads_created.insert((workload.kind(), workload.key()), created);
+    }
+}
+
+/// Compares the workloads with their pods and autoscalers, and records the findings in the inventory.
+fn analyze_workloads(loaded: &mut Loaded, autoscalers: Vec<Autoscaler>) {
+    loaded.inventory.unprocessed_workloads = replicas::find_unprocessed_workloads(loaded);
+    loaded.inventory.changing_controllers = replicas::find_changing_controllers(loaded);
+    loaded.inventory.workload_without_pods = replicas::find_workload_without_pods(loaded);
+
+    for autoscaler in autoscalers {
+        if !autoscaler.is_stored && replicas::scales_up(&autoscaler, loaded) {
+            *loaded.inventory.not_simulated.entry(autoscaler.type_name).or_default() += 1;
+        }
+        let target = (autoscaler.target_kind.into(), autoscaler.target);
+        loaded.inventory.pod_autoscalers.insert(target, autoscaler.limits);
+    }
+
+    let Loaded { objects, controller_objects, report, inventory, .. } = loaded;
+    classify_by_dependents(objects, controller_objects, &mut report.unknown, &mut inventory.not_simulated);
 }

@@ -47,8 +47,10 @@ impl<'t> ObjectReader<'t, '_> {
 
     /// Returns `metadata.generateName` if the object has no name.
     fn name_prefix(&self, root: usize) -> Option<&'t str> {
-        let is_unnamed = !self.is_verbatim() && self.text(root, &["metadata", "name"]).is_none();
-        is_unnamed.then(|| self.text(root, &["metadata", "generateName"])).flatten()
+        if self.is_verbatim() || self.text(root, &["metadata", "name"]).is_some() {
+            return None;
+        }
+        self.text(root, &["metadata", "generateName"])
     }
 
     /// Attributes a problem to the object at `root`, by its kind and name or by its index in the list.
@@ -70,22 +72,29 @@ impl<'t> ObjectReader<'t, '_> {
 
     /// Returns the API version and the kind of the object. Each is empty if it is unknown.
     fn type_of(&self, root: usize) -> (&'t str, &'t str) {
-        let (version, kind) = (self.text(root, &["apiVersion"]), self.text(root, &["kind"]));
+        let version = self.text(root, &["apiVersion"]);
+        let kind = self.text(root, &["kind"]);
         if let Some(declared) = version.zip(kind) {
             return declared;
         }
-        let default = self.default.map(|default| (default.api_version.as_str(), default.kind.as_str()));
-        let default = if self.is_verbatim() {
-            default
-        } else {
-            get(self.nodes, root, "metadata")
-                .and_then(|_| {
-                    default.or_else(|| kind.map_or_else(|| facts::infer_type(self.nodes, root), |_| None))
-                })
-                .filter(|(_, default)| kind.is_none_or(|kind| kind == *default))
-        };
-        let (default_version, default_kind) = default.unwrap_or_default();
+
+        let (default_version, default_kind) = self.default_type_of(root, kind).unwrap_or_default();
         (version.unwrap_or(default_version), kind.unwrap_or(default_kind))
+    }
+
+    /// Returns the API version and the kind that stand in for those that the object does not declare.
+    fn default_type_of(&self, root: usize, declared_kind: Option<&str>) -> Option<(&'t str, &'t str)> {
+        let default = self.default.map(|default| (default.api_version.as_str(), default.kind.as_str()));
+        if self.is_verbatim() {
+            return default;
+        }
+
+        // A mapping without metadata is not taken for an object.
+        get(self.nodes, root, "metadata")?;
+        match declared_kind {
+            Some(kind) => default.filter(|(_, default_kind)| kind == *default_kind),
+            None => default.or_else(|| facts::infer_type(self.nodes, root)),
+        }
     }
 
     /// Decodes the object at `root`, or its items if it is a list.
@@ -94,6 +103,7 @@ impl<'t> ObjectReader<'t, '_> {
         if self.options.budget.check().is_err() {
             return;
         }
+
         let (version, kind) = self.type_of(root);
         match self.nodes.get(root).map(|node| &node.value) {
             Some(Value::Map) => {}
@@ -101,19 +111,18 @@ impl<'t> ObjectReader<'t, '_> {
                 // The text of a file that is not a manifest may be a credential.
                 let found = if *value == Value::Seq { "a list" } else { "a single value" };
                 let reason = format!("an object is expected here, not {found}");
-                into.add_foreign(*self.attribute(
-                    root,
-                    kind,
-                    DocumentProblem::new(reason, self.offset(root)),
-                ));
+                let problem = DocumentProblem::new(reason, self.offset(root));
+                into.add_foreign(*self.attribute(root, kind, problem));
                 return;
             }
             _ => return,
         }
+
         if let Some(problem) = self.problem {
             self.read_despite(problem, root, kind, into);
             return;
         }
+
         let is_untyped = !self.is_verbatim() && self.text(root, &["kind"]).is_none();
         if is_untyped && get(self.nodes, root, "items").is_some() && self.list(root, true, into) {
             return;
@@ -126,6 +135,7 @@ impl<'t> ObjectReader<'t, '_> {
             into.items.extend([Item::Kubeconfig, Item::Unused(TypeMeta::new("v1", "Config").into())]);
             return;
         }
+
         if kind.is_empty() || version.is_empty() {
             self.report_missing_type(root, version, kind, into);
             return;
@@ -135,6 +145,7 @@ impl<'t> ObjectReader<'t, '_> {
         {
             return;
         }
+
         if !self.is_verbatim()
             && let Some(conversion) = Conversion::find(version, kind).transpose()
         {
@@ -149,19 +160,23 @@ impl<'t> ObjectReader<'t, '_> {
             }
             return;
         }
+
         // An object with a generated name is served from its typed form, which has the name.
         if self.options.retains_unstructured && !(is_read(version, kind) && self.name_prefix(root).is_some())
         {
-            // Errors are ignored here; typed decoding reports them.
-            let value = serde_json::Value::deserialize(Decoder::new(self.nodes, root));
-            into.unstructured.extend(value.ok().map(|mut value| {
-                value["apiVersion"] = version.into();
-                value["kind"] = kind.into();
-                value
-            }));
+            self.retain_unstructured(root, version, kind, into);
         }
+
         into.items.extend(observations::of_object(self.nodes, root, version, kind));
         self.read_typed(root, version, kind, into);
+    }
+
+    fn retain_unstructured(&self, root: usize, version: &str, kind: &str, into: &mut Document) {
+        // Errors are ignored here; typed decoding reports them.
+        let Ok(mut value) = serde_json::Value::deserialize(Decoder::new(self.nodes, root)) else { return };
+        value["apiVersion"] = version.into();
+        value["kind"] = kind.into();
+        into.unstructured.push(value);
     }
 
     /// Returns the tree of an object in the current API version. All of its values have the object's offset.
@@ -177,9 +192,11 @@ impl<'t> ObjectReader<'t, '_> {
             offset: get(self.nodes, root, "apiVersion").map(|at| self.offset(at)),
         };
         let conversion = conversion.map_err(invalid)?;
+
         let mut object = serde_json::Value::deserialize(Decoder::new(self.nodes, root))?;
         object["kind"] = kind.into();
         conversion.apply(&mut object).map_err(invalid)?;
+
         let mut nodes = Vec::new();
         append_json(object, self.offset(root), &mut nodes);
         Ok(nodes)
@@ -188,6 +205,7 @@ impl<'t> ObjectReader<'t, '_> {
     /// Decodes an object that has a structural problem, if the problem cannot change what is loaded.
     fn read_despite(&self, problem: &Problem, root: usize, kind: &str, into: &mut Document) {
         let mut reported = self.attribute(root, kind, problem.into());
+
         // Without a document separator, any of the joined objects may be the one that has pods.
         let kinds = entries(self.nodes, root).filter(|(key, _)| text(self.nodes, *key) == Some("kind"));
         let has_pods =
@@ -195,16 +213,12 @@ impl<'t> ObjectReader<'t, '_> {
         if let Some(kind) = kinds.filter_map(|(_, value)| text(self.nodes, value)).find(has_pods) {
             reported.kind = kind.into();
         }
-        let read = |keep| {
-            let (mut nodes, mut document) = (Vec::new(), Document::default());
-            copy_unique(self.nodes, root, keep, &mut nodes);
-            ObjectReader { nodes: &nodes, problem: None, ..*self }.object(0, &mut document);
-            document
-        };
+
         if self.is_verbatim() {
             into.items.push(Item::Invalid(reported));
             return;
         }
+
         if problem.kind == ProblemKind::TooLarge {
             let has_field = |field: &&str| get(self.nodes, root, field).is_some();
             if self.default.is_some() || ["apiVersion", "kind", "metadata"].iter().any(has_field) {
@@ -214,11 +228,14 @@ impl<'t> ObjectReader<'t, '_> {
             }
             return;
         }
-        let (first, mut last) = (read(Keep::First), read(Keep::Last));
+
+        let first = self.read_without_duplicates(root, Keep::First);
+        let mut last = self.read_without_duplicates(root, Keep::Last);
         if !first.items.iter().chain(&last.items).any(Item::is_kubernetes_object) {
             into.add_foreign(*reported);
             return;
         }
+
         let is_harmless = match problem.kind {
             ProblemKind::DuplicateKey => {
                 first.objects().count() == last.objects().count()
@@ -229,6 +246,7 @@ impl<'t> ObjectReader<'t, '_> {
             }
             ProblemKind::RootDuplicate | ProblemKind::TooLarge => false,
         };
+
         if !is_harmless {
             if self.options.rules != Rules::Lenient || problem.kind != ProblemKind::DuplicateKey {
                 into.items.push(Item::Invalid(reported));
@@ -236,8 +254,19 @@ impl<'t> ObjectReader<'t, '_> {
             }
             into.items.push(Item::DuplicateKey(reported));
         }
+
         into.items.append(&mut last.items);
         into.unstructured.append(&mut last.unstructured);
+    }
+
+    /// Decodes a copy of the object that has only one value for each key.
+    fn read_without_duplicates(&self, root: usize, keep: Keep) -> Document {
+        let mut nodes = Vec::new();
+        copy_unique(self.nodes, root, keep, &mut nodes);
+
+        let mut document = Document::default();
+        ObjectReader { nodes: &nodes, problem: None, ..*self }.object(0, &mut document);
+        document
     }
 
     fn report_missing_type(&self, root: usize, version: &str, kind: &str, into: &mut Document) {
@@ -264,18 +293,24 @@ impl<'t> ObjectReader<'t, '_> {
         if facts::is_single_object(self.nodes, root) {
             return false;
         }
+
         let first = into.items.len();
         let list = get(self.nodes, root, "items").filter(|list| !is_null(self.nodes, *list));
         match list.and_then(|list| Some((list, &self.nodes.get(list)?.value))) {
             Some((list, Value::Seq)) => {
                 let default = item_type(self.nodes, root, self.options.default_type);
                 for (position, index) in items(self.nodes, list).enumerate() {
-                    let (default, at) = (default.as_ref(), Some(position));
+                    let default = default.as_ref();
+                    let at = Some(position);
                     ObjectReader { problem: None, default, list: "items", at, ..*self }.object(index, into);
                 }
             }
             Some((list, value)) => {
-                let Some(kind) = self.text(root, &["kind"]).filter(|_| is_known) else { return false };
+                if !is_known {
+                    return false;
+                }
+                let Some(kind) = self.text(root, &["kind"]) else { return false };
+
                 let reason = format!("a list is expected here, not {}", describe(value));
                 let problem = DocumentProblem::new(reason, self.offset(list));
                 let problem = DocumentProblem { path: Segment::path("items"), ..problem };
@@ -286,6 +321,7 @@ impl<'t> ObjectReader<'t, '_> {
             None if is_known || (!self.is_verbatim() && get(self.nodes, root, "items").is_some()) => {}
             None => return false,
         }
+
         self.end_list(root, first, into);
         true
     }
@@ -297,6 +333,7 @@ impl<'t> ObjectReader<'t, '_> {
         let is_manifest = self.text(root, &["kind"]).is_some()
             || found.iter().any(Item::is_kubernetes_object)
             || (found.is_empty() && item_type.is_some());
+
         if !is_manifest {
             into.items.truncate(first);
             let offset = self.offset(root);
@@ -311,27 +348,31 @@ impl<'t> ObjectReader<'t, '_> {
             });
             return;
         }
+
         let is_last_page = self.text(root, &["metadata", "continue"]).is_none();
         if !is_last_page {
             let declared = item_type.as_ref().map(|item_type| item_type.kind.as_str());
             let kind = declared.or_else(|| into.objects().last().map(|object| &*object.kind));
-            let truncated = kind.map(|kind| Item::Truncated(kind.into()));
-            into.items.extend(truncated);
+            if let Some(kind) = kind {
+                let truncated = Item::Truncated(kind.into());
+                into.items.push(truncated);
+            }
         }
-        match item_type.filter(|_| is_last_page) {
-            Some(item_type) => {
+
+        match item_type {
+            Some(item_type) if is_last_page => {
                 let link = self.text(root, &["metadata", "selfLink"]);
                 let scope = link.and_then(|link| link.split_once("/namespaces/")?.1.split_once('/'));
                 into.add_list(item_type, first, scope.map(|(namespace, _)| namespace.into()));
             }
-            None => into.items.push(Item::PlainList),
+            _ => into.items.push(Item::PlainList),
         }
     }
 
     /// Decodes an object whose type is known.
     fn read_typed(&self, root: usize, version: &str, kind: &str, into: &mut Document) {
-        let (scheduler_kind, controller_kind) =
-            (find_kind(version, kind), ControllerObjectKind::find(version, kind));
+        let scheduler_kind = find_kind(version, kind);
+        let controller_kind = ControllerObjectKind::find(version, kind);
         let name = match (scheduler_kind, controller_kind) {
             (Some(kind), _) => kind.as_str(),
             (None, Some(kind)) => kind.as_str(),
@@ -340,6 +381,7 @@ impl<'t> ObjectReader<'t, '_> {
                 return;
             }
         };
+
         if scheduler_kind.is_none() {
             into.items.push(Item::Unused(TypeMeta::new(version, kind).into()));
         }
@@ -350,52 +392,51 @@ impl<'t> ObjectReader<'t, '_> {
                 return;
             }
         };
+
         // The scheduler reads only the selector of a ReplicaSet or StatefulSet, so a dump may omit the template.
-        let controller_kind = controller_kind.filter(|_| {
-            object.is_none()
+        let mut controller_object = None;
+        if let Some(controller_kind) = controller_kind
+            && (object.is_none()
                 || self.is_verbatim()
-                || get_path(self.nodes, root, &["spec", "template"]).is_some()
-        });
-        let mut controller_object = controller_kind.and_then(|controller_kind| {
-            let result = self.decode_controller_object(root, controller_kind);
-            let report = |error| Item::InvalidControllerObject(self.decode_problem(root, kind, error));
-            result.map_err(|error| into.items.push(report(error))).ok()
-        });
+                || get_path(self.nodes, root, &["spec", "template"]).is_some())
+        {
+            match self.decode_controller_object(root, controller_kind) {
+                Ok(decoded) => controller_object = Some(decoded),
+                Err(error) => {
+                    into.items.push(Item::InvalidControllerObject(self.decode_problem(root, kind, error)))
+                }
+            }
+        }
         if scheduler_kind == Some(Kind::ReplicationController)
             && let Classified::Workload(workload) = self.classify(root, version, kind)
         {
             controller_object = Some(ControllerObject::Workload(workload));
         }
+
         if !self.is_verbatim() && !facts::is_stored(self.nodes, root) {
             self.check_fields(root, version, kind, into);
         }
         if object.is_none() && controller_object.is_none() {
             return;
         }
-        if scheduler_kind == Some(Kind::Node)
-            && let Some(version) = self.text(root, &["status", "nodeInfo", "kubeletVersion"])
-        {
-            into.items.push(Item::KubeletVersion(version.to_owned()));
+
+        if let Some(object) = &object {
+            self.read_facts(root, object, into);
         }
-        if let Some(Object::Node(node)) = &object
-            && let Some(volumes) = get_path(self.nodes, root, &["status", "volumesInUse"])
-            && let count @ 1.. = items(self.nodes, volumes).count()
-        {
-            into.items.push(Item::VolumesInUse(Box::new((node.name().clone(), count))));
-        }
-        if let Some(Object::Pod(pod)) = &object {
-            into.items
-                .extend(facts::scheduler_pod(self.nodes, root, pod).map(|it| Item::Scheduler(it.into())));
-        }
+
         let is_cluster_scoped = scheduler_kind.is_some_and(|kind| !kind.is_namespaced());
-        let is_pending = matches!(&object, Some(Object::Pod(pod)) if pod.status.phase == "Pending");
-        let unready_container = is_pending.then(|| facts::unready_container(self.nodes, root)).flatten();
+        let mut unready_container = None;
+        let mut pod_columns = None;
+        if let Some(Object::Pod(pod)) = &object {
+            if pod.status.phase == "Pending" {
+                unready_container = facts::unready_container(self.nodes, root).map(Box::new);
+            }
+            pod_columns = super::pod_columns::read(self.nodes, root, pod).map(Box::new);
+        }
+
         into.items.push(Item::Object(Box::new(DecodedObject {
-            pod_columns: match &object {
-                Some(Object::Pod(pod)) => super::pod_columns::read(self.nodes, root, pod).map(Box::new),
-                _ => None,
-            },
-            unready_container: unready_container.map(Box::new),
+            pod_columns,
+            unready_container,
             kind: name.into(),
             has_generated_name: self.name_prefix(root).is_some(),
             object,
@@ -404,6 +445,28 @@ impl<'t> ObjectReader<'t, '_> {
             offset: self.offset(root),
             namespace_dropped: is_cluster_scoped && self.text(root, &["metadata", "namespace"]).is_some(),
         })));
+    }
+
+    /// Reads the facts about a node or a pod that its decoded form does not have.
+    fn read_facts(&self, root: usize, object: &Object, into: &mut Document) {
+        match object {
+            Object::Node(node) => {
+                if let Some(version) = self.text(root, &["status", "nodeInfo", "kubeletVersion"]) {
+                    into.items.push(Item::KubeletVersion(version.to_owned()));
+                }
+                if let Some(volumes) = get_path(self.nodes, root, &["status", "volumesInUse"])
+                    && let count @ 1.. = items(self.nodes, volumes).count()
+                {
+                    into.items.push(Item::VolumesInUse(Box::new((node.name().clone(), count))));
+                }
+            }
+            Object::Pod(pod) => {
+                if let Some(scheduler) = facts::scheduler_pod(self.nodes, root, pod) {
+                    into.items.push(Item::Scheduler(scheduler.into()));
+                }
+            }
+            _ => {}
+        }
     }
 
     /// Reads an object of a kind that neither the scheduler nor the simulated controllers decode.
@@ -415,6 +478,7 @@ impl<'t> ObjectReader<'t, '_> {
             });
             return;
         }
+
         if !self.is_verbatim()
             && !facts::is_stored(self.nodes, root)
             && get(self.nodes, root, "metadata").is_some()
@@ -429,15 +493,19 @@ impl<'t> ObjectReader<'t, '_> {
             into.items.push(Item::Invalid(self.attribute(root, meant_kind, problem)));
             return;
         }
-        let namespace = self.options.default_namespace.unwrap_or("default");
+
         let invalid = |error| Item::Invalid(self.decode_problem(root, kind, error));
-        into.items.extend(
-            facts::pod_webhooks(self.nodes, root, version, kind).map(|it| it.unwrap_or_else(invalid)),
-        );
-        into.items
-            .extend(autoscalers::read(self.nodes, root, version, kind).map(|it| it.unwrap_or_else(invalid)));
+        if let Some(webhooks) = facts::pod_webhooks(self.nodes, root, version, kind) {
+            into.items.push(webhooks.unwrap_or_else(invalid));
+        }
+        if let Some(autoscaling) = autoscalers::read(self.nodes, root, version, kind) {
+            into.items.push(autoscaling.unwrap_or_else(invalid));
+        }
+
+        let namespace = self.options.default_namespace.unwrap_or("default");
         facts::collect(self.nodes, root, version, kind, namespace, &mut into.items);
         into.items.push(Item::Unused(TypeMeta::new(version, kind).into()));
+
         match self.classify(root, version, kind) {
             Classified::Workload(workload) => into.items.push(Item::Object(Box::new(DecodedObject {
                 kind: format!("{}/{kind}", api_group(version)).into(),
@@ -498,8 +566,10 @@ impl<'t> ObjectReader<'t, '_> {
     ) -> Result<ControllerObject, DecodeError> {
         let mut object = ControllerObject::deserialize_kind(kind, Decoder::new(self.nodes, root))?;
         self.default_metadata(root, object.metadata_mut(), kind.is_namespaced())?;
+
         object.check().map_err(|problem| {
             let mut path = Segment::path(&problem.path);
+
             // Locate the deepest part of the path that exists in the source.
             let mut location = root;
             for segment in &path {
@@ -507,9 +577,11 @@ impl<'t> ObjectReader<'t, '_> {
                 let Some(child) = get(self.nodes, location, key) else { break };
                 location = child;
             }
+
             path.reverse();
             DecodeError { reason: problem.reason, path, offset: Some(self.offset(location)) }
         })?;
+
         if let ControllerObject::Workload(workload) = &mut object
             && let Some(at) = get_path(self.nodes, root, &["spec", "template"])
             && let Ok(template) = serde_json::Value::deserialize(Decoder::new(self.nodes, at))

@@ -23,18 +23,23 @@ const REPORTER_FIELDS: [&[&str]; 4] = [
 /// Returns what an Event reports, unless it is routine and not about a pod.
 pub(super) fn of_event(nodes: &[Node<'_>], root: usize, at: Option<Time>) -> Option<Item> {
     let object = get(nodes, root, "involvedObject").or_else(|| get(nodes, root, "regarding"))?;
-    let (reason, kind) = (text_at(nodes, root, &["reason"])?, text_at(nodes, object, &["kind"])?);
+    let reason = text_at(nodes, root, &["reason"])?;
+    let kind = text_at(nodes, object, &["kind"])?;
     let version = text_at(nodes, object, &["apiVersion"]).unwrap_or_default();
     let is_normal = text_at(nodes, root, &["type"]) == Some("Normal");
     let message =
         text_at(nodes, root, &["message"]).or_else(|| text_at(nodes, root, &["note"])).unwrap_or_default();
+
+    if is_restatement(reason, message) {
+        return None;
+    }
     let channel = match is_relevant_event(version, kind, reason, is_normal) {
-        _ if is_restatement(reason, message) => return None,
         true if is_normal => Channel::Normal,
         true => Channel::Warning,
         false if kind == "Pod" || explains_kept_node(kind, reason) => Channel::Routine,
         false => return None,
     };
+
     let namespace =
         text_at(nodes, object, &["namespace"]).or_else(|| text_at(nodes, root, &["metadata", "namespace"]));
     let id = ObjectId::new(kind, namespace.unwrap_or_default(), text_at(nodes, object, &["name"])?);
@@ -65,6 +70,7 @@ pub(super) fn of_object(nodes: &[Node<'_>], root: usize, version: &str, kind: &s
     if is_pod && !matches!(text_at(nodes, root, &["status", "phase"]), Some("Pending" | "Running")) {
         return None;
     }
+
     let metadata = get(nodes, root, "metadata")?;
     let namespace = text_at(nodes, metadata, &["namespace"]).unwrap_or_default();
     let uid = text_at(nodes, metadata, &["uid"]).unwrap_or_default();
@@ -72,6 +78,7 @@ pub(super) fn of_object(nodes: &[Node<'_>], root: usize, version: &str, kind: &s
     let owner = |at: usize| {
         Some(ObjectId::new(text_at(nodes, at, &["kind"])?, namespace, text_at(nodes, at, &["name"])?))
     };
+
     let mut object = ReportedObject { is_custom: is_custom(version), ..ReportedObject::default() };
     if is_pod {
         let statuses =
@@ -82,6 +89,7 @@ pub(super) fn of_object(nodes: &[Node<'_>], root: usize, version: &str, kind: &s
         object.observations.extend(conditions.take(MAX_ENTRIES));
         object.owners.extend(list(&["metadata", "ownerReferences"]).filter_map(owner).take(MAX_ENTRIES));
     }
+
     if object.owners.is_empty() && object.observations.is_empty() {
         return None;
     }
@@ -90,7 +98,8 @@ pub(super) fn of_object(nodes: &[Node<'_>], root: usize, version: &str, kind: &s
 }
 
 fn of_condition(nodes: &[Node<'_>], condition: usize, uid: &str) -> Option<Observation> {
-    let (type_, status) = (text_at(nodes, condition, &["type"])?, text_at(nodes, condition, &["status"])?);
+    let type_ = text_at(nodes, condition, &["type"])?;
+    let status = text_at(nodes, condition, &["status"])?;
     let reason = text_at(nodes, condition, &["reason"]).unwrap_or_default();
     is_bad_condition(type_, status, reason).then(|| Observation {
         uid: uid.into(),
@@ -104,7 +113,8 @@ fn of_condition(nodes: &[Node<'_>], condition: usize, uid: &str) -> Option<Obser
 
 fn of_container(nodes: &[Node<'_>], status: usize, uid: &str) -> Option<Observation> {
     let waiting = get_path(nodes, status, &["state", "waiting"])?;
-    let (reason, message) = (text_at(nodes, waiting, &["reason"])?, text_at(nodes, waiting, &["message"])?);
+    let reason = text_at(nodes, waiting, &["reason"])?;
+    let message = text_at(nodes, waiting, &["message"])?;
     Some(Observation {
         uid: uid.into(),
         channel: Channel::Status,

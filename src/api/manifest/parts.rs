@@ -17,8 +17,10 @@ pub(super) fn split(text: &str) -> Vec<(usize, &str)> {
     let mut parts = Vec::new();
     let mut line_start = if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 };
     let mut part_start = line_start;
+
     // State of the current part.
-    let (mut has_content, mut has_directive) = (false, false);
+    let mut has_content = false;
+    let mut has_directive = false;
     while let Some(rest) = text.get(line_start..).filter(|rest| !rest.is_empty()) {
         let length = rest.find('\n').map_or(rest.len(), |newline| newline + 1);
         let line = rest.get(..length).unwrap_or_default();
@@ -26,6 +28,7 @@ pub(super) fn split(text: &str) -> Vec<(usize, &str)> {
             let after: Option<&str> = line.strip_prefix(marker);
             after.filter(|after| after.is_empty() || after.starts_with([' ', '\t', '\r', '\n']))
         };
+
         let start = marked_by("---");
         if start.is_some() && (has_content || !has_directive) {
             if has_content {
@@ -34,19 +37,23 @@ pub(super) fn split(text: &str) -> Vec<(usize, &str)> {
             part_start = line_start;
             has_content = false;
         }
+
         line_start += length;
         if marked_by("...").is_some() {
             if has_content {
                 parts.push((part_start, text.get(part_start..line_start).unwrap_or_default()));
             }
             part_start = line_start;
-            (has_content, has_directive) = (false, false);
+            has_content = false;
+            has_directive = false;
             continue;
         }
+
         has_directive = !has_content && start.is_none() && (has_directive || line.starts_with('%'));
         let content = start.unwrap_or(line).trim_start();
         has_content |= !(content.is_empty() || content.starts_with('#') || line.starts_with('%'));
     }
+
     if has_content {
         parts.push((part_start, text.get(part_start..).unwrap_or_default()));
     }
@@ -74,10 +81,12 @@ fn locate_in<'a>(mut events: impl Events<'a>, offset: usize, path: &[Segment]) -
         if token.anchor == 0 && (token.offset != offset || token.event != Event::MapStart) {
             continue;
         }
+
         builder.clear();
         while !builder.feed(token, &mut anchors).ok()? {
             token = events.next().ok()??;
         }
+
         let nodes = &builder.nodes;
         let is_object = |node: &Node<'_>| node.start as usize == offset && node.value == Value::Map;
         let Some(mut index) = nodes.iter().position(is_object) else { continue };
@@ -113,8 +122,8 @@ pub(super) fn unquoted_place(text: &str, offset: usize) -> Place {
 /// Returns whether `text` contains `key` followed by a colon, in YAML, JSON or JSON within a string.
 pub(super) fn has_key(text: &str, key: &str) -> bool {
     text.match_indices(key).any(|(at, _)| {
-        let (before, after) =
-            (text.get(..at).unwrap_or_default(), text.get(at + key.len()..).unwrap_or_default());
+        let before = text.get(..at).unwrap_or_default();
+        let after = text.get(at + key.len()..).unwrap_or_default();
         !before.ends_with(char::is_alphanumeric)
             && after.trim_start_matches(['\\', '"', '\'', ' ']).starts_with(':')
     })

@@ -39,6 +39,7 @@ fn states(nodes: &[Node<'_>], root: usize, list: &str) -> Vec<ContainerState> {
                 .or(exit_code.map(|it| format!("ExitCode:{it}"))),
         }
     };
+
     get_path(nodes, root, &["status", list]).into_iter().flat_map(|it| items(nodes, it)).map(state).collect()
 }
 
@@ -51,11 +52,13 @@ pub(super) fn read(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Option<PodColu
     if pod_reason.is_none() && init.iter().chain(&main).all(is_routine) {
         return None;
     }
+
     let lasting = || init.iter().filter(|it| it.is_sidecar).chain(&main);
     let unfinished = init.iter().position(|it| !it.is_done);
     let is_initializing = unfinished.is_some() && !holds("Initialized");
-    let stopped = main.iter().find_map(|it| it.reason.as_deref()).filter(|_| !is_initializing);
+    let stopped = if is_initializing { None } else { main.iter().find_map(|it| it.reason.as_deref()) };
     let failure = main.iter().filter(|it| it.has_failed).find_map(|it| it.reason.as_deref());
+
     let status = match (stopped, unfinished) {
         (Some("Completed"), _) => match (main.iter().any(|it| it.is_ready), holds("Ready")) {
             (true, true) => String::from("Running"),
@@ -63,17 +66,18 @@ pub(super) fn read(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Option<PodColu
             (false, _) => failure.unwrap_or("Completed").to_owned(),
         },
         (Some(reason), _) => reason.to_owned(),
-        (None, Some(at)) => match init[at].reason.as_deref() {
-            None | Some("PodInitializing") => format!("Init:{at}/{}", pod.spec.init_containers.len()),
+        (None, Some(n_done)) => match init[n_done].reason.as_deref() {
+            None | Some("PodInitializing") => format!("Init:{n_done}/{}", pod.spec.init_containers.len()),
             Some(reason) => format!("Init:{reason}"),
         },
         (None, None) => pod_reason.unwrap_or(&pod.status.phase).to_owned(),
     };
+
     let counted: Vec<_> = if is_initializing { init.iter().collect() } else { lasting().collect() };
+    let n_ready = lasting().filter(|it| it.is_ready).count();
     Some(PodColumns {
         uid: pod.uid().clone(),
-        ready: format!("{}/{}", lasting().filter(|it| it.is_ready).count(), pod.n_lasting_containers())
-            .into(),
+        ready: format!("{n_ready}/{}", pod.n_lasting_containers()).into(),
         status: status.into(),
         restarts: counted.iter().map(|it| it.restarts).fold(0, u32::saturating_add),
     })

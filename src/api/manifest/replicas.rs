@@ -33,6 +33,7 @@ pub(super) fn find_workload_without_pods(loaded: &Loaded) -> Option<WorkloadWith
     if *coverage == Coverage::Listed || workloads(loaded).all(|workload| ready_pods(workload).is_none()) {
         return None;
     }
+
     let mut pods: FxHashMap<&str, Vec<&ObjectMeta>> = FxHashMap::default();
     // The owner references spare most workloads the search by selector.
     let mut owners = FxHashSet::default();
@@ -42,10 +43,14 @@ pub(super) fn find_workload_without_pods(loaded: &Loaded) -> Option<WorkloadWith
         if let Some(owner) = pod.controller() {
             owners.insert((&*pod.namespace, owner.name.as_str()));
             *n_owned.entry((&*pod.namespace, owner.kind.as_str(), owner.name.as_str())).or_default() += 1;
-            let deployment = owner.name.rsplit_once('-').filter(|_| owner.kind == "ReplicaSet");
-            owners.extend(deployment.map(|(name, _)| (&*pod.namespace, name)));
+            if owner.kind == "ReplicaSet"
+                && let Some((deployment, _hash)) = owner.name.rsplit_once('-')
+            {
+                owners.insert((&*pod.namespace, deployment));
+            }
         }
     }
+
     let known: FxHashSet<(&str, &str)> =
         workloads(loaded).map(|it| (&*it.metadata.namespace, &*it.metadata.name)).collect();
     workloads(loaded).find_map(|workload| {
@@ -55,23 +60,27 @@ pub(super) fn find_workload_without_pods(loaded: &Loaded) -> Option<WorkloadWith
         if matches!(coverage, Coverage::Namespaces(listed) if listed.contains(namespace)) {
             return None;
         }
+
         let lacking = |found: usize| WorkloadWithoutPods {
             kind: workload.kind_name().into(),
             key: workload.key(),
             ready,
             found,
         };
+
         // The status of a custom resource follows no common rule.
         if workload.custom.is_none()
             && let Some(&found) = n_owned.get(&(namespace, workload.kind_name(), &*metadata.name))
         {
             return (found < ready).then(|| lacking(found));
         }
+
         if owners.contains(&(namespace, &*metadata.name))
             || metadata.controller().is_some_and(|owner| known.contains(&(namespace, owner.name.as_str())))
         {
             return None;
         }
+
         let selector = workload.selector();
         let has_pods = pods.get(namespace).into_iter().flatten().any(|pod| selector.matches(&pod.labels));
         (!has_pods).then(|| lacking(0))
@@ -92,6 +101,7 @@ pub(super) fn find_unprocessed_workloads(
             last_created = last_created.max(pod.creation_timestamp);
         }
     }
+
     // A status may have been removed from the input, so its absence counts only if the pods are absent too.
     let lacks_all_pods = |workload: &Workload| {
         let selector = workload.selector();
@@ -108,6 +118,7 @@ pub(super) fn find_unprocessed_workloads(
             && loaded.inventory.skipped_objects.is_empty()
             && n_pods < workload.status.ready_replicas.min(workload.replicas().unwrap_or(0))
     };
+
     // The status of a custom resource follows no common rule.
     let tracked =
         workloads(loaded).filter(|it| it.custom.is_none() && it.metadata.deletion_timestamp.is_none());
@@ -115,12 +126,19 @@ pub(super) fn find_unprocessed_workloads(
         let Workload { metadata, status, .. } = workload;
         let last_sign = metadata.creation_timestamp.max(last_created);
         let (change, silent_since) = if *status == WorkloadStatus::default() {
-            (Unprocessed::Creation, metadata.creation_timestamp.filter(|_| lacks_all_pods(workload))?)
+            let created = metadata.creation_timestamp?;
+            if !lacks_all_pods(workload) {
+                return None;
+            }
+            (Unprocessed::Creation, created)
         } else if (1..metadata.generation).contains(&status.observed_generation) {
             (Unprocessed::Update, last_sign?)
+        } else if counts_deleted_pod(workload) {
+            (Unprocessed::PodDeletion, last_sign?)
         } else {
-            (Unprocessed::PodDeletion, last_sign.filter(|_| counts_deleted_pod(workload))?)
+            return None;
         };
+
         let id = (Str::from(workload.kind_name()), workload.key());
         Some((id, UnprocessedWorkload { change, silent_since }))
     });

@@ -48,6 +48,7 @@ fn number(text: &str) -> Scalar {
     {
         return Scalar::Float(f64::NAN);
     }
+
     let without_separators;
     let plain = if text.contains('_') && !text.starts_with('.') {
         without_separators = text.replace('_', "");
@@ -55,6 +56,7 @@ fn number(text: &str) -> Scalar {
     } else {
         text
     };
+
     if let Some(integer) = integer(plain) {
         return integer;
     }
@@ -77,10 +79,12 @@ fn integer(text: &str) -> Option<Scalar> {
         [b'0', _, ..] => (8, digits.get(1..)?),
         _ => (10, digits),
     };
+
     // A second sign is not part of a number.
     if !digits.bytes().next()?.is_ascii_alphanumeric() {
         return None;
     }
+
     let size = u64::from_str_radix(digits, radix).ok()?;
     match (negative, i64::try_from(size)) {
         (false, Ok(number)) => Some(Scalar::Int(number)),

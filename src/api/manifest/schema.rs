@@ -90,6 +90,7 @@ impl<'t> Walk<'t, '_> {
         if !self.is(index, &Value::Map) {
             return;
         }
+
         for (key, value) in entries(nodes, index) {
             let Some(name) = text(nodes, key) else { continue };
             self.path.push(Step::Key(name));
@@ -147,14 +148,18 @@ pub enum FieldSuggestion {
 /// Returns what the unknown field at `path` in an object of the type `root` was probably meant to be.
 pub(super) fn suggest(root: &str, path: &[Segment]) -> Option<FieldSuggestion> {
     let (Segment::Key(name), parents) = path.split_last()? else { return None };
+
     // The fields of each enclosing object, with the length of its path.
     let mut enclosing = vec![(fields_of(root), 0)];
     while let Some(&(fields, len)) = enclosing.last()
         && let Some(Segment::Key(key)) = parents.get(len)
     {
         let field = find(fields, key)?;
-        enclosing.push((fields_of(field.child?), len + if field.shape == Shape::Single { 1 } else { 2 }));
+        // The path of an item in a list or map has one more segment, for its index or key.
+        let n_segments = if field.shape == Shape::Single { 1 } else { 2 };
+        enclosing.push((fields_of(field.child?), len + n_segments));
     }
+
     let similar = similar_name(enclosing.last()?.0, name);
     let misplaced = enclosing.iter().rev().enumerate().filter_map(|(up, (fields, len))| {
         let (down, rest) = find_below(fields, name)?;
@@ -162,6 +167,7 @@ pub(super) fn suggest(root: &str, path: &[Segment]) -> Option<FieldSuggestion> {
         Some((up + down, if prefix.is_empty() { rest } else { format!("{prefix}.{rest}") }))
     });
     let misplaced = misplaced.min_by_key(|(levels, _)| *levels).map(|(_, path)| FieldSuggestion::Path(path));
+
     match similar {
         Some((distance, name)) if distance <= 1 || misplaced.is_none() => Some(FieldSuggestion::Name(name)),
         _ => misplaced,
@@ -170,7 +176,9 @@ pub(super) fn suggest(root: &str, path: &[Segment]) -> Option<FieldSuggestion> {
 
 /// Returns the field with the most similar name and its edit distance, if at most a third of the name differs.
 fn similar_name(fields: &'static [Field], name: &str) -> Option<(usize, &'static str)> {
-    let (name, limit) = (name.to_ascii_lowercase(), (name.len() / 3).clamp(1, 4));
+    let limit = (name.len() / 3).clamp(1, 4);
+    let name = name.to_ascii_lowercase();
+
     let candidates = fields.iter().filter(|field| field.name.len().abs_diff(name.len()) <= limit);
     let distances =
         candidates.map(|field| (strsim::osa_distance(&name, &field.name.to_ascii_lowercase()), field.name));

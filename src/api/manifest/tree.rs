@@ -229,7 +229,8 @@ impl<'a> Builder<'a> {
         self.nodes.clear();
         self.frames.clear();
         self.problem = None;
-        (self.text_bytes, self.skipped_depth) = (0, 0);
+        self.text_bytes = 0;
+        self.skipped_depth = 0;
     }
 
     /// Returns whether the value exceeds the limits of one object.
@@ -269,6 +270,7 @@ impl<'a> Builder<'a> {
         if exceeds_object && self.dialect == Dialect::Manifest {
             return self.skip(&token, anchors);
         }
+
         let Token { event, offset, anchor } = token;
         let value = match event {
             Event::MapEnd | Event::SeqEnd => {
@@ -285,6 +287,7 @@ impl<'a> Builder<'a> {
             Event::MapStart => Value::Map,
             Event::SeqStart => Value::Seq,
         };
+
         let container = match value {
             Value::Map => Some(true),
             Value::Seq => Some(false),
@@ -293,6 +296,7 @@ impl<'a> Builder<'a> {
         self.text_bytes += value.text_len();
         self.nodes.push(Node { value, start: narrow(offset), end: narrow(index + 1) });
         self.child(index);
+
         if let Some(map) = container {
             self.dialect.check_depth(self.frames.len(), offset)?;
             self.frames.push(Frame { node: index, map, children: 0, key: 0, merge: false, anchor });
@@ -337,7 +341,8 @@ impl<'a> Builder<'a> {
 
     /// Converts the key at `index` of the open mapping to a string.
     fn convert_key(&mut self, index: usize) {
-        let (Some(frame), Some(node)) = (self.frames.last_mut(), self.nodes.get_mut(index)) else { return };
+        let Some(frame) = self.frames.last_mut() else { return };
+        let Some(node) = self.nodes.get_mut(index) else { return };
         let offset = node.start as usize;
         let invalid = match &mut node.value {
             Value::Text(_) => None,
@@ -362,6 +367,7 @@ impl<'a> Builder<'a> {
             },
             Value::Map | Value::Seq => Some(CONTAINER_KEY.to_owned()),
         };
+
         if let Some(reason) = invalid {
             self.record_problem(ProblemKind::InvalidKey, reason, offset);
         }
@@ -399,8 +405,8 @@ impl<'a> Builder<'a> {
     }
 
     fn close(&mut self, anchors: &mut Anchors<'a>) -> Result<(), Syntax> {
-        let Some(frame) = self.frames.last() else { return Ok(()) };
-        let (index, map, merge, anchor) = (frame.node, frame.map, frame.merge, frame.anchor);
+        let Some(&Frame { node: index, map, merge, anchor, .. }) = self.frames.last() else { return Ok(()) };
+
         self.set_end(index);
         if map && self.dialect == Dialect::Manifest {
             if let Some((key, offset)) = duplicate(&self.nodes, index) {
@@ -411,6 +417,7 @@ impl<'a> Builder<'a> {
                 self.merge(index);
             }
         }
+
         if anchor > 0 {
             anchors.store(anchor, &self.nodes, index)?;
         }
@@ -433,27 +440,29 @@ impl<'a> Builder<'a> {
     /// Resolves the merge key `<<` by adding the keys of the referenced mappings that this mapping lacks.
     fn merge(&mut self, map: usize) {
         let declared: Vec<(usize, usize)> = entries(&self.nodes, map).collect();
-        let is_merge = |nodes: &[Node<'a>], key: usize| matches!(nodes.get(key).map(|node| &node.value), Some(Value::Plain(text)) if text == "<<");
+        let value_at = |index: usize| self.nodes.get(index).map(|node| &node.value);
+        let is_merge = |key: usize| matches!(value_at(key), Some(Value::Plain(text)) if text == "<<");
         let mut merged: Vec<(usize, usize)> =
-            declared.iter().copied().filter(|(key, _)| !is_merge(&self.nodes, *key)).collect();
+            declared.iter().copied().filter(|(key, _)| !is_merge(*key)).collect();
         let mut names: FxHashSet<Option<&str>> = merged.iter().map(|(key, _)| self.text(*key)).collect();
+
         let mut invalid = None;
         for (key, value) in declared {
-            if !is_merge(&self.nodes, key) {
+            if !is_merge(key) {
                 continue;
             }
-            let sources = match self.nodes.get(value).map(|node| &node.value) {
+
+            let sources = match value_at(value) {
                 Some(Value::Map) => vec![value],
                 Some(Value::Seq) => items(&self.nodes, value).collect(),
                 _ => Vec::new(),
             };
-            let all_maps = sources
-                .iter()
-                .all(|source| matches!(self.nodes.get(*source).map(|node| &node.value), Some(Value::Map)));
+            let all_maps = sources.iter().all(|source| matches!(value_at(*source), Some(Value::Map)));
             if sources.is_empty() || !all_maps {
                 invalid = self.nodes.get(value).map(|node| node.start as usize);
                 continue;
             }
+
             for source in sources {
                 for (key, value) in entries(&self.nodes, source) {
                     if names.insert(self.text(key)) {
@@ -462,6 +471,8 @@ impl<'a> Builder<'a> {
                 }
             }
         }
+
+        // The entries are copied to new positions, so the indices in them must be shifted.
         let mut tail = Vec::new();
         for (key, value) in merged {
             for index in [key, value] {
@@ -474,6 +485,7 @@ impl<'a> Builder<'a> {
                 rebase(tail.get_mut(from..).unwrap_or_default(), shift);
             }
         }
+
         self.nodes.truncate(map + 1);
         self.nodes.append(&mut tail);
         self.set_end(map);
@@ -612,6 +624,7 @@ pub(super) fn copy_unique<'a>(nodes: &[Node<'a>], index: usize, keep: Keep, copy
     let Some(node) = nodes.get(index) else { return };
     let position = copy.len();
     copy.push(node.clone());
+
     if node.value == Value::Map {
         let mut unique = IndexMap::new();
         for (key, value) in entries(nodes, index) {
@@ -627,6 +640,7 @@ pub(super) fn copy_unique<'a>(nodes: &[Node<'a>], index: usize, keep: Keep, copy
     } else {
         items(nodes, index).for_each(|item| copy_unique(nodes, item, keep, copy));
     }
+
     let end = narrow(copy.len());
     if let Some(node) = copy.get_mut(position) {
         node.end = end;

@@ -18,6 +18,7 @@ pub(super) fn make_unique(loaded: &mut Loaded) {
     if shared.is_empty() {
         return;
     }
+
     for object in &mut loaded.objects {
         let kind = object.kind();
         replace(object.metadata_mut(), kind.as_str(), &shared);
@@ -28,10 +29,12 @@ pub(super) fn make_unique(loaded: &mut Loaded) {
             claim.uid = derived("PersistentVolumeClaim", &claim.namespace, &claim.name).as_str().into();
         }
     }
+
     for object in &mut loaded.controller_objects {
         let type_name = object.type_name();
         replace(object.metadata_mut(), type_name.rsplit('/').next().unwrap_or_default(), &shared);
     }
+
     // Without a UID, these belong to the object with their name.
     let inventory = &mut loaded.inventory;
     let pods = inventory.pending_pods.values_mut().map(|pod| &mut pod.uid);

@@ -49,6 +49,7 @@ impl<'a> Events<'a> for Yaml<'a> {
                 Some(Ok(event)) => event,
                 Some(Err(error)) => return Err(self.syntax(&error)),
             };
+
             let (event, anchor) = match event {
                 Granit::Scalar(text, style, anchor, tag) if is_text(style, tag.as_deref()) => {
                     (Event::Text(text), anchor)
@@ -62,6 +63,7 @@ impl<'a> Events<'a> for Yaml<'a> {
                 Granit::StreamEnd => return Ok(None),
                 _ => continue,
             };
+
             let offset = span.start.byte_offset().unwrap_or(self.len).min(self.len);
             return Ok(Some(Token { event, offset: self.base + offset, anchor }));
         }

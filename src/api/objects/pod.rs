@@ -249,11 +249,12 @@ impl PodSpec {
                 .or_else(|| in_list("resources.requests", &resources.requests))
         };
         let in_containers = |field: &str, containers: &[Container]| {
-            containers.iter().enumerate().find_map(|(n, container)| {
+            containers.iter().enumerate().find_map(|(index, container)| {
                 let (path, reason) = in_resources(&container.resources)?;
-                Some((format!("{field}[{n}].{path}"), reason))
+                Some((format!("{field}[{index}].{path}"), reason))
             })
         };
+
         in_containers("containers", &self.containers)
             .or_else(|| in_containers("initContainers", &self.init_containers))
             .or_else(|| self.resources.as_ref().and_then(in_resources))

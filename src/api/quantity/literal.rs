@@ -48,17 +48,20 @@ impl<'a> Literal<'a> {
         if compact_scale.is_none() && self.whole.is_empty() && self.fraction.is_empty() {
             return Err(QuantityReason::Number);
         }
+
         let mut scale = compact_scale.unwrap_or(NANO);
         let mut magnitude = self.magnitude(scale);
         let mut format = self.format;
         if format == Format::BinarySi && scale == NANO {
             // Binary quantities are capped at 2^63-1, and those below 1 have no binary notation.
             if magnitude > i128::from(i64::MAX) * NANOS {
-                (magnitude, scale) = (i64::MAX.into(), 0);
+                magnitude = i64::MAX.into();
+                scale = 0;
             } else if (1..NANOS).contains(&magnitude) {
                 format = Format::DecimalSi;
             }
         }
+
         let mantissa = if self.negative { -magnitude } else { magnitude };
         Ok(Quantity::new(mantissa, scale, compact_scale.is_some(), format))
     }
@@ -85,17 +88,20 @@ impl<'a> Literal<'a> {
             Multiplier::Decimal(exponent) => (1, exponent),
             Multiplier::Binary(index) => (1024_i128 << (10 * index), 0),
         };
+
         // Move the decimal point so that the digits before it count units of `10^scale`.
         let length = |digits: &str| i64::try_from(digits.len()).unwrap_or(i64::MAX);
         let point = length(self.whole).saturating_add(i64::from(exponent) - i64::from(scale));
         let digits = || self.whole.bytes().chain(self.fraction.bytes()).map(|digit| i128::from(digit - b'0'));
         let count = self.whole.len() + self.fraction.len();
         let before_point = usize::try_from(point.max(0)).unwrap_or(usize::MAX);
+
         let padding = u32::try_from(before_point.saturating_sub(count)).ok().and_then(power_of_ten);
         let integer = digits()
             .take(before_point)
             .fold(0_i128, |number, digit| number.saturating_mul(10).saturating_add(digit))
             .saturating_mul(padding.unwrap_or(i128::MAX));
+
         // Rounding up after each digit equals rounding up once. Zeros between the point and the first digit can be
         // ignored: they occur only with a factor of 1, where any non-zero fraction rounds up to 1.
         let fraction = digits()

@@ -14,6 +14,7 @@ pub(super) fn candidates(quantity: Quantity) -> Vec<String> {
     let mantissa = quantity.mantissa();
     let sign = if mantissa < 0 { "-" } else { "" };
     let digits = mantissa.unsigned_abs().to_string();
+
     match (quantity.compact, quantity.format) {
         (true, Format::DecimalExponent) => vec![format!("{mantissa}e{}", quantity.scale)],
         (true, Format::DecimalSi) => DECIMAL_SUFFIXES
@@ -35,11 +36,10 @@ pub(super) fn candidates(quantity: Quantity) -> Vec<String> {
         (false, Format::BinarySi) if quantity.scale == 0 => vec![format!("{sign}{digits}Ei")],
         (false, Format::BinarySi) => {
             // One 1024th has ten decimal places.
-            let scaled = mantissa.unsigned_abs().checked_mul(10_000_000_000 / 1024);
-            scaled
-                .map(|scaled| format!("{sign}{}Ki", with_point(&scaled.to_string(), 19)))
-                .into_iter()
-                .collect()
+            let Some(scaled) = mantissa.unsigned_abs().checked_mul(10_000_000_000 / 1024) else {
+                return Vec::new();
+            };
+            vec![format!("{sign}{}Ki", with_point(&scaled.to_string(), 19))]
         }
         (false, format) if quantity.scale == NANO => {
             let number = with_point(&digits, 9);

@@ -46,6 +46,7 @@ impl Document {
                 None => Ok(document),
             };
         }
+
         let first = first_document(text);
         let mut events = Yaml::new(first, 0);
         let document = Self::first(&mut events, false)?;
@@ -100,7 +101,9 @@ fn first_document(text: &str) -> &str {
         if has_content && is_start {
             return text.get(..offset).unwrap_or(text);
         }
-        let rest = line.get(3..).filter(|_| is_start).unwrap_or(line).trim();
+
+        let rest = if is_start { line.get(3..).unwrap_or(line) } else { line };
+        let rest = rest.trim();
         has_content |= !(rest.is_empty() || rest.starts_with(['#', '%', '\u{feff}'])) || is_start;
         offset += line.len();
     }
@@ -120,9 +123,13 @@ fn next_tree<'a>(events: &mut dyn Events<'a>) -> Result<Option<Vec<tree::Node<'a
             previous_offset = offset;
         }
         budget.check().map_err(|error| Syntax::new(error.to_string(), offset))?;
-        let (index, is_key, stored) = (builder.nodes.len(), builder.expects_key(), anchors.stored());
+
+        let index = builder.nodes.len();
+        let is_key = builder.expects_key();
+        let stored = anchors.stored();
         let is_complete = builder.feed(token, &mut anchors)?;
         budget.spend(VALUE_MEMORY * (anchors.stored() - stored), 0);
+
         if is_key && let Some(key) = builder.nodes.get_mut(index) {
             if matches!(key.value, tree::Value::Map | tree::Value::Seq) {
                 return Err(Syntax::new(tree::CONTAINER_KEY, offset));
@@ -130,6 +137,7 @@ fn next_tree<'a>(events: &mut dyn Events<'a>) -> Result<Option<Vec<tree::Node<'a
             // An error about a key that is an alias points at the alias, not at its anchor.
             key.start = tree::narrow(offset);
         }
+
         if is_complete {
             return Ok(Some(builder.nodes));
         }
@@ -155,6 +163,7 @@ impl Converter<'_, '_> {
             // Aliases can nest deeper than the source does.
             Dialect::Verbatim.check_depth(depth, offset)?;
         }
+
         let value = match &node.value {
             tree::Value::Text(text) => Value::Text(text.to_string()),
             tree::Value::Plain(text) => self.scalar(text, offset),
@@ -191,6 +200,7 @@ impl Converter<'_, '_> {
             let Some(key) = nodes.get(key) else { continue };
             let offset = key.start as usize;
             let value = self.node(value, depth)?;
+
             // The builder converts every valid key but `<<` to a string, and `next_tree` rejects containers.
             match &key.value {
                 tree::Value::Text(name) => entries.push(Entry { key: name.to_string(), offset, value }),
