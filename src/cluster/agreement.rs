@@ -137,7 +137,8 @@ impl AgreementTracker {
             self.comparisons.pop_front();
         }
         let Case { pod, ours, theirs, at } = case;
-        let (number, explanation) = (self.counts.values().sum(), explanation.into());
+        let number = self.counts.values().sum();
+        let explanation = explanation.into();
         self.comparisons.push_back(Comparison { number, at, pod, ours, theirs, agreement, explanation });
     }
 

@@ -65,21 +65,27 @@ impl Alternative {
         presets.sort_by_key(|preset| *preset != Preset::EksMostAllocated);
         let choices = [ProfileChoice::Default].into_iter().chain(presets.map(ProfileChoice::Preset));
         let others = other_releases.iter().map(|config| (Some(config.gates.release()), config));
+
         let mut all = Vec::new();
         for (release, config) in [(None, current)].into_iter().chain(others) {
             let mut variants = vec![(None, config.clone())];
-            for choice in choices.clone().filter(|_| config.profile(DEFAULT_SCHEDULER_NAME).is_some()) {
-                if let Some(variant) = with_profile(config, choice, registry)
-                    && variants.iter().all(|(_, other)| other.profiles != variant.profiles)
-                {
-                    variants.push((Some(choice), variant));
+            if config.profile(DEFAULT_SCHEDULER_NAME).is_some() {
+                for choice in choices.clone() {
+                    if let Some(variant) = with_profile(config, choice, registry)
+                        && variants.iter().all(|(_, other)| other.profiles != variant.profiles)
+                    {
+                        variants.push((Some(choice), variant));
+                    }
                 }
             }
-            all.extend(variants.into_iter().filter_map(|(choice, config)| {
-                let profiles = build_profiles(&config.profiles, registry, &config.gates).ok()?;
-                Some(Self { release, choice, profiles: profiles.into_values().collect() })
-            }));
+
+            for (choice, config) in variants {
+                if let Ok(profiles) = build_profiles(&config.profiles, registry, &config.gates) {
+                    all.push(Self { release, choice, profiles: profiles.into_values().collect() });
+                }
+            }
         }
+
         // A profile without scoring can select any feasible node, so a match would prove nothing.
         let has_scoring =
             |it: &Self| it.profile(DEFAULT_SCHEDULER_NAME).is_none_or(Framework::has_score_plugins);
@@ -144,15 +150,16 @@ impl BestMatch {
 
     /// Returns how to select the settings, such as `with --preset eks-most-allocated`.
     pub fn arguments(&self) -> String {
-        let release = self.releases.first().map(|release| {
+        let mut flags = Vec::new();
+        if let Some(ProfileChoice::Preset(preset)) = self.profile {
+            flags.push(format!("--preset {preset}"));
+        }
+        if let Some(release) = self.releases.first() {
             let version = release.version();
-            format!("--kubernetes-version {}.{}", version.major, version.minor)
-        });
-        let preset = match self.profile {
-            Some(ProfileChoice::Preset(preset)) => Some(format!("--preset {preset}")),
-            Some(ProfileChoice::Default) | None => None,
-        };
-        let flags = preset.into_iter().chain(release).collect::<Vec<_>>().join(" ");
+            flags.push(format!("--kubernetes-version {}.{}", version.major, version.minor));
+        }
+        let flags = flags.join(" ");
+
         match (self.profile, flags.is_empty()) {
             (Some(ProfileChoice::Default), true) => "without --config and --preset".to_owned(),
             (Some(ProfileChoice::Default), false) => {
@@ -169,8 +176,17 @@ struct Trial {
     n_sampled: u64,
     /// Number of bindings that the current settings do not match.
     current_misses: u64,
-    /// The index and the misses of each alternative that is still in the trial.
-    candidates: Vec<(usize, u64)>,
+    /// The alternatives that are still in the trial.
+    candidates: Vec<Candidate>,
+}
+
+/// An alternative in a [`Trial`].
+#[derive(Debug)]
+struct Candidate {
+    /// The index in [`MatchFinder::alternatives`].
+    index: usize,
+    /// Number of sampled bindings that it does not match.
+    misses: u64,
 }
 
 /// Runs trials while there are differences.
@@ -207,34 +223,43 @@ impl MatchFinder {
         }
         self.recent.push_back(is_different);
         self.n_to_skip = self.n_to_skip.saturating_sub(1);
+
         let Some(trial) = &mut self.trial else {
             let n_differences = self.recent.iter().filter(|is_different| **is_different).count();
             if n_differences == 0 {
                 self.previous = None;
             } else if n_differences >= MIN_DIFFERENCES && self.n_to_skip == 0 && !self.alternatives.is_empty()
             {
-                let candidates = (0..self.alternatives.len()).map(|index| (index, 0)).collect();
+                let candidates =
+                    (0..self.alternatives.len()).map(|index| Candidate { index, misses: 0 }).collect();
                 self.trial = Some(Trial { n_sampled: 0, current_misses: 0, candidates });
             }
             return;
         };
+
         if self.busy_until > now + MAX_BURST {
             return;
         }
+
         let alternatives: Vec<_> =
-            trial.candidates.iter().filter_map(|it| self.alternatives.get(it.0)).collect();
+            trial.candidates.iter().filter_map(|candidate| self.alternatives.get(candidate.index)).collect();
         let (matches, cost) = test(&alternatives);
         let wait = WAIT_PER_NODE.saturating_mul(u32::try_from(cost).unwrap_or(u32::MAX));
         self.busy_until = self.busy_until.max(now).saturating_add(wait);
+
         trial.n_sampled += 1;
-        let counters =
-            [&mut trial.current_misses].into_iter().chain(trial.candidates.iter_mut().map(|it| &mut it.1));
-        counters.zip(matches).for_each(|(misses, is_match)| *misses += u64::from(!is_match));
+        let candidate_misses = trial.candidates.iter_mut().map(|candidate| &mut candidate.misses);
+        let counters = std::iter::once(&mut trial.current_misses).chain(candidate_misses);
+        for (misses, is_match) in counters.zip(matches) {
+            *misses += u64::from(!is_match);
+        }
         let max_misses = NOISE + 1 + trial.n_sampled / 10;
-        trial.candidates.retain(|(_, misses)| *misses <= max_misses);
+        trial.candidates.retain(|candidate| candidate.misses <= max_misses);
+
         if trial.n_sampled == MAX_SAMPLE || trial.candidates.is_empty() {
             self.previous = self.result();
-            (self.trial, self.n_to_skip) = (None, TRIAL_INTERVAL);
+            self.trial = None;
+            self.n_to_skip = TRIAL_INTERVAL;
         }
     }
 
@@ -245,16 +270,21 @@ impl MatchFinder {
 
     fn result(&self) -> Option<BestMatch> {
         let Trial { n_sampled, current_misses, candidates } = self.trial.as_ref()?;
-        let fewest =
-            candidates.iter().map(|(_, misses)| *misses).min().filter(|_| *n_sampled >= MIN_SAMPLE)?;
+        if *n_sampled < MIN_SAMPLE {
+            return None;
+        }
+        let fewest = candidates.iter().map(|candidate| candidate.misses).min()?;
+
         // An alternative must match 90% of the sample, and explain two thirds of the differences.
         let is_convincing = |misses: u64| {
             misses * 10 <= *n_sampled && misses * 3 <= *current_misses && misses + MIN_LEAD <= *current_misses
         };
-        let best =
-            candidates.iter().filter(|(_, misses)| *misses <= fewest + NOISE && is_convincing(*misses));
-        let best: Vec<_> =
-            best.filter_map(|(index, misses)| Some((self.alternatives.get(*index)?, *misses))).collect();
+        let best: Vec<_> = candidates
+            .iter()
+            .filter(|candidate| candidate.misses <= fewest + NOISE && is_convincing(candidate.misses))
+            .filter_map(|candidate| Some((self.alternatives.get(candidate.index)?, candidate.misses)))
+            .collect();
+
         let (first, misses) = best.first()?;
         let equals = best.iter().filter(|(other, _)| first.release.is_some() && other.choice == first.choice);
         let share = |misses| Share { count: n_sampled - misses, total: *n_sampled };

@@ -68,7 +68,8 @@ impl Audit {
 
     /// Like [`Self::open`], but opens the file on the log's thread, for a caller that must not wait for a disk.
     pub(crate) fn open_in_background(path: &Path, rotation: Rotation) -> io::Result<Self> {
-        let (target, mut opened) = (path.to_owned(), None::<RotatingFile>);
+        let target = path.to_owned();
+        let mut opened = None::<RotatingFile>;
         Self::start(path, move |line| {
             let file = opened.take().map_or_else(|| RotatingFile::open(&target, rotation), Ok)?;
             opened.insert(file).append(line)
@@ -110,16 +111,20 @@ impl Audit {
             "namespace": &*mutation.object.namespace, "name": &*mutation.object.name, "uid": &*mutation.uid,
         });
         line["body"] = mutation.body_summary.clone();
+
         line["outcome"] = Value::from(outcome.as_str());
         if let MutationOutcome::Failed(error) = outcome {
             line["error"] = Value::from(error.as_str());
         }
         line["confirmedBy"] = Value::from(confirmed_by);
-        let undo = mutation
-            .undo
-            .as_ref()
-            .filter(|_| matches!(outcome, MutationOutcome::Done | MutationOutcome::Unknown));
-        line["undo"] = Value::from(undo.and_then(|undo| undo.command.as_deref()));
+
+        let may_have_happened = matches!(outcome, MutationOutcome::Done | MutationOutcome::Unknown);
+        let undo_command = match &mutation.undo {
+            Some(undo) if may_have_happened => undo.command.as_deref(),
+            _ => None,
+        };
+        line["undo"] = Value::from(undo_command);
+
         self.write(&line);
     }
 
@@ -192,6 +197,7 @@ impl RotatingFile {
         if !is_full(self.file.metadata()?.len()) {
             return Ok(());
         }
+
         match ignore_not_found(fs::symlink_metadata(&self.path))? {
             // A link such as /dev/stdout must not be replaced.
             Some(current) if !current.is_file() => return Ok(()),
@@ -205,6 +211,7 @@ impl RotatingFile {
             // Another process has rotated the file.
             _ => {}
         }
+
         self.file = open_file(&self.path)?;
         Ok(())
     }

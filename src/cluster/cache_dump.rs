@@ -94,7 +94,8 @@ fn resource_text(resource: &Resource) -> String {
 }
 
 fn pod_line(pod: &Pod) -> String {
-    let (metadata, status) = (&pod.metadata, &pod.status);
+    let metadata = &pod.metadata;
+    let status = &pod.status;
     format!(
         "name: {}, namespace: {}, uid: {}, phase: {}, nominated node: {}\n",
         metadata.name, metadata.namespace, metadata.uid, status.phase, status.nominated_node_name

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use kube::client::AuthError;
-use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
+use kube::config::{AuthInfo, KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
 
 use schedscope_api::Url;
@@ -141,6 +141,7 @@ pub async fn configure(connection: &Connection) -> Result<(Config, ConnectionInf
         Some(path) => (path.display().to_string(), Kubeconfig::read_from(path)),
         None => ("the kubeconfig".to_owned(), Kubeconfig::read()),
     };
+
     let (mut config, mut target) = match kubeconfig {
         // As for kubectl, a default kubeconfig that selects nothing is the same as none.
         Ok(kubeconfig)
@@ -161,6 +162,7 @@ pub async fn configure(connection: &Connection) -> Result<(Config, ConnectionInf
         }
         Err(error) => without_kubeconfig(connection, &error)?,
     };
+
     apply_flags(connection, &mut config, &mut target)?;
     Ok((config, target))
 }
@@ -175,9 +177,11 @@ async fn from_kubeconfig(
         let named = kubeconfig.contexts.iter().find(|named| named.name == context)?;
         named.context.as_ref()?.user.clone()
     });
+
     let config = Config::from_custom_kubeconfig(kubeconfig, options).await.map_err(|error| {
         ConnectError::Kubeconfig { location: location.to_owned(), error: describe_error(&error) }
     })?;
+
     let target = ConnectionInfo {
         is_from_kubeconfig: !context.is_empty(),
         context,
@@ -199,6 +203,7 @@ fn without_kubeconfig(
         server: String::new(),
         is_insecure: false,
     };
+
     match Config::incluster() {
         Ok(config) => Ok((config, target("in-cluster", "the pod's service account"))),
         Err(in_cluster) => match &connection.server {
@@ -219,46 +224,10 @@ fn apply_flags(
     if let Some(server) = &connection.server {
         config.cluster_url = parse_server(server)?;
     }
-    if let Some(token) = &connection.token {
-        config.auth_info.token = Some(token.clone().into());
-        config.auth_info.token_file = None;
-        config.auth_info.exec = None;
-        config.auth_info.client_certificate = None;
-        config.auth_info.client_certificate_data = None;
-        "--token".clone_into(&mut target.user);
-    }
-    let auth = &mut config.auth_info;
-    if let Some(name) = &connection.username {
-        auth.username = Some(name.clone());
-        target.user.clone_from(name);
-    }
-    if let Some(password) = &connection.password {
-        auth.password = Some(password.clone().into());
-    }
-    let text = |path: &PathBuf| path.to_string_lossy().into_owned();
-    if let Some(path) = &connection.client_certificate {
-        auth.client_certificate = Some(text(path));
-        auth.client_certificate_data = None;
-        "--client-certificate".clone_into(&mut target.user);
-    }
-    if let Some(path) = &connection.client_key {
-        auth.client_key = Some(text(path));
-        auth.client_key_data = None;
-    }
-    if let Some(uid) = &connection.impersonate_uid {
-        auth.impersonate_uid = Some(uid.clone());
-    }
-    for (key, value) in &connection.impersonate_extra {
-        let extra = auth.impersonate_user_extra.get_or_insert_default();
-        extra.entry(key.clone()).or_default().push(value.clone());
-    }
-    if let Some(user) = &connection.impersonate {
-        config.auth_info.impersonate = Some(user.clone());
-        target.user.clone_from(user);
-    }
-    if !connection.impersonate_groups.is_empty() {
-        config.auth_info.impersonate_groups = Some(connection.impersonate_groups.clone());
-    }
+
+    apply_credential_flags(connection, &mut config.auth_info, target);
+    apply_impersonation_flags(connection, &mut config.auth_info, target);
+
     if let Some(path) = &connection.certificate_authority {
         config.root_cert = None;
         config.root_cert_file = Some(path.clone());
@@ -269,13 +238,61 @@ fn apply_flags(
         config.tls_server_name = Some(name.clone());
     }
     config.accept_invalid_certs |= connection.is_insecure;
+
     // Retry-After is handled where requests are made, as in client-go.
     config.default_retry = false;
+
     target.server = display_url(&config.cluster_url);
     // The client does not send credentials from the URL, but its libraries would log them.
     config.cluster_url = parse_server(&target.server)?;
     target.is_insecure = config.accept_invalid_certs;
     Ok(())
+}
+
+fn apply_credential_flags(connection: &Connection, auth: &mut AuthInfo, target: &mut ConnectionInfo) {
+    if let Some(token) = &connection.token {
+        auth.token = Some(token.clone().into());
+        auth.token_file = None;
+        auth.exec = None;
+        auth.client_certificate = None;
+        auth.client_certificate_data = None;
+        "--token".clone_into(&mut target.user);
+    }
+
+    if let Some(name) = &connection.username {
+        auth.username = Some(name.clone());
+        target.user.clone_from(name);
+    }
+    if let Some(password) = &connection.password {
+        auth.password = Some(password.clone().into());
+    }
+
+    if let Some(path) = &connection.client_certificate {
+        auth.client_certificate = Some(path.to_string_lossy().into_owned());
+        auth.client_certificate_data = None;
+        "--client-certificate".clone_into(&mut target.user);
+    }
+    if let Some(path) = &connection.client_key {
+        auth.client_key = Some(path.to_string_lossy().into_owned());
+        auth.client_key_data = None;
+    }
+}
+
+fn apply_impersonation_flags(connection: &Connection, auth: &mut AuthInfo, target: &mut ConnectionInfo) {
+    if let Some(uid) = &connection.impersonate_uid {
+        auth.impersonate_uid = Some(uid.clone());
+    }
+    for (key, value) in &connection.impersonate_extra {
+        let extra = auth.impersonate_user_extra.get_or_insert_default();
+        extra.entry(key.clone()).or_default().push(value.clone());
+    }
+    if let Some(user) = &connection.impersonate {
+        auth.impersonate = Some(user.clone());
+        target.user.clone_from(user);
+    }
+    if !connection.impersonate_groups.is_empty() {
+        auth.impersonate_groups = Some(connection.impersonate_groups.clone());
+    }
 }
 
 /// Checks that the server is reachable and accepts the credentials.
@@ -331,18 +348,21 @@ pub fn describe_error(error: &(dyn std::error::Error + 'static)) -> String {
     if let Some(text) = chain().find_map(redacted_message) {
         return text;
     }
+
     // kube appends the whole Status in debug format.
     if let Some(kube::Error::Api(status)) = error.downcast_ref()
         && !status.message.is_empty()
     {
         return mask_urls(&status.message).into_owned();
     }
+
     let mut text = error.to_string();
     for cause in chain().skip(1).map(ToString::to_string) {
         if !text.contains(&cause) {
             text = format!("{text}: {cause}");
         }
     }
+
     // Libraries and the API server quote URLs.
     mask_urls(&text).into_owned()
 }

@@ -86,17 +86,23 @@ impl Analyzer {
     /// [`Self::record`] must not have received that input.
     pub(crate) fn submit(&mut self, case: Case, pod: &Arc<Pod>, verifier: &mut Scheduler) {
         let Some(attempt) = self.timeline.pending().get(pod.uid()).cloned() else { return };
-        let (mut awaited, mut has_concurrent_pods) = (BTreeSet::new(), false);
+
+        let mut awaited = BTreeSet::new();
+        let mut has_concurrent_pods = false;
         for (uid, other) in self.timeline.pending().iter().filter(|(uid, _)| *uid != pod.uid()) {
             match other.order(&attempt) {
-                Order::Earlier => awaited.extend([uid.clone()]),
+                Order::Earlier => {
+                    awaited.insert(uid.clone());
+                }
                 Order::Unknown => has_concurrent_pods = true,
                 Order::Later => {}
             }
         }
+
         let pod = attempt.evaluated_pod(pod);
         verifier.update_snapshot();
-        let (observed, verifier) = (self.timeline.next_number(), verifier.clone());
+        let observed = self.timeline.next_number();
+        let verifier = verifier.clone();
         let analysis =
             PendingAnalysis { case, pod, attempt, observed, verifier, awaited, has_concurrent_pods };
         self.waiting.push_back(analysis);
@@ -123,9 +129,11 @@ impl Analyzer {
     pub(crate) fn analyze_due(&mut self, now: Time, tracker: &mut AgreementTracker) {
         let n_nodes = self.waiting.back().map_or(0, |analysis| analysis.verifier.objects().nodes.len());
         let max_waiting = (WAITING_NODE_BUDGET / n_nodes.max(1)).clamp(WAITING_RANGE.0, WAITING_RANGE.1);
+
         let mut cost = 0;
         while self.waiting.len() > max_waiting || self.next_due().is_some_and(|due| due <= now) {
             let Some(analysis) = self.waiting.pop_front() else { return };
+
             let is_binding = matches!(analysis.case.theirs, Decision::Node(_));
             let mut evaluation = Evaluation::new(&analysis, &self.timeline);
             let classified = if analysis.case.is_same() { None } else { evaluation.classify() };
@@ -133,6 +141,7 @@ impl Analyzer {
                 let is_different = matches!(classified, Some((Agreement::Different, _)));
                 self.matches.observe(is_different, now, |alternatives| evaluation.test(alternatives));
             }
+
             cost += evaluation.cost;
             if let Some((agreement, explanation)) = classified {
                 tracker.record(analysis.case, agreement, explanation);
@@ -178,7 +187,10 @@ impl<'a> Evaluation<'a> {
     /// Classifies a disagreement by the first state that yields the decision, or else by the most likely state.
     fn classify(&mut self) -> Option<(Agreement, String)> {
         let PendingAnalysis { case, verifier, awaited, .. } = self.analysis;
-        let ((window, states), profile) = (self.states(), self.current_profile()?);
+        let (window, states) = self.states();
+        let profile = self.current_profile()?;
+
+        // The first state in which the decision is possible is used, or else the first state.
         let mut verdicts = states
             .into_iter()
             .map(|state| (state, self.verdict(&window.scheduler_in(state, verifier, case.at), profile)));
@@ -188,6 +200,7 @@ impl<'a> Evaluation<'a> {
         } else {
             verdicts.find(|(_, it)| it.is_possible()).unwrap_or(first)
         };
+
         let agreement = match (&verdict, &case.ours) {
             (DecisionVerdict::Impossible(_), _) => Agreement::Different,
             (DecisionVerdict::Sampled { .. }, _) => Agreement::Sampling,
@@ -197,6 +210,7 @@ impl<'a> Evaluation<'a> {
             }
             (_, Some(_)) => Agreement::Timing,
         };
+
         let deviations = window.describe(state);
         let mut explanation = if deviations.is_empty() && agreement != Agreement::Timing {
             verdict.to_string()

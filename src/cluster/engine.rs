@@ -85,6 +85,7 @@ impl Engine {
         let verifier_options = SchedulerOptions { is_tracing: false, ..options.clone() };
         let mut scheduler = Scheduler::new(profiles, options)?;
         scheduler.handle(Time::ZERO, Input::Command(Command::Observe));
+
         Ok(Self {
             scheduler,
             verifier: Scheduler::new(verifier_profiles, verifier_options)?,
@@ -374,7 +375,9 @@ impl Engine {
         for input in self.informers.handle(kind, report, now) {
             // One report can have all objects of a large cluster.
             self.heartbeat.beat();
-            if let (Some(events), Some(event)) = (&mut self.events, event_of(&input)) {
+            if let Some(events) = &mut self.events
+                && let Some(event) = event_of(&input)
+            {
                 events.push(event);
             }
             self.observe(&input, now);
@@ -579,20 +582,26 @@ impl Engine {
             Input::Deleted(Object::Pod(pod)) => return self.forget(pod.uid(), now),
             _ => return,
         };
+
         // A relist reports a pod that was replaced under the same name as an update.
-        if let Some(old) = old.filter(|old| old.uid() != new.uid()) {
+        if let Some(old) = old
+            && old.uid() != new.uid()
+        {
             self.forget(old.uid(), now);
         }
         if self.control.is_armed() || !self.informers.can_evaluate() {
             return;
         }
+
         // A pod that is first seen with a node or a failure was decided at an unknown time.
-        if let Some(old) = old.filter(|_| self.is_ours(new))
+        if let Some(old) = old
+            && self.is_ours(new)
             && let Some(theirs) = Decision::between(old, new)
         {
             let case = self.agreement.observe(new, theirs, now);
             self.analyzer.submit(case, old, &mut self.verifier);
         }
+
         if new.is_assigned() {
             self.complete_predicted_bind(new.uid(), Ok(()), now);
         }
@@ -621,6 +630,7 @@ impl Engine {
 
     fn withhold(&mut self, effect: Effect) {
         self.n_withheld += 1;
+
         if let Some(withheld) = &mut self.withheld
             && !matches!(&effect.kind, EffectKind::CallExtender(call) if call.verb != ExtenderVerb::Bind)
         {
@@ -629,6 +639,7 @@ impl Engine {
             }
             withheld.push_back(effect.clone());
         }
+
         match (&effect.kind, effect.predicted_result()) {
             (EffectKind::Bind { pod, uid, node }, _) => {
                 if let Some(pod) = self.informers.objects().pods.get(pod) {

@@ -179,11 +179,13 @@ impl CredentialPlugin {
     pub fn run(&self) -> Result<Credential, CredentialError> {
         let name = self.exec.command.as_deref().ok_or(CredentialError::NoCommand)?;
         let is_interactive = self.is_interactive(std::io::stdin().is_terminal())?;
+
         let mut spec = json!({"interactive": is_interactive});
         if self.exec.provide_cluster_info {
             spec["cluster"] = json!(self.exec.cluster);
         }
         let exec_info = json!({"apiVersion": self.exec.api_version, "kind": "ExecCredential", "spec": spec});
+
         let variables = self.exec.env.iter().flatten();
         let variables = variables.filter_map(|entry| Some((entry.get("name")?, entry.get("value")?)));
         let output = Command::new(name)
@@ -200,6 +202,7 @@ impl CredentialPlugin {
                 error,
                 hint: self.exec.install_hint.as_ref().map(|hint| format!(" — {hint}")).unwrap_or_default(),
             })?;
+
         if !output.status.success() {
             return Err(CredentialError::Failed { command: name.to_owned(), status: output.status });
         }

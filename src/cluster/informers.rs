@@ -240,6 +240,7 @@ impl Informers {
     pub fn handle(&mut self, kind: Kind, report: Report, now: Time) -> Vec<Input> {
         let Some(informer) = self.informers.get_mut(&kind) else { return Vec::new() };
         informer.last_report = Some(now);
+
         let mut inputs = Vec::new();
         match report {
             Report::Listing => {
@@ -258,6 +259,8 @@ impl Informers {
             Report::ListDone => {
                 informer.state = InformerState::Synced;
                 informer.is_listed = true;
+
+                // An object that the list lacks was deleted while it was not watched.
                 let listed = std::mem::take(&mut informer.listed);
                 let unreadable = &informer.unreadable;
                 let keys = self.objects.of_kind(kind).into_iter().map(|object| object.key());
@@ -293,6 +296,7 @@ impl Informers {
                 informer.state = InformerState::Lagging { since, error };
             }
         }
+
         if self.has_started {
             return inputs;
         }
@@ -310,11 +314,15 @@ impl Informers {
             if !version.is_empty() && cached.metadata().resource_version == *version {
                 return None;
             }
+
             // The flight recorder retains every version of a pod.
-            if let (Object::Pod(pod), Object::Pod(cached)) = (&mut object, &cached) {
+            if let Object::Pod(pod) = &mut object
+                && let Object::Pod(cached) = &cached
+            {
                 Arc::make_mut(pod).share_fields_with(cached);
             }
         }
+
         match self.objects.insert(object.clone()) {
             None => Some(Input::Added(object)),
             Some(old) => Some(Input::Updated { old, new: object }),
@@ -407,7 +415,8 @@ mod tests {
         informers.handle(Kind::CSINode, Report::Forbidden { message: "no".to_owned() }, NOW);
         informers.handle(Kind::PodGroup, Report::Absent, NOW);
         listed(&mut informers, Kind::Node, vec![node("n1", "1")]);
-        let (unavailable, forbidden) = (|| Coverage::Unavailable, || Coverage::Forbidden);
+        let unavailable = || Coverage::Unavailable;
+        let forbidden = || Coverage::Forbidden;
         assert_eq!(coverage(&informers), [unavailable(), unavailable(), forbidden(), unavailable()]);
         assert_eq!(informers.partial_view(), None);
 

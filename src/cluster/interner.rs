@@ -43,6 +43,7 @@ impl Interner {
         self.text(&mut pod.metadata.namespace);
         self.labels(&mut pod.metadata.labels);
         self.labels(&mut pod.metadata.annotations);
+
         let spec = &mut pod.spec;
         self.text(&mut spec.node_name);
         self.text(&mut spec.scheduler_name);
@@ -54,6 +55,7 @@ impl Interner {
         for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
             self.container(container);
         }
+
         self.text(&mut pod.status.nominated_node_name);
     }
 
@@ -135,11 +137,13 @@ mod tests {
     #[test]
     fn interning_shares_strings_without_changing_the_pods() {
         let mut interner = Interner::default();
-        let (mut one, mut two) = (pod("a"), pod("b"));
+        let mut one = pod("a");
+        let mut two = pod("b");
         interner.intern(&mut one);
         interner.intern(&mut two);
         assert_eq!((&one, &two), (&pod("a"), &pod("b")));
-        let (one, two) = (as_pod(&one), as_pod(&two));
+        let one = as_pod(&one);
+        let two = as_pod(&two);
         let is_shared = |a: &Str, b: &Str| Arc::ptr_eq(a, b);
         assert!(is_shared(&one.metadata.namespace, &two.metadata.namespace));
         assert!(is_shared(one.metadata.labels.get("app").unwrap(), two.metadata.labels.get("app").unwrap()));

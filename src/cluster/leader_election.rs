@@ -191,6 +191,7 @@ impl Elector {
                     return "the scheduler's thread has stalled".to_owned();
                 }
             }
+
             let deadline = self.election.options().renew_deadline;
             let mut last_error = "the API server did not respond in time".to_owned();
             let renewed = timeout(deadline, async {
@@ -202,6 +203,7 @@ impl Elector {
                     sleep(period).await;
                 }
             });
+
             match renewed.await {
                 Ok(true) => {}
                 Ok(false) if self.election.leader().is_empty() => {
@@ -262,6 +264,7 @@ impl Elector {
             }
             Ok::<_, kube::Error>(())
         });
+
         match released.await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {

@@ -212,7 +212,9 @@ mod tests {
 
     #[test]
     fn candidates_wait_while_the_leader_renews() {
-        let (mut a, mut b, mut lease) = (election("a"), election("b"), None);
+        let mut a = election("a");
+        let mut b = election("b");
+        let mut lease = None;
         assert!(attempt(&mut a, &mut lease, at(0)));
         for second in 1..60 {
             assert!(attempt(&mut a, &mut lease, at(second)));
@@ -223,7 +225,9 @@ mod tests {
 
     #[test]
     fn a_lease_expires_by_the_local_clock() {
-        let (mut a, mut b, mut lease) = (election("a"), election("b"), None);
+        let mut a = election("a");
+        let mut b = election("b");
+        let mut lease = None;
         attempt(&mut a, &mut lease, at(0));
         // The clock of b is an hour ahead; only the time since it first read the record counts.
         assert!(!attempt(&mut b, &mut lease, at(3_600)));
@@ -237,7 +241,8 @@ mod tests {
 
     #[test]
     fn a_renewal_keeps_the_acquire_time() {
-        let (mut a, mut lease) = (election("a"), None);
+        let mut a = election("a");
+        let mut lease = None;
         attempt(&mut a, &mut lease, at(0));
         attempt(&mut a, &mut lease, at(2));
         let lease = lease.unwrap_or_default();
@@ -264,7 +269,9 @@ mod tests {
 
     #[test]
     fn a_released_lease_is_free_at_once() {
-        let (mut a, mut b, mut lease) = (election("a"), election("b"), None);
+        let mut a = election("a");
+        let mut b = election("b");
+        let mut lease = None;
         attempt(&mut a, &mut lease, at(0));
         assert!(!attempt(&mut b, &mut lease, at(1)));
         let released = lease.as_ref().and_then(|current| a.release(current, at(2)));
@@ -289,7 +296,9 @@ mod tests {
 
     #[test]
     fn a_leader_is_unhealthy_twenty_seconds_after_its_lease_expires() {
-        let (mut a, mut b, mut lease) = (election("a"), election("b"), None);
+        let mut a = election("a");
+        let mut b = election("b");
+        let mut lease = None;
         let watchdog = Watchdog::default();
         assert!(watchdog.is_healthy(at(0)));
         attempt(&mut a, &mut lease, at(0));

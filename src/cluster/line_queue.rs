@@ -143,7 +143,8 @@ impl LineQueue {
         name: String,
         mut write: impl FnMut(&str) -> io::Result<()> + Send + 'static,
     ) -> io::Result<Self> {
-        let (state, changed) = (Mutex::default(), Condvar::new());
+        let state = Mutex::default();
+        let changed = Condvar::new();
         let shared = Arc::new(Shared { name, state, changed, dropped: DroppedLines::default() });
         let queue = Self(Arc::clone(&shared));
         std::thread::Builder::new().name("output".to_owned()).spawn(move || {

@@ -18,6 +18,9 @@ use schedscope_scheduler::framework::WriteVerb;
 use schedscope_scheduler::framework::extender::ExtenderVerb;
 use schedscope_scheduler::view::ObjectEvent;
 
+/// The annotation of a PersistentVolumeClaim that names the node for which its volume is provisioned.
+const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
+
 /// How to undo a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Undo {
@@ -152,6 +155,7 @@ impl Mutation {
                     (None, Some(it)) => format!("set {}={} ({}) on {pod}", it.type_, it.status, it.reason),
                     (None, None) => format!("update the status of {pod}"),
                 };
+
                 let condition = condition.as_ref().map(|condition| {
                     json!({
                         "type": condition.type_, "status": condition.status,
@@ -161,32 +165,28 @@ impl Mutation {
                 Self {
                     uid: uid.clone(),
                     body_summary: json!({"condition": condition, "nominatedNodeName": nominated}),
-                    undo: nominated.filter(|node| !node.is_empty()).map(|_| undo_nomination(pod, kubectl)),
+                    undo: nominated
+                        .is_some_and(|node| !node.is_empty())
+                        .then(|| undo_nomination(pod, kubectl)),
                     ..Self::new("patch", "pods/status", pod, summary)
                 }
             }
-            EffectKind::PatchPodGroupStatus { pod_group: group, condition, .. } => Self {
-                body_summary: json!({"condition": {
-                    "type": condition.type_, "status": condition.status, "reason": condition.reason,
-                }}),
-                ..Self::new(
-                    "patch",
-                    "podgroups/status",
-                    group,
-                    format!("update the status of pod group {group}"),
-                )
-            },
+            EffectKind::PatchPodGroupStatus { pod_group: group, condition, .. } => {
+                let summary = format!("update the status of pod group {group}");
+                Self {
+                    body_summary: json!({"condition": {
+                        "type": condition.type_, "status": condition.status, "reason": condition.reason,
+                    }}),
+                    ..Self::new("patch", "podgroups/status", group, summary)
+                }
+            }
             EffectKind::CallExtender(call) if call.verb == ExtenderVerb::Bind => {
                 // The body is an `ExtenderBindingArgs`.
                 let args: Value = serde_json::from_str(&call.body).unwrap_or_default();
                 let arg = |name: &str| args[name].as_str().unwrap_or_default();
                 let pod = NamespacedName::new(arg("PodNamespace"), arg("PodName"));
-                Self::new(
-                    "bind",
-                    "extender",
-                    &pod,
-                    format!("bind {pod} to {} through an extender", arg("Node")),
-                )
+                let summary = format!("bind {pod} to {} through an extender", arg("Node"));
+                Self::new("bind", "extender", &pod, summary)
             }
             EffectKind::CallExtender(_) => return None,
             EffectKind::Write(write) => from_write(write.verb, &write.object, objects, kubectl),
@@ -198,7 +198,8 @@ impl Mutation {
     }
 
     fn new(verb: &'static str, resource: &str, object: &NamespacedName, summary: String) -> Self {
-        let (resource, object) = (resource.to_owned(), object.clone());
+        let resource = resource.to_owned();
+        let object = object.clone();
         Self { verb, resource, object, uid: Str::from(""), body_summary: Value::Null, summary, undo: None }
     }
 }
@@ -209,7 +210,8 @@ fn from_write(
     objects: &ObjectStore,
     kubectl: &ConnectionFlags,
 ) -> Mutation {
-    let (kind, key) = (object.kind(), object.key());
+    let kind = object.kind();
+    let key = object.key();
     let (verb_name, subresource) = match verb {
         WriteVerb::Create => ("create", ""),
         WriteVerb::Delete => ("delete", ""),
@@ -217,37 +219,23 @@ fn from_write(
         WriteVerb::UpdateStatus => ("update", "/status"),
         WriteVerb::PatchStatus | WriteVerb::RemoveReservation => ("patch", "/status"),
     };
+
     let (body_summary, undo) = match object {
         Object::PersistentVolume(volume) => {
             let claim =
                 volume.spec.claim_ref.as_ref().map(|claim| format!("{}/{}", claim.namespace, claim.name));
-            let note = match &claim {
-                Some(claim) => {
-                    format!("releases the volume from claim {claim}, if it is not bound yet")
-                }
-                None => "no claim was bound to it".to_owned(),
-            };
-            let command = ShellCommand::kubectl("patch")
-                .object("persistentvolume", &key.name)
-                .flag("--type", "json")
-                .flag("-p", r#"[{"op":"remove","path":"/spec/claimRef"}]"#);
-            (json!({"claimRef": claim}), Undo::new(claim.is_some().then_some(command), &note, kubectl))
+            (json!({"claimRef": claim}), undo_volume_binding(&key, claim.as_deref(), kubectl))
         }
         Object::PersistentVolumeClaim(claim) => {
-            const SELECTED: &str = "volume.kubernetes.io/selected-node";
-            let node = claim.metadata.annotations.get(SELECTED).map(|node| node.to_string());
-            let command = ShellCommand::kubectl("annotate")
-                .object("persistentvolumeclaim", &key.name)
-                .arg(&format!("{SELECTED}-"))
-                .namespace(&key.namespace);
-            let note = "cancels provisioning for that node, if the volume does not exist yet";
-            (json!({"selectedNode": node}), Undo::new(node.is_some().then_some(command), note, kubectl))
+            let node = claim.metadata.annotations.get(SELECTED_NODE).map(|node| node.to_string());
+            (json!({"selectedNode": node}), undo_node_selection(&key, node.is_some(), kubectl))
         }
         Object::ResourceClaim(_) => {
             (Value::Null, undo_claim(verb, &key, objects.get(kind, &key).is_some(), kubectl))
         }
         _ => (Value::Null, Undo { command: None, note: "no command reverts it".to_owned() }),
     };
+
     let status_prefix = if subresource.is_empty() { "" } else { "status of the " };
     Mutation {
         verb: verb_name,
@@ -258,6 +246,27 @@ fn from_write(
         body_summary,
         undo: Some(undo),
     }
+}
+
+fn undo_volume_binding(key: &NamespacedName, claim: Option<&str>, kubectl: &ConnectionFlags) -> Undo {
+    let note = match claim {
+        Some(claim) => format!("releases the volume from claim {claim}, if it is not bound yet"),
+        None => "no claim was bound to it".to_owned(),
+    };
+    let command = ShellCommand::kubectl("patch")
+        .object("persistentvolume", &key.name)
+        .flag("--type", "json")
+        .flag("-p", r#"[{"op":"remove","path":"/spec/claimRef"}]"#);
+    Undo::new(claim.is_some().then_some(command), &note, kubectl)
+}
+
+fn undo_node_selection(key: &NamespacedName, has_node: bool, kubectl: &ConnectionFlags) -> Undo {
+    let command = ShellCommand::kubectl("annotate")
+        .object("persistentvolumeclaim", &key.name)
+        .arg(&format!("{SELECTED_NODE}-"))
+        .namespace(&key.namespace);
+    let note = "cancels provisioning for that node, if the volume does not exist yet";
+    Undo::new(has_node.then_some(command), note, kubectl)
 }
 
 fn undo_claim(verb: WriteVerb, key: &NamespacedName, exists: bool, kubectl: &ConnectionFlags) -> Undo {

@@ -196,9 +196,11 @@ impl MutationLog {
         if is_event && self.settings.audit.is_none() {
             return;
         }
+
         let Some(mutation) = Mutation::from_effect(&effect.kind, objects, &self.settings.kubectl) else {
             return;
         };
+
         if is_event {
             self.append(mutation, MutationOutcome::Sent, false, now);
         } else {
@@ -278,6 +280,7 @@ impl MutationLog {
             }
         };
         self.record_session_event("confirm", outcome, &detail.join("; "), now);
+
         if *resolution != Resolution::Declined {
             return;
         }
@@ -306,14 +309,17 @@ impl MutationLog {
         if let Some(audit) = &mut self.settings.audit {
             audit.mutation(&self.context, now, &mutation, &outcome, confirmed_by);
         }
+
         // Events and conditions have no undo and would crowd the important writes out of the list.
         if mutation.undo.is_none()
             && !matches!(outcome, MutationOutcome::Failed(_) | MutationOutcome::Declined)
         {
             return;
         }
+
         self.n_mutations += 1;
         self.n_bound += u64::from(outcome == MutationOutcome::Done && mutation.resource == "pods/binding");
+
         if self.mutations.len() == MAX_MUTATIONS {
             self.mutations.pop_front();
         }
@@ -324,8 +330,10 @@ impl MutationLog {
     /// Returns the state to display. `lease` is the name of the Lease, if leader election is enabled.
     pub fn view(&self, lease: Option<String>) -> OperatorView {
         let reported = self.preflight.as_ref().and_then(|preflight| preflight.user.clone());
-        let (is_from_server, name) = (reported.is_some(), reported.unwrap_or_else(|| self.user.clone()));
+        let is_from_server = reported.is_some();
+        let name = reported.unwrap_or_else(|| self.user.clone());
         let audit = self.settings.audit.as_ref();
+
         OperatorView {
             read_only: None,
             lease,

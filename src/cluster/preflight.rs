@@ -111,6 +111,7 @@ pub async fn run_preflight(client: &Client, names: &[Str], own_lease: Option<&Le
         own_lease: OwnLease::Free,
         unreadable: Vec::new(),
     };
+
     if let Some(lease) = own_lease {
         check.own_lease = match read(client, lease).await {
             Ok(Some(record)) if !record.holder.is_empty() => OwnLease::Held { holder: record.holder },
@@ -118,6 +119,7 @@ pub async fn run_preflight(client: &Client, names: &[Str], own_lease: Option<&Le
             Err(error) => OwnLease::Unreadable { error: lease.describe_error(&error) },
         };
     }
+
     let mut stale = Vec::new();
     for (lease, serves) in candidates(names, own_lease) {
         match read(client, &lease).await {
@@ -130,16 +132,19 @@ pub async fn run_preflight(client: &Client, names: &[Str], own_lease: Option<&Le
             Err(error) => check.unreadable.push((lease.to_string(), describe_error(&error))),
         }
     }
+
     if stale.is_empty() {
         return check;
     }
+
+    // The clock of a holder may be behind, so a Lease that looks expired still counts if it changes.
     sleep(LEASE_RECHECK_DELAY).await;
     for (lease, serves, first) in stale {
-        match read(client, &lease).await {
-            Ok(Some(record)) if record != first && !record.holder.is_empty() => {
-                check.holders.push(holder(&lease, serves, record));
-            }
-            _ => {}
+        if let Ok(Some(record)) = read(client, &lease).await
+            && record != first
+            && !record.holder.is_empty()
+        {
+            check.holders.push(holder(&lease, serves, record));
         }
     }
     check

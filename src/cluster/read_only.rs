@@ -46,7 +46,8 @@ impl ReadOnlyClient {
             async move {
                 // A GET that upgrades its connection can run a command in a pod.
                 if request.method() != Method::GET || request.headers().contains_key(UPGRADE) {
-                    let (method, path) = (request.method().clone(), request.uri().path().to_owned());
+                    let method = request.method().clone();
+                    let path = request.uri().path().to_owned();
                     return Err(BoxError::from(NotSent { method, path }));
                 }
                 inner.send(request).await.map_err(BoxError::from)

@@ -51,9 +51,10 @@ pub async fn reflect(
         reports,
         interner: Interner::default(),
         namespace: None,
-        fallback_namespace: fallback_namespace.filter(|_| kind.is_namespaced()),
+        fallback_namespace: if kind.is_namespaced() { fallback_namespace } else { None },
         is_streaming: true,
     };
+
     loop {
         match reflector.watch().await {
             WatchEnd::ReceiverClosed => return,
@@ -158,10 +159,13 @@ impl Reflector {
         let mut streaming = self.is_streaming.then(StreamingList::default);
         let mut backoff = DefaultBackoff::default();
         let mut is_retrying = false;
+
         loop {
             let report = match timeout(SILENCE, stream.next()).await {
                 Ok(Some(event)) => {
-                    if let Some(Err(failure)) = streaming.as_mut().map(|list| list.observe(&event)) {
+                    if let Some(list) = &mut streaming
+                        && let Err(failure) = list.observe(&event)
+                    {
                         return WatchEnd::StreamingFailed(failure);
                     }
                     if let Some(namespace) = self.take_fallback(&event) {
@@ -170,6 +174,7 @@ impl Reflector {
                     if let Some(version) = self.other_version(&event).await {
                         return WatchEnd::ServedAs(version);
                     }
+
                     // A paginated list emits `Init` before its first request, so that is no sign of success.
                     if !matches!(event, Err(_) | Ok(Event::Init)) {
                         backoff.reset();
@@ -188,6 +193,7 @@ impl Reflector {
                 }
                 Err(_) => continue,
             };
+
             if self.reports.send((self.kind, report)).await.is_err() {
                 return WatchEnd::ReceiverClosed;
             }
@@ -198,7 +204,8 @@ impl Reflector {
     }
 
     fn api(&self) -> Api<WatchedObject> {
-        let (client, resource) = (self.client.clone(), api_resource_in(self.kind, self.version));
+        let client = self.client.clone();
+        let resource = api_resource_in(self.kind, self.version);
         match &self.namespace {
             Some(namespace) => Api::namespaced_with(client, namespace, &resource),
             None => Api::all_with(client, &resource),
@@ -239,6 +246,7 @@ impl Reflector {
                 }
                 Err((key, error)) => Report::Unreadable { key, error },
             };
+
         match event {
             Ok(Event::Init) => Report::Listing,
             Ok(Event::InitApply(object)) => report_object(object, Report::Listed),

@@ -35,16 +35,20 @@ pub async fn watch_files<E: std::fmt::Display>(
     mut reload: impl FnMut() -> Result<bool, E>,
 ) {
     // Always reload once, because the files may have changed since the initial load.
-    let (mut loaded, mut read_at) = (None, None::<Instant>);
+    let mut loaded = None;
+    let mut read_at = None::<Instant>;
     let mut last_logged = String::new();
+
     loop {
         if read_at.is_some() {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+
         let current = fingerprint(&files);
         if current == loaded && read_at.is_some_and(|at| at.elapsed() < FILE_REFRESH_INTERVAL) {
             continue;
         }
+
         read_at = Some(Instant::now());
         match queue.run(&mut reload).map_err(|error| error.to_string()) {
             Ok(is_new) => {

@@ -62,6 +62,7 @@ pub fn rule(request: &ApiRequest) -> String {
     };
     // Skip the version.
     parts.next();
+
     let mut rest: Vec<&str> = parts.collect();
     if rest.first() == Some(&"namespaces") && rest.len() > 2 {
         rest.drain(..2);
@@ -71,6 +72,7 @@ pub fn rule(request: &ApiRequest) -> String {
         [resource, ..] => (*resource).to_owned(),
         [] => String::new(),
     };
+
     let verb = match request.method {
         "POST" => "create",
         "PUT" => "update",
@@ -78,6 +80,7 @@ pub fn rule(request: &ApiRequest) -> String {
         "DELETE" => "delete",
         _ => "get",
     };
+
     format!("{{apiGroups: [{group:?}], resources: [{resource:?}], verbs: [{verb:?}]}}")
 }
 
@@ -145,6 +148,7 @@ pub fn patch_pod_status(
             Some(old) if old.status == condition.status => old.last_transition_time,
             _ => Some(now),
         };
+
         if old != Some(&condition) {
             let mut value = serde_json::to_value(&condition).unwrap_or_default();
             if let Value::Object(fields) = &mut value {
@@ -157,12 +161,18 @@ pub fn patch_pod_status(
             status.insert("conditions".to_owned(), Value::Array(vec![value]));
         }
     }
-    if let Some(node) = nominated_node_name.filter(|node| **node != base.status.nominated_node_name) {
+
+    if let Some(node) = nominated_node_name
+        && *node != base.status.nominated_node_name
+    {
         let value = if node.is_empty() { Value::Null } else { Value::from(&**node) };
         status.insert("nominatedNodeName".to_owned(), value);
     }
-    let path = path_of(Kind::Pod, pod, "status");
-    (!status.is_empty()).then(|| ApiRequest::strategic_merge(path, json!({"status": status})))
+
+    if status.is_empty() {
+        return None;
+    }
+    Some(ApiRequest::strategic_merge(path_of(Kind::Pod, pod, "status"), json!({"status": status})))
 }
 
 /// Builds the PATCH that sets a condition in a PodGroup's status.
@@ -258,13 +268,21 @@ fn apply_diff(target: &mut Value, old: &Value, new: &Value) {
     if old == new {
         return;
     }
-    let (Value::Object(target), Value::Object(old), Value::Object(new)) = (&mut *target, old, new) else {
+    if let Value::Object(old) = old
+        && let Value::Object(new) = new
+        && let Value::Object(fields) = target
+    {
+        apply_field_diff(fields, old, new);
+    } else {
         *target = new.clone();
-        return;
-    };
+    }
+}
+
+fn apply_field_diff(target: &mut Map<String, Value>, old: &Map<String, Value>, new: &Map<String, Value>) {
     for key in old.keys().filter(|key| !new.contains_key(*key)) {
         target.remove(key);
     }
+
     for (key, value) in new {
         let before = old.get(key).unwrap_or(&Value::Null);
         if before == value {
@@ -293,7 +311,9 @@ mod tests {
 
     #[test]
     fn rbac_rule_matches_the_resource_and_verb_of_a_request() {
-        let (pod, uid, node) = (NamespacedName::new("namespaces", "p"), Uid::from("u"), Str::from("n"));
+        let pod = NamespacedName::new("namespaces", "p");
+        let uid = Uid::from("u");
+        let node = Str::from("n");
         assert_eq!(
             rule(&bind(&pod, &uid, &node)),
             r#"{apiGroups: [""], resources: ["pods/binding"], verbs: ["create"]}"#

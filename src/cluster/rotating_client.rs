@@ -45,11 +45,14 @@ pub async fn client(
     let auth = &mut config.auth_info;
     let files: Vec<PathBuf> =
         [&auth.client_certificate, &auth.client_key].into_iter().flatten().map(PathBuf::from).collect();
+
     // Credentials in the kubeconfig itself take precedence over a plugin.
-    let plugin = auth.exec.take().filter(|_| !has_credential(auth));
+    let exec = auth.exec.take();
+    let plugin = if has_credential(auth) { None } else { exec };
     if files.is_empty() && plugin.is_none() && call_timeout.is_none() {
         return transport::client(&config);
     }
+
     let plugin = plugin.map(|exec| CredentialPlugin::new(exec, terminal.clone()));
     let namespace = config.default_namespace.clone();
     let fingerprint = fingerprint(&files);
@@ -58,6 +61,7 @@ pub async fn client(
         None => None,
     };
     let client = build_client(&config, credential.as_deref())?;
+
     let state = State { client, fingerprint, checked_at: Instant::now(), credential };
     let shared = Shared { config, files, plugin, call_timeout, state: Mutex::new(state) };
     Ok(ClientBuilder::new(RotatingService(Arc::new(shared)), namespace).build())
@@ -128,12 +132,14 @@ impl Shared {
                 }
             }
         }
+
         let is_valid = |credential: &Arc<Credential>| credential.is_valid(Timestamp::now());
         if let Some(plugin) = &self.plugin
             && !state.credential.as_ref().is_some_and(is_valid)
         {
             self.refresh_credential(&mut state, plugin).await?;
         }
+
         Ok((state.client.clone(), state.credential.clone()))
     }
 
@@ -184,6 +190,7 @@ impl Service<Request<Body>> for RotatingService {
         let shared = Arc::clone(&self.0);
         Box::pin(async move {
             let (client, credential) = shared.current().await?;
+
             let token = credential.as_ref().and_then(|credential| credential.token.as_deref());
             if let Some(token) = token
                 && !request.headers().contains_key(AUTHORIZATION)
@@ -192,16 +199,19 @@ impl Service<Request<Body>> for RotatingService {
                 value.set_sensitive(true);
                 request.headers_mut().insert(AUTHORIZATION, value);
             }
-            let call_timeout = shared.call_timeout.filter(|_| !is_watch(request.uri()));
-            let response = match call_timeout {
-                None => client.send(request).await?,
-                Some(call_timeout) => {
+
+            let response = match shared.call_timeout {
+                Some(call_timeout) if !is_watch(request.uri()) => {
                     let timed_out =
                         |_| std::io::Error::new(std::io::ErrorKind::TimedOut, RequestTimedOut(call_timeout));
                     tokio::time::timeout(call_timeout, client.send(request)).await.map_err(timed_out)??
                 }
+                _ => client.send(request).await?,
             };
-            if let (StatusCode::UNAUTHORIZED, Some(credential)) = (response.status(), &credential) {
+
+            if response.status() == StatusCode::UNAUTHORIZED
+                && let Some(credential) = &credential
+            {
                 shared.renew_rejected(credential).await;
             }
             Ok(response)

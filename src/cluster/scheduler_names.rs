@@ -22,12 +22,15 @@ pub async fn scheduler_names_in_use(client: &Client, names: &[&str], namespace: 
         Some(namespace) => Api::namespaced_with(client.clone(), namespace, &resource),
         None => Api::all_with(client.clone(), &resource),
     };
+
     let mut found = Vec::new();
     for name in names {
         let params = ListParams::default().fields(&format!("spec.schedulerName={name}")).limit(1);
         let error = match tokio::time::timeout(TIMEOUT, pods.list(&params)).await {
             Ok(Ok(list)) => {
-                found.extend(list.items.first().map(|_| Str::from(*name)));
+                if !list.items.is_empty() {
+                    found.push(Str::from(*name));
+                }
                 continue;
             }
             Ok(Err(error)) => describe_error(&error),

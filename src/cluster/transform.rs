@@ -34,19 +34,22 @@ pub(crate) fn strip_unused_fields(object: &mut Map<String, Value>) {
 /// Removes unused fields from a pod. Removes more if the pod is assigned.
 pub(crate) fn strip_unused_pod_fields(pod: &mut Map<String, Value>) {
     strip_unused_fields(pod);
-    let node = map_in(pod, &["spec"]).and_then(|spec| spec.get("nodeName")?.as_str().map(str::is_empty));
-    if node != Some(false) {
+    let node_name = map_in(pod, &["spec"]).and_then(|spec| spec.get("nodeName")?.as_str());
+    if node_name.is_none_or(str::is_empty) {
         return;
     }
+
     if let Some(annotations) = map_in(pod, &["metadata", "annotations"]) {
         annotations.retain(|key, _| EVICTION_ANNOTATIONS.contains(&key.as_str()));
     }
+
     for (containers, statuses) in
         [("containers", "containerStatuses"), ("initContainers", "initContainerStatuses")]
     {
         let requests = requests_by_name(pod, containers);
         retain(pod, "status", statuses, |status| is_resized(status, &requests));
     }
+
     retain(pod, "spec", "volumes", |volume| !PLAIN_VOLUMES.iter().any(|kind| volume.get(*kind).is_some()));
     retain(pod, "status", "conditions", |condition| {
         condition.get("type").and_then(Value::as_str).is_none_or(|type_| !UNUSED_CONDITIONS.contains(&type_))

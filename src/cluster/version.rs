@@ -21,10 +21,8 @@ pub async fn read_versions(client: &Client) -> Inventory {
     let mut inventory = Inventory::default();
     match client.apiserver_version().await {
         Ok(info) => {
-            inventory.set_server_version(
-                info.git_version,
-                emulated_version(&info.minor, info.emulation_minor.as_deref()),
-            );
+            let emulated = emulated_version(&info.minor, info.emulation_minor.as_deref());
+            inventory.set_server_version(info.git_version, emulated);
         }
         Err(error) => {
             tracing::debug!(target: "live", err = describe_error(&error), "Cannot read the server's version")
@@ -33,9 +31,10 @@ pub async fn read_versions(client: &Client) -> Inventory {
     if inventory.detected_version().is_some() {
         return inventory;
     }
+
     let nodes: Api<DynamicObject> = Api::all_with(client.clone(), &api_resource(Kind::Node));
-    let error = match tokio::time::timeout(TIMEOUT, nodes.list(&ListParams::default().limit(MAX_NODES))).await
-    {
+    let params = ListParams::default().limit(MAX_NODES);
+    let error = match tokio::time::timeout(TIMEOUT, nodes.list(&params)).await {
         Ok(Ok(list)) => {
             let versions =
                 list.items.iter().filter_map(|node| node.data.pointer("/status/nodeInfo/kubeletVersion"));

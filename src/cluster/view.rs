@@ -119,6 +119,8 @@ impl LiveView {
         let tracker = engine.agreement();
         let open = tracker.open(engine.now()).take(MAX_PREDICTIONS);
         let partial = engine.informers().partial_view();
+        let is_complete = partial.is_none();
+
         Self {
             target: target.clone(),
             profiles: engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect(),
@@ -131,8 +133,8 @@ impl LiveView {
             has_started: engine.informers().has_started(),
             comparisons: Arc::new(tracker.comparisons().rev().cloned().collect()),
             counts: Agreement::ALL.iter().map(|agreement| (*agreement, tracker.count(*agreement))).collect(),
-            rate: tracker.rate().filter(|_| partial.is_none()),
-            best_match: engine.best_match().filter(|_| partial.is_none()),
+            rate: if is_complete { tracker.rate() } else { None },
+            best_match: if is_complete { engine.best_match() } else { None },
             partial,
             open: open.map(|(pod, decision, age)| (pod.clone(), decision.clone(), age)).collect(),
             n_withheld: engine.n_withheld(),

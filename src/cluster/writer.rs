@@ -68,7 +68,8 @@ impl Limiter {
     fn new(qps: f64, burst: u32, concurrency: usize) -> Self {
         // A rate of zero or less is unlimited. The lower bound prevents overflows.
         let interval = if qps > 0.0 { Duration::from_secs_f64(1.0 / qps.max(0.001)) } else { Duration::ZERO };
-        let (full_at, in_flight) = (Mutex::new(Instant::now()), Semaphore::new(concurrency));
+        let full_at = Mutex::new(Instant::now());
+        let in_flight = Semaphore::new(concurrency);
         Self { interval, burst: burst.max(1), full_at, in_flight }
     }
 
@@ -260,7 +261,8 @@ impl Writer {
         let id = effect.id;
         let result = match effect.kind {
             EffectKind::Event(event) => {
-                let (regarding, related) = (context.regarding.as_deref(), context.related.as_deref());
+                let regarding = context.regarding.as_deref();
+                let related = context.related.as_deref();
                 let profile = regarding
                     .map_or_else(|| Str::from("default-scheduler"), |pod| pod.spec.scheduler_name.clone());
                 let write = self.events().record(&event, &profile, regarding, related, now);
@@ -295,13 +297,11 @@ impl Writer {
                 }
             }
             EffectKind::PatchPodGroupStatus { pod_group, condition, base } => {
-                self.send_with_retry(
-                    pass,
-                    &requests::patch_pod_group_status(&pod_group, &base, &condition, now),
-                )
-                .await
+                let request = requests::patch_pod_group_status(&pod_group, &base, &condition, now);
+                self.send_with_retry(pass, &request).await
             }
         };
+
         Some(Input::EffectDone { id, result: result.map(|_| ()).map_err(ApiFailure::from) })
     }
 
@@ -320,13 +320,16 @@ impl Writer {
     async fn send_event(&self, pass: &WritePass, write: EventWrite) {
         let Some(_slot) = self.event_queue.enter() else { return };
         let EventRequests { request, if_missing } = requests::event(write);
+
         for _ in 0..MAX_EVENT_ATTEMPTS {
             let mut result = self.send_limited(pass, &self.event_limiter, &request).await;
-            if let (Err(error), Some(recreate)) = (&result, &if_missing)
+            if let Err(error) = &result
+                && let Some(recreate) = &if_missing
                 && error.code == 404
             {
                 result = self.send_limited(pass, &self.event_limiter, recreate).await;
             }
+
             match result {
                 // Retry only if there was no response; a rejected Event would be rejected again.
                 Err(error) if error.code == 0 => sleep(EVENT_RETRY_DELAY).await,
@@ -354,25 +357,32 @@ impl Writer {
             WriteVerb::RemoveReservation => {
                 self.send_with_retry(pass, &requests::remove_reservation(&write.object)).await?
             }
-            WriteVerb::Update | WriteVerb::UpdateStatus => {
-                let path = requests::path_of(kind, &write.object.key(), "");
-                let get = ApiRequest { method: "GET", path, content_type: "", body: Value::Null };
-                let server = parse_json(&self.send(pass, &get).await?)?;
-                let current = parse(kind, &server)?;
-                let expected = &write.object.metadata().resource_version;
-                if !expected.is_empty() && *expected != current.metadata().resource_version {
-                    let message = format!(
-                        "Operation cannot be fulfilled on {} {:?}: the object has been modified; please apply your \
-                         changes to the latest version and try again",
-                        kind.resource(),
-                        &*write.object.metadata().name
-                    );
-                    return Err(RequestError::new(409, message));
-                }
-                self.send(pass, &requests::update(write.verb, server, &current, &write.object)).await?
-            }
+            WriteVerb::Update | WriteVerb::UpdateStatus => self.update(pass, &write).await?,
         };
+
         parse(kind, &parse_json(&response)?)
+    }
+
+    /// Reads the server's copy of an object and updates it, unless its resourceVersion has changed.
+    async fn update(&self, pass: &WritePass, write: &ApiWrite) -> Result<Bytes, RequestError> {
+        let kind = write.object.kind();
+        let path = requests::path_of(kind, &write.object.key(), "");
+        let get = ApiRequest { method: "GET", path, content_type: "", body: Value::Null };
+        let server = parse_json(&self.send(pass, &get).await?)?;
+        let current = parse(kind, &server)?;
+
+        let expected = &write.object.metadata().resource_version;
+        if !expected.is_empty() && *expected != current.metadata().resource_version {
+            let message = format!(
+                "Operation cannot be fulfilled on {} {:?}: the object has been modified; please apply your \
+                 changes to the latest version and try again",
+                kind.resource(),
+                &*write.object.metadata().name
+            );
+            return Err(RequestError::new(409, message));
+        }
+
+        self.send(pass, &requests::update(write.verb, server, &current, &write.object)).await
     }
 
     /// Sends a request and retries retriable errors with kube-scheduler's backoff.
@@ -418,15 +428,19 @@ impl Writer {
                 let labels = [host, request.method];
                 registry.observe(Metric::RestClientRateLimiterDurationSeconds, &labels, waited);
             }
+
             // The transport checks again, but would first wait for a connection.
             pass.check()?;
             // Boxed, so that a waiting write takes little memory.
             let result = Box::pin(self.send_once(pass, request)).await;
             drop(permit);
+
             match result.as_ref().err().and_then(|error| error.retry_delay(request.method)) {
                 Some(delay) if n_retries < MAX_RETRIES => {
                     n_retries += 1;
-                    if let (Some((registry, host)), Err(error)) = (&self.metrics, &result) {
+                    if let Some((registry, host)) = &self.metrics
+                        && let Err(error) = &result
+                    {
                         let code = error.code_text();
                         let labels = [code.as_str(), host, request.method];
                         registry.add(Metric::RestClientRequestRetriesTotal, &labels, 1.0);
@@ -470,12 +484,14 @@ impl Writer {
             serde_json::to_vec(&request.body).map_err(RequestError::local)?
         };
         self.count_bytes(Metric::RestClientRequestSizeBytes, request.method, body.len());
+
         let mut builder =
             http::Request::builder().method(request.method).uri(&request.path).extension(pass.clone());
         if !request.content_type.is_empty() {
             builder = builder.header(CONTENT_TYPE, request.content_type);
         }
         let http = builder.body(Body::from(body)).map_err(RequestError::local)?;
+
         let (parts, body) =
             self.client.0.send(http).await.map_err(|error| connection_error(&error))?.into_parts();
         let body = body.collect_bytes().await.map_err(|error| connection_error(&error))?;
@@ -483,11 +499,13 @@ impl Writer {
         if parts.status.is_success() {
             return Ok(body);
         }
+
         // A proxy may respond without a `Status` body.
         let status = serde_json::from_slice::<Value>(&body).ok();
         let message = status.as_ref().and_then(|status| status.get("message")?.as_str());
         let message = mask_urls(message.unwrap_or(String::from_utf8_lossy(&body).trim())).into_owned();
         let cause = status.as_ref().and_then(|status| status.pointer("/details/causes/0/reason")?.as_str());
+
         match parts.status {
             // Admission, not RBAC, rejects the Events of pods whose namespace is being deleted.
             StatusCode::FORBIDDEN if cause != Some("NamespaceTerminating") => {
@@ -496,6 +514,7 @@ impl Writer {
             StatusCode::UNPROCESSABLE_ENTITY => tracing::warn!(target: "live", "{message}"),
             _ => {}
         }
+
         let retry_after =
             parts.headers.get(RETRY_AFTER).and_then(|seconds| seconds.to_str().ok()?.parse().ok());
         let retry_after = retry_after.map(Duration::from_secs);

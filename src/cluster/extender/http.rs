@@ -89,6 +89,7 @@ impl Client {
         let url = parse(&extender.url_prefix).ok().map(|(url, _)| url);
         let server_name = extender.tls.as_ref().map(|tls| tls.server_name.clone()).unwrap_or_default();
         let timeout = Some(extender.http_timeout).filter(|timeout| *timeout != Duration::MAX);
+
         let mut config = Agent::config_builder()
             .tls_config(tls_config(extender)?)
             .timeout_global(timeout)
@@ -99,11 +100,12 @@ impl Client {
         if !server_name.is_empty() || url.as_ref().and_then(Uri::host).is_some_and(is_loopback_host) {
             config = config.proxy(None);
         }
+
         let last_address = LastAddress::default();
         let resolver = RecordingResolver {
             inner: DefaultResolver::default(),
             last_address: Arc::clone(&last_address),
-            renamed: url.filter(|_| !server_name.is_empty()).map(|url| (server_name.clone(), url)),
+            renamed: if server_name.is_empty() { None } else { url.map(|url| (server_name.clone(), url)) },
         };
         let agent = Agent::with_parts(config.build(), DefaultConnector::default(), resolver);
         Ok(Self { agent, last_address, server_name })
@@ -115,9 +117,11 @@ impl Client {
         if !matches!(scheme, "http" | "https") {
             return Err(CallError::Scheme { url: quoted(), scheme: mask_urls(scheme).into_owned() });
         }
+
         let (url, authorization) =
             parse(&call.url).map_err(|error| CallError::Url { url: quoted(), error })?;
         let (renamed, host) = self.with_server_name(&url);
+
         let mut request = self.agent.post(renamed).header("Content-Type", "application/json");
         if let Some(host) = &host {
             request = request.header("Host", host);
@@ -125,10 +129,12 @@ impl Client {
         if let Some(authorization) = authorization {
             request = request.header("Authorization", authorization);
         }
+
         let mut response = request.send(call.body.as_bytes()).map_err(|error| {
             let address = *self.last_address.lock().unwrap_or_else(PoisonError::into_inner);
             CallError::Request { url: quoted(), reason: awaiting_headers(&error, address, &url) }
         })?;
+
         let status = response.status().as_u16();
         // The body is ignored for any other status.
         let body =
@@ -139,8 +145,11 @@ impl Client {
     /// Returns the URL with its host replaced by the TLS server name, and the original host for the `Host`
     /// header.
     fn with_server_name(&self, url: &Uri) -> (Uri, Option<String>) {
-        let authority = url.authority().filter(|_| !self.server_name.is_empty());
-        let Some(authority) = authority else { return (url.clone(), None) };
+        if self.server_name.is_empty() {
+            return (url.clone(), None);
+        }
+        let Some(authority) = url.authority() else { return (url.clone(), None) };
+
         let port = authority.port().map(|port| format!(":{port}")).unwrap_or_default();
         let host = format!("{}{port}", authority.host());
         let mut parts = url.clone().into_parts();
@@ -168,6 +177,7 @@ fn read_body(body: &mut impl Read) -> Result<String, CallError> {
     let mut bytes = Vec::new();
     let mut buffer = vec![0; BUFFER_BYTES];
     let budget = InputBudget::default();
+
     let read_error = loop {
         match body.read(&mut buffer) {
             Ok(0) => break None,
@@ -178,6 +188,7 @@ fn read_body(body: &mut impl Read) -> Result<String, CallError> {
             Err(error) => break Some(error),
         }
     };
+
     let text = String::from_utf8_lossy(&bytes).into_owned();
     match read_error {
         Some(error) if !is_complete(&text) => Err(CallError::Body(reading_body(error))),

@@ -42,6 +42,7 @@ fn io_error(error: &io::Error, address: Option<SocketAddr>) -> String {
     if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         return tls_error(error);
     }
+
     let at = |operation: &str, reason: &str| match address {
         Some(address) => format!("{operation} tcp {address}: {reason}"),
         None => format!("{operation} tcp: {reason}"),
@@ -76,14 +77,15 @@ fn certificate_error(error: &CertificateError) -> String {
         CertificateError::UnknownIssuer => "certificate signed by unknown authority".to_owned(),
         CertificateError::NotValidForNameContext { expected, presented } => {
             let name = expected.to_str();
-            // Each name is formatted as `DnsName("a.example.com")`.
-            let names = presented.iter().map(|name| name.split('"').nth(1).unwrap_or(name));
-            let names = names.collect::<Vec<_>>().join(", ");
             if matches!(expected, rustls::pki_types::ServerName::IpAddress(_)) {
                 return format!(
                     "cannot validate certificate for {name} because it doesn't contain any IP SANs"
                 );
             }
+
+            // Each name is formatted as `DnsName("a.example.com")`.
+            let names = presented.iter().map(|name| name.split('"').nth(1).unwrap_or(name));
+            let names = names.collect::<Vec<_>>().join(", ");
             format!("certificate is valid for {names}, not {name}")
         }
         CertificateError::Expired

@@ -61,11 +61,13 @@ fn settings(extender: &Extender) -> Result<TlsConfig, TlsProblem> {
     if has_authority && tls.insecure {
         return Err(TlsProblem::InsecureWithAuthority);
     }
+
     let is_unchecked = tls.insecure || extender.enable_https && !has_authority;
     let mut config = TlsConfig::builder()
         .unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()))
         .root_certs(RootCerts::PlatformVerifier)
         .disable_verification(is_unchecked);
+
     if has_authority {
         let authorities = certificates(&pem(&tls.ca_data, &tls.ca_file)?);
         if authorities.is_empty() {
@@ -73,14 +75,15 @@ fn settings(extender: &Extender) -> Result<TlsConfig, TlsProblem> {
         }
         config = config.root_certs(RootCerts::new_with_certs(&authorities));
     }
+
     let has_certificate = !tls.cert_data.is_empty() || !tls.cert_file.is_empty();
     let has_key = !tls.key_data.is_empty() || !tls.key_file.is_empty();
     if has_certificate && has_key {
-        config = config.client_cert(Some(client_certificate(
-            &pem(&tls.cert_data, &tls.cert_file)?,
-            &pem(&tls.key_data, &tls.key_file)?,
-        )?));
+        let certificate = pem(&tls.cert_data, &tls.cert_file)?;
+        let key = pem(&tls.key_data, &tls.key_file)?;
+        config = config.client_cert(Some(client_certificate(&certificate, &key)?));
     }
+
     Ok(config.build())
 }
 

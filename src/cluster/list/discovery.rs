@@ -60,11 +60,13 @@ impl<'a> Discovery<'a> {
         let group = self.groups.as_ref()?.groups.iter().find(|it| it.name == group)?;
         let mut versions: Vec<String> = group.versions.iter().map(|it| it.group_version.clone()).collect();
         versions.sort_by_key(|version| preferred.iter().position(|it| it == version).unwrap_or(usize::MAX));
+
         for version in versions {
             if !self.versions.contains_key(&version) {
                 let document = requests::get(self.client, &requests::version_path(&version)).await;
                 self.versions.insert(version.clone(), document);
             }
+
             let Some(Ok(document)) = self.versions.get(&version) else { continue };
             let mut listable =
                 document.resources.iter().filter(|it| it.verbs.iter().any(|verb| verb == "list"));

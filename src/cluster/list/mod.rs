@@ -238,9 +238,13 @@ impl Reader<'_> {
                     listings.push(Listing { result, items: None });
                 }
             }
+
             listings.extend(join_all(reads).await);
-            listings.iter().try_for_each(|listing| check_required(&listing.result, self.options))?;
+            for listing in &listings {
+                check_required(&listing.result, self.options)?;
+            }
         }
+
         listings
             .sort_by_key(|listing| resources.iter().position(|it| it.kind == listing.result.resource.kind));
         Ok(listings)
@@ -252,8 +256,11 @@ impl Reader<'_> {
         let mut known: BTreeSet<_> =
             built_in_resources().iter().map(|it| owned((api_group(&it.api_version), &it.kind))).collect();
         known.insert(owned(("coordination.k8s.io", "Lease")));
+
         let mut wanted: BTreeSet<_> = RELATED_KINDS.iter().copied().map(owned).collect();
         wanted.insert(owned(("config.openshift.io", "Scheduler")));
+
+        // A listed object may have a controller of yet another kind, so this repeats until no kind is new.
         let mut listings = Vec::new();
         loop {
             wanted.append(&mut self.reducer.lock().await.owners);
@@ -266,6 +273,7 @@ impl Reader<'_> {
                     reads.push(self.read(served));
                 }
             }
+
             if reads.is_empty() {
                 return listings;
             }
@@ -278,8 +286,10 @@ impl Reader<'_> {
         let _permit = self.lists.acquire().await;
         let ServedResource { resource, is_namespaced } = served;
         let namespace = self.options.namespace.clone();
+
         let mut outcome = ListOutcome::Listed;
         let mut result = self.list(&resource, None).await;
+
         let is_namespace = resource.api_version == "v1" && resource.kind == "Namespace";
         if result == Err(RequestError::Forbidden) && (is_namespaced || is_namespace) {
             result = if is_namespace {
@@ -293,6 +303,7 @@ impl Reader<'_> {
                 result.map_err(|it| if it == RequestError::NotFound { RequestError::Forbidden } else { it });
             outcome = ListOutcome::ListedInNamespace { namespace };
         }
+
         match &result {
             Ok(_) => {}
             Err(RequestError::Forbidden) => outcome = ListOutcome::Forbidden,
@@ -344,17 +355,24 @@ impl Reader<'_> {
     ) -> Result<Vec<String>, RequestError> {
         /// Maximum number of times that a list starts again.
         const MAX_RESTARTS: usize = 2;
+
         let path = requests::path(&resource.api_version, namespace, &resource.resource, None);
-        let (mut items, mut token, mut n_restarts) = (Vec::new(), String::new(), 0);
+
+        let mut items = Vec::new();
+        let mut token = String::new();
+        let mut n_restarts = 0;
         let form = match (self.options.scope, resource.api_version.as_str(), resource.kind.as_str()) {
             (ReadScope::Unwatched, "v1", "Pod") => Form::Matching("status.phase=Pending"),
             _ => Form::Objects,
         };
+
         let mut previous = Vec::new();
         loop {
+            // The previous page is reduced while the next one is requested.
             let next = requests::page(self.client, &path, form, &token);
             let (reduced, next) = join(self.reduce(resource, std::mem::take(&mut previous)), next).await;
             items.extend(reduced?);
+
             match next {
                 Ok(page) => {
                     token = page.metadata.continue_.unwrap_or_default();
@@ -385,7 +403,8 @@ impl Reader<'_> {
         resource: &ResourceType,
         objects: Vec<Value>,
     ) -> Result<Vec<String>, RequestError> {
-        let (mut reducer, resource) = (Arc::clone(&self.reducer).lock_owned().await, resource.clone());
+        let mut reducer = Arc::clone(&self.reducer).lock_owned().await;
+        let resource = resource.clone();
         let task =
             move || objects.into_iter().filter_map(|object| reducer.reduce(&resource, object)).collect();
         tokio::task::spawn_blocking(task).await.map_err(|error| RequestError::Other(error.to_string()))

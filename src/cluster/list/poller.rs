@@ -47,8 +47,8 @@ impl ClusterPoller {
     pub async fn next(&mut self) -> Result<ClusterDump, ClusterReadError> {
         if let Some(not_before) = self.not_before {
             sleep_until(not_before).await;
-            let changes = self.watches.iter().map(|url| Box::pin(wait_for_event(&self.client, url)));
-            let changes: Vec<_> = changes.collect();
+            let changes: Vec<_> =
+                self.watches.iter().map(|url| Box::pin(wait_for_event(&self.client, url))).collect();
             if changes.is_empty() {
                 sleep_until(not_before + RESYNC / 4).await;
             } else {
@@ -56,11 +56,13 @@ impl ClusterPoller {
                 let _ = timeout_at(not_before + RESYNC, futures::future::select_all(changes)).await;
             }
         }
+
         let start = Instant::now();
         let mut watches = Vec::new();
         for (resource, selector) in TRIGGERS {
             watches.extend(self.watch_url(resource, selector).await);
         }
+
         let result = read_cluster(&self.client, &self.options).await;
         self.watches = if result.is_ok() { watches } else { Vec::new() };
         self.not_before = Some(Instant::now() + MIN_PAUSE.max(start.elapsed() * PAUSE_FACTOR));

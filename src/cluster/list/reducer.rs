@@ -48,33 +48,52 @@ impl Reducer {
         {
             return None;
         }
+
         let is_pod = resource.api_version == "v1" && resource.kind == "Pod";
         if is_pod {
-            self.schedulers.inspect(&object);
-            if self.scheduler_names.len() < MAX_SCHEDULER_NAMES {
-                self.scheduler_names.extend(awaited_scheduler(&object).map(str::to_owned));
-            }
-            if object["status"]["phase"] == "Pending" || object["metadata"]["deletionTimestamp"].is_string() {
-                self.waiting_pods.extend(object["metadata"]["uid"].as_str().map(str::to_owned));
-            }
+            self.inspect_pod(&object);
         }
         let has_pod_template = object["spec"]["template"]["spec"]["containers"].is_array();
         if is_pod || has_pod_template {
-            let owners = object["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-            self.owners.extend(owners.filter(|owner| owner["controller"] == true).filter_map(|owner| {
-                // The core group has no controllers that are not listed already, and it has Secrets.
-                let group =
-                    Some(api_group(owner["apiVersion"].as_str()?)).filter(|group| !group.is_empty())?;
-                Some((group.to_owned(), owner["kind"].as_str()?.to_owned()))
-            }));
+            self.collect_owners(&object);
         }
+
         let additions = Additions {
             annotations: &self.options.annotations,
             has_all_messages: self.options.has_all_messages,
         };
         let reduce = |object| retain_allowed_fields(&resource.api_version, &resource.kind, object, additions);
         let has_digest = has_pod_template && self.options.has_template_digests;
-        Some(if has_digest { TemplateDigest::record(object, reduce) } else { reduce(object) }.to_string())
+        let reduced = if has_digest { TemplateDigest::record(object, reduce) } else { reduce(object) };
+        Some(reduced.to_string())
+    }
+
+    fn inspect_pod(&mut self, pod: &Value) {
+        self.schedulers.inspect(pod);
+        if self.scheduler_names.len() < MAX_SCHEDULER_NAMES
+            && let Some(name) = awaited_scheduler(pod)
+        {
+            self.scheduler_names.insert(name.to_owned());
+        }
+
+        let is_waiting =
+            pod["status"]["phase"] == "Pending" || pod["metadata"]["deletionTimestamp"].is_string();
+        if is_waiting && let Some(uid) = pod["metadata"]["uid"].as_str() {
+            self.waiting_pods.insert(uid.to_owned());
+        }
+    }
+
+    fn collect_owners(&mut self, object: &Value) {
+        let owners = object["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+        for owner in owners.filter(|owner| owner["controller"] == true) {
+            let Some(group) = owner["apiVersion"].as_str().map(api_group) else { continue };
+            // The core group has no controllers that are not listed already, and it has Secrets.
+            if !group.is_empty()
+                && let Some(kind) = owner["kind"].as_str()
+            {
+                self.owners.insert((group.to_owned(), kind.to_owned()));
+            }
+        }
     }
 }
 

@@ -116,12 +116,14 @@ async fn get_as<T: DeserializeOwned>(
     loop {
         let request = http::Request::get(url).header(ACCEPT, media_type).header(ACCEPT_ENCODING, "gzip");
         let request = request.body(Vec::new()).map_err(|error| other(&error))?;
+
         // `Client::request` would log a body that it cannot decode, and the body may contain secrets.
         let status = match client.request_text(request).await {
             Ok(text) => return serde_json::from_str(&text).map_err(|error| other(&error)),
             Err(kube::Error::Api(status)) => status,
             Err(error) => return Err(other(&error)),
         };
+
         match status.code {
             429 if n_retries < MAX_RETRIES => n_retries += 1,
             403 => return Err(RequestError::Forbidden),

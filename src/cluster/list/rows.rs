@@ -60,37 +60,46 @@ fn text(value: &Value) -> &str {
 /// Returns an error if a request fails or its response is not a Table of pods.
 pub async fn read_pod_rows(client: &Client, namespace: Option<&str>) -> Result<PodRows, RequestError> {
     let path = requests::path("v1", namespace, "pods", None);
-    let (mut pods, mut token) = (PodRows::default(), String::new());
+    let mut pods = PodRows::default();
+    let mut token = String::new();
+
     loop {
         let page = requests::page(client, &path, Form::Table, &token).await?;
         for row in &page.items {
-            let cell = |name: &str| {
-                let at = page.columns.iter().position(|column| column["name"] == name);
-                at.map(|at| text(&row["cells"][at]))
-                    .ok_or_else(|| RequestError::Other(format!("the list has no column {name}")))
-            };
-            let metadata = ObjectMeta::deserialize(&row["object"]["metadata"])
-                .map_err(|error| RequestError::Other(error.to_string()))?;
-            let columns = PodColumns {
-                uid: metadata.uid.clone(),
-                ready: cell("Ready")?.into(),
-                status: cell("Status")?.into(),
-                // The time of the last restart follows the number.
-                restarts: cell("Restarts")?.split(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0),
-            };
-            pods.columns.insert(metadata.key(), columns);
-            if row["conditions"][0]["type"] == "Completed" {
-                let mut pod = Pod { metadata, ..Pod::default() };
-                pod.spec.node_name = cell("Node")?.into();
-                pod.status.phase = text(&row["conditions"][0]["reason"]).to_owned();
-                pods.finished.push(Arc::new(pod));
-            }
+            add_pod_row(&mut pods, &page.columns, row)?;
         }
+
         token = page.metadata.continue_.unwrap_or_default();
         if token.is_empty() {
             return Ok(pods);
         }
     }
+}
+
+fn add_pod_row(pods: &mut PodRows, headings: &[Value], row: &Value) -> Result<(), RequestError> {
+    let cell = |name: &str| match headings.iter().position(|column| column["name"] == name) {
+        Some(index) => Ok(text(&row["cells"][index])),
+        None => Err(RequestError::Other(format!("the list has no column {name}"))),
+    };
+    let metadata = ObjectMeta::deserialize(&row["object"]["metadata"])
+        .map_err(|error| RequestError::Other(error.to_string()))?;
+
+    let columns = PodColumns {
+        uid: metadata.uid.clone(),
+        ready: cell("Ready")?.into(),
+        status: cell("Status")?.into(),
+        // The time of the last restart follows the number.
+        restarts: cell("Restarts")?.split(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0),
+    };
+    pods.columns.insert(metadata.key(), columns);
+
+    if row["conditions"][0]["type"] == "Completed" {
+        let mut pod = Pod { metadata, ..Pod::default() };
+        pod.spec.node_name = cell("Node")?.into();
+        pod.status.phase = text(&row["conditions"][0]["reason"]).to_owned();
+        pods.finished.push(Arc::new(pod));
+    }
+    Ok(())
 }
 
 /// Lists the Events of a namespace, or of all.
@@ -99,7 +108,8 @@ pub async fn read_pod_rows(client: &Client, namespace: Option<&str>) -> Result<P
 /// Returns an error if a request fails.
 pub async fn read_event_rows(client: &Client, namespace: Option<&str>) -> Result<EventRows, RequestError> {
     let path = requests::path("v1", namespace, "events", None);
-    let (mut rows, mut token) = (Vec::new(), String::new());
+    let mut rows = Vec::new();
+    let mut token = String::new();
     loop {
         let page = requests::page(client, &path, Form::Objects, &token).await?;
         rows.extend(page.items.iter().map(event_row));
@@ -111,7 +121,8 @@ pub async fn read_event_rows(client: &Client, namespace: Option<&str>) -> Result
 }
 
 fn event_row(event: &Value) -> EventRow {
-    let (object, metadata) = (&event["involvedObject"], &event["metadata"]);
+    let object = &event["involvedObject"];
+    let metadata = &event["metadata"];
     let times = [
         &event["series"]["lastObservedTime"],
         &event["lastTimestamp"],

@@ -29,12 +29,14 @@ pub async fn read_schedulers(client: &Client) -> ClusterDump {
                 }
             }
         }
+
         let mut dump = ClusterDump::default();
         let (schedulers, config_maps) = finder.read_configurations(client).await;
         dump.metadata.schedulers = schedulers;
         dump.lists.extend(config_maps);
         dump
     };
+
     tokio::time::timeout(TIMEOUT, read).await.unwrap_or_else(|elapsed| {
         tracing::debug!(target: "live", err = %elapsed, "Cannot read the cluster's schedulers");
         ClusterDump::default()
@@ -78,7 +80,9 @@ impl SchedulerFinder {
         if pod["status"]["phase"] != "Running" {
             return;
         }
-        let (namespace, name) = (text(&pod["metadata"]["namespace"]), text(&pod["metadata"]["name"]));
+
+        let namespace = text(&pod["metadata"]["namespace"]);
+        let name = text(&pod["metadata"]["name"]);
         for container in items(&pod["spec"]["containers"]) {
             let arguments = items(&container["command"]).chain(items(&container["args"])).map(text);
             let Some(flags) = scheduler_flags(text(&container["image"]), arguments) else { continue };
@@ -86,6 +90,7 @@ impl SchedulerFinder {
                 self.untrusted.entry(namespace.to_owned()).or_insert_with(|| format!("{namespace}/{name}"));
                 return;
             }
+
             let location = match flags.get("config") {
                 // OpenShift's operator copies this ConfigMap to the node.
                 Some(_) if namespace == OPENSHIFT_NAMESPACE => Some(("config", "config.yaml")),
@@ -123,8 +128,10 @@ impl SchedulerFinder {
             }
             schedulers.push(scheduler);
         }
-        schedulers
-            .extend(self.untrusted.into_values().map(|pod| SchedulerPod { pod, ..SchedulerPod::default() }));
+        for pod in self.untrusted.into_values() {
+            schedulers.push(SchedulerPod { pod, ..SchedulerPod::default() });
+        }
+
         let items: Vec<String> = config_maps.values().map(Value::to_string).collect();
         let resource = ResourceType::new("v1", "ConfigMap", "configmaps");
         (schedulers, (!items.is_empty()).then_some(ObjectList { resource, items }))

@@ -30,12 +30,15 @@ pub fn set_scheduler_gauges(registry: &Registry, gauges: &Gauges) {
     for (queue, n) in queues {
         registry.set(Metric::PendingPods, &[queue], n as f64);
     }
+
     let cached = [("assumed_pods", gauges.assumed_pods), ("nodes", gauges.nodes), ("pods", gauges.pods)];
     for (type_, n) in cached {
         registry.set(Metric::CacheSize, &[type_], n as f64);
     }
+
     registry.set(Metric::InflightEvents, &["PodPopped"], gauges.in_flight as f64);
     registry.set(Metric::Goroutines, &["binding"], gauges.binding as f64);
+
     // A series that no longer has any pods stays at 0.
     registry.zero(Metric::UnschedulablePods);
     for ((plugin, profile), n) in &gauges.unschedulable_by {
@@ -46,21 +49,34 @@ pub fn set_scheduler_gauges(registry: &Registry, gauges: &Gauges) {
 /// Updates the process metrics from `/proc`. Unavailable values are left unchanged.
 pub fn set_process_metrics(registry: &Registry) {
     let number = |text: Option<&str>| text.and_then(|text| text.parse::<f64>().ok());
-    let set =
-        |metric, value: Option<f64>| value.into_iter().for_each(|value| registry.set(metric, &[], value));
+    let set = |metric, value: Option<f64>| {
+        if let Some(value) = value {
+            registry.set(metric, &[], value);
+        }
+    };
+
     if let Ok(stat) = fs::read_to_string("/proc/self/stat")
         // The process name is in parentheses and may contain any character.
         && let Some((_, rest)) = stat.rsplit_once(") ")
     {
         let fields: Vec<&str> = rest.split(' ').collect();
-        let at = |i: usize| number(fields.get(i).copied());
-        let cpu_seconds = at(11).zip(at(12)).map(|(user, system)| (user + system) / TICKS_PER_SECOND);
+        let field = |index: usize| number(fields.get(index).copied());
+        let user_ticks = field(11);
+        let system_ticks = field(12);
+        let start_ticks = field(19);
+        let virtual_bytes = field(20);
+        let resident_pages = field(21);
+
+        let cpu_seconds =
+            user_ticks.zip(system_ticks).map(|(user, system)| (user + system) / TICKS_PER_SECOND);
         set(Metric::ProcessCpuSecondsTotal, cpu_seconds);
-        let start_time = at(19).zip(boot_time()).map(|(started, boot)| boot + started / TICKS_PER_SECOND);
+        let start_time =
+            start_ticks.zip(boot_time()).map(|(started, boot)| boot + started / TICKS_PER_SECOND);
         set(Metric::ProcessStartTimeSeconds, start_time);
-        set(Metric::ProcessVirtualMemoryBytes, at(20));
-        set(Metric::ProcessResidentMemoryBytes, at(21).map(|pages| pages * PAGE_BYTES));
+        set(Metric::ProcessVirtualMemoryBytes, virtual_bytes);
+        set(Metric::ProcessResidentMemoryBytes, resident_pages.map(|pages| pages * PAGE_BYTES));
     }
+
     if let Ok(entries) = fs::read_dir("/proc/self/fd") {
         #[expect(clippy::cast_precision_loss, reason = "counts are small")]
         registry.set(Metric::ProcessOpenFds, &[], entries.count() as f64);
@@ -69,6 +85,7 @@ pub fn set_process_metrics(registry: &Registry) {
         set(Metric::ProcessNetworkReceiveBytesTotal, number(ip_statistic(&statistics, "InOctets")));
         set(Metric::ProcessNetworkTransmitBytesTotal, number(ip_statistic(&statistics, "OutOctets")));
     }
+
     if let Ok(limits) = fs::read_to_string("/proc/self/limits") {
         for (name, metric) in [
             ("Max open files", Metric::ProcessMaxFds),
@@ -87,7 +104,8 @@ pub fn set_process_metrics(registry: &Registry) {
 /// of values.
 fn ip_statistic<'a>(text: &'a str, field: &str) -> Option<&'a str> {
     let mut lines = text.lines().filter_map(|line| line.strip_prefix("IpExt: "));
-    let (names, numbers) = (lines.next()?, lines.next()?);
+    let names = lines.next()?;
+    let numbers = lines.next()?;
     names.split(' ').zip(numbers.split(' ')).find(|(name, _)| *name == field).map(|(_, number)| number)
 }
 
@@ -104,6 +122,7 @@ pub fn resources_text(pods: &[Arc<Pod>], options: RequestOptions) -> String {
     let mut text = String::new();
     for metric in [Metric::KubePodResourceLimit, Metric::KubePodResourceRequest] {
         let Some((_, family)) = FAMILIES.get(metric as usize) else { continue };
+
         // Sorted as upstream does: by label values, in the order of the label names.
         let mut lines: BTreeMap<[String; 7], f64> = BTreeMap::new();
         for pod in pods.iter().filter(|pod| !pod.is_terminal() || !pod.is_assigned()) {
@@ -112,6 +131,7 @@ pub fn resources_text(pods: &[Arc<Pod>], options: RequestOptions) -> String {
                 _ => pod_requests(pod, options, None),
             };
             let priority = pod.spec.priority.map(|priority| priority.to_string()).unwrap_or_default();
+
             for (resource, quantity) in total {
                 let number = quantity.as_approximate_f64();
                 if number == 0.0 {
@@ -130,6 +150,7 @@ pub fn resources_text(pods: &[Arc<Pod>], options: RequestOptions) -> String {
                 lines.insert(key, number);
             }
         }
+
         text += &render(family, lines);
     }
     text

@@ -82,6 +82,7 @@ impl Connection {
             spawn_driver(&status, async { Ok(driver.await?) });
             return Ok(Self { sender: Sender::Http1(Mutex::new(sender)), status });
         }
+
         let (sender, mut driver) = h2::client::Builder::new()
             .initial_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
@@ -89,6 +90,7 @@ impl Connection {
             .enable_push(false)
             .handshake(TokioIo::new(stream))
             .await?;
+
         // Wait for the server's stream limit. A request above it could wait behind watches for minutes.
         poll_fn(|cx| match Pin::new(&mut driver).poll(cx) {
             Poll::Ready(result) => Poll::Ready(result.and(Err(Reason::REFUSED_STREAM.into()))),
@@ -96,6 +98,7 @@ impl Connection {
             Poll::Pending => Poll::Pending,
         })
         .await?;
+
         let pings = driver.ping_pong().ok_or("the HTTP/2 connection cannot send pings")?;
         let failure = wait_until_unhealthy(pings, Arc::clone(&status), health_check);
         spawn_driver(&status, async {
@@ -155,6 +158,7 @@ impl Connection {
         if !body.is_empty() {
             request.headers_mut().insert(CONTENT_LENGTH, body.len().into());
         }
+
         let (response, mut stream) =
             sender.send_request(request, body.is_empty()).map_err(|error| self.close_unsent(error))?;
         if !body.is_empty()
@@ -163,10 +167,13 @@ impl Connection {
             // The stream has ended, and the response has the reason.
             tracing::debug!(target: "live", "the body of a request was not sent: {error}");
         }
-        response.await.map_err(|error| match error.reason().filter(|_| error.is_remote()) {
+
+        response.await.map_err(|error| match error.reason() {
             // GOAWAY fails only the streams after the last one that the server may have processed.
-            Some(_) if error.is_go_away() => self.close_unsent(error),
-            Some(Reason::REFUSED_STREAM) => TransportError::NotProcessed(Arc::new(error)),
+            Some(_) if error.is_remote() && error.is_go_away() => self.close_unsent(error),
+            Some(Reason::REFUSED_STREAM) if error.is_remote() => {
+                TransportError::NotProcessed(Arc::new(error))
+            }
             _ => TransportError::Broken(Arc::new(error)),
         })
     }
@@ -183,6 +190,7 @@ impl Connection {
         if let Some(host) = uri.authority.and_then(|it| HeaderValue::from_str(it.as_str()).ok()) {
             request.headers_mut().insert(HOST, host);
         }
+
         sender.ready().await.map_err(|error| self.close_unsent(error))?;
         sender.try_send_request(request.map(|()| Full::new(body.clone()))).await.map_err(|mut error| {
             match error.take_message() {
@@ -258,6 +266,7 @@ impl Body for ResponseBody {
                 None => None,
             },
         };
+
         self.connection.status.has_received.store(true, Ordering::Relaxed);
         Poll::Ready(frame)
     }

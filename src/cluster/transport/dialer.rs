@@ -36,6 +36,7 @@ impl Dialer {
         tcp.set_keepalive(Some(TCP_KEEP_ALIVE));
         tcp.set_keepalive_interval(Some(TCP_KEEP_ALIVE));
         tcp.set_keepalive_retries(Some(TCP_KEEP_ALIVE_PROBES));
+
         let Some(proxy) = &config.proxy_url else { return Self::over(tcp, config) };
         let (proxy, authorization) = crate::userinfo::split(proxy)?;
         match proxy.scheme_str() {

@@ -49,6 +49,7 @@ fn client_with(config: &Config, health_check: HealthCheck) -> Result<Client, Box
             if is_compression_disabled {
                 parts.headers.remove(ACCEPT_ENCODING);
             }
+
             let response = pool.send(&parts, &body.collect_bytes().await?).await?;
             if parts.headers.contains_key(ACCEPT_ENCODING) && gzip::is_compressed(&response) {
                 return Ok(gzip::decompress(response).await?.map(Either::Left));
@@ -56,6 +57,7 @@ fn client_with(config: &Config, health_check: HealthCheck) -> Result<Client, Box
             Ok::<_, BoxError>(response.map(Either::Right))
         }
     };
+
     let service = ServiceBuilder::new()
         .layer(config.base_uri_layer())
         .option_layer(config.auth_layer()?)

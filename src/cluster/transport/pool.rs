@@ -62,19 +62,25 @@ impl Pool {
         if let Some(connection) = self.find_available() {
             return Ok(connection);
         }
+
         let n_dials = self.n_dials.load(Ordering::Relaxed);
         let mut last_error = self.dialing.lock().await;
         if let Some(connection) = self.find_available() {
             return Ok(connection);
         }
+
         // Requests that waited for a failed attempt fail with it, instead of timing out one after the other.
-        if let Some(error) = last_error.as_ref().filter(|_| self.n_dials.load(Ordering::Relaxed) != n_dials) {
+        if let Some(error) = last_error.as_ref()
+            && self.n_dials.load(Ordering::Relaxed) != n_dials
+        {
             return Err(error.clone());
         }
+
         if self.is_http1.load(Ordering::Relaxed) {
             drop(last_error);
             return self.open().await;
         }
+
         let result = self.open().await;
         *last_error = result.as_ref().err().cloned();
         self.n_dials.fetch_add(1, Ordering::Relaxed);
