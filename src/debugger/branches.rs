@@ -6,6 +6,7 @@
 //! plugin results of that attempt in both branches.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_recording::comparison::{
@@ -72,6 +73,7 @@ impl BranchComparison {
 pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView> {
     let start = history.machine().start();
     let parents: Vec<Option<(BranchId, usize)>> = history.branches().map(|(_, parent, _)| parent).collect();
+
     // A branch that forks at the start of another branch is shown with that branch's parent.
     let displayed_parent = |mut parent: BranchId, at: usize| loop {
         match parents.get(parent.0).copied().flatten() {
@@ -79,22 +81,15 @@ pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView>
             Some(_) | None => return parent,
         }
     };
+
     history
         .branches()
         .map(|(id, parent, end)| {
             let from = parent.map_or(history.start(), |(_, at)| at);
             let before = from.checked_sub(1).and_then(|position| history.entry_of(id, position));
             let last = end.checked_sub(1).and_then(|position| history.entry_of(id, position));
-            // A branch forked mid-cycle starts with the phase steps up to that point, so prefer its first
-            // edit.
-            let entries = || (from..end).filter_map(|position| history.entry_of(id, position));
-            let change = entries().map(|entry| &entry.op).find(|op| matches!(op, Operation::Edit(_)));
-            let change = match (parent, change.or_else(|| entries().map(|entry| &entry.op).next())) {
-                (None, _) if is_live && id.0 == 0 => "the live cluster".to_owned(),
-                (None, _) if history.is_recorded_branch(id) => "the recording".to_owned(),
-                (None, _) => "the session".to_owned(),
-                (Some(_), op) => op.map(change_text).unwrap_or_default(),
-            };
+            let change = describe_branch(history, id, parent.is_some(), from..end, is_live);
+
             BranchView {
                 number: id.0,
                 parent: parent.map(|(parent, at)| displayed_parent(parent, at).0),
@@ -106,6 +101,32 @@ pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView>
             }
         })
         .collect()
+}
+
+/// Returns what started a branch whose own operations are at `positions`.
+fn describe_branch(
+    history: &History<Target>,
+    id: BranchId,
+    has_parent: bool,
+    positions: Range<usize>,
+    is_live: bool,
+) -> String {
+    if !has_parent {
+        let root = if is_live && id.0 == 0 {
+            "the live cluster"
+        } else if history.is_recorded_branch(id) {
+            "the recording"
+        } else {
+            "the session"
+        };
+        return root.to_owned();
+    }
+
+    // A branch forked mid-cycle starts with the phase steps up to that point, so prefer its first edit.
+    let ops =
+        || positions.clone().filter_map(|position| history.entry_of(id, position)).map(|entry| &entry.op);
+    let first_edit = ops().find(|op| matches!(op, Operation::Edit(_)));
+    first_edit.or_else(|| ops().next()).map(change_text).unwrap_or_default()
 }
 
 /// Returns a short description of an operation.
@@ -127,6 +148,7 @@ pub(crate) fn compare(history: &History<Target>, branches: [usize; 2]) -> Option
     let ids = branches.map(BranchId);
     let diverged_at = diverged_at(history, ids)?;
     let runs = [BranchRun::new(history, ids[0], diverged_at)?, BranchRun::new(history, ids[1], diverged_at)?];
+
     let mut difference = RunDifference::new(runs.each_ref().map(|run| &run.outcome));
     for pod in &mut difference.pods {
         let attempts = runs.each_ref().map(|run| run.attempts_of(&pod.pod));
@@ -134,14 +156,17 @@ pub(crate) fn compare(history: &History<Target>, branches: [usize; 2]) -> Option
         pod.attempt = n_same + 1;
         pod.decisions = attempts.map(|attempts| attempts.get(n_same).cloned());
     }
+
     for side in [0, 1] {
         trace_decisions(history, ids[side], diverged_at, side, &mut difference.pods)?;
     }
+
     let n_moved = difference.pods.len();
     difference.pods.retain(|pod| {
         pod.causes() != [DifferenceCause::TieBreak]
             || [0, 1].iter().any(|side| pod.final_node(*side).is_none())
     });
+
     Some(BranchComparison {
         n_tie_breaks: n_moved - difference.pods.len(),
         branches,
@@ -157,6 +182,7 @@ pub(crate) fn compare(history: &History<Target>, branches: [usize; 2]) -> Option
 fn diverged_at(history: &History<Target>, [a, b]: [BranchId; 2]) -> Option<usize> {
     let parents: BTreeMap<BranchId, (Option<(BranchId, usize)>, usize)> =
         history.branches().map(|(id, parent, end)| (id, (parent, end))).collect();
+
     // Maps a branch and each of its ancestors to the position where the lineage leaves it.
     let lineage = |mut id: BranchId| {
         let mut lineage = BTreeMap::new();
@@ -172,7 +198,9 @@ fn diverged_at(history: &History<Target>, [a, b]: [BranchId; 2]) -> Option<usize
             }
         }
     };
-    let (a, b) = (lineage(a)?, lineage(b)?);
+
+    let a = lineage(a)?;
+    let b = lineage(b)?;
     a.iter().filter_map(|(id, until)| Some((*until).min(*b.get(id)?))).max()
 }
 
@@ -218,12 +246,17 @@ fn run_branch(
 ) -> Option<(Target, usize)> {
     let (start, mut copy) = history.copy_before(branch, from)?;
     copy.scheduler_mut().set_tracing(true);
+
     let mut position = start;
     loop {
         // The total is unknown, because it includes the cycles past the end.
         history.job().report(position - start, 0).ok()?;
-        let next = history.entry_of(branch, position).filter(|_| position >= from);
-        let group_copy = next.and_then(|entry| group_stepping_copy(&copy, entry));
+
+        let group_copy = match history.entry_of(branch, position) {
+            Some(entry) if position >= from => group_stepping_copy(&copy, entry),
+            _ => None,
+        };
+
         let n_before = copy.scheduler().counts().cycles;
         let Some(entry) = history.reexecute(&mut copy, branch, position) else { break };
         let is_step = entry.op.is_step();
@@ -231,21 +264,36 @@ fn run_branch(
         if position <= from || !is_step {
             continue;
         }
+
         // All members of a pod group are scheduled in one step.
-        let should_continue = match group_copy.filter(|_| copy.scheduler().counts().cycles > n_before + 1) {
-            Some(mut sandbox) => visit_traces(&mut sandbox, &mut visit),
-            None => copy.scheduler().newest_trace().is_none_or(&mut visit),
+        let ran_several_cycles = copy.scheduler().counts().cycles > n_before + 1;
+        let should_continue = match group_copy {
+            Some(mut sandbox) if ran_several_cycles => visit_traces(&mut sandbox, &mut visit),
+            _ => copy.scheduler().newest_trace().is_none_or(&mut visit),
         };
         if !should_continue {
             return Some((copy, 0));
         }
     }
+
+    let beyond = run_past_end(history, &mut copy, position - start, visit)?;
+    Some((copy, beyond))
+}
+
+/// Runs `target` until it is idle, and returns the number of cycles. `n_done` is the progress of the job so far.
+fn run_past_end(
+    history: &History<Target>,
+    target: &mut Target,
+    n_done: usize,
+    mut visit: impl FnMut(&CycleTrace) -> bool,
+) -> Option<usize> {
     // Past the end of a recording, continue as a sandbox.
-    let sandbox = copy.fork();
+    let sandbox = target.fork();
     let has_groups = !sandbox.scheduler().objects().pod_groups.is_empty();
+
     let mut beyond = 0;
     while beyond < CYCLES_MAX {
-        history.job().report(position - start + beyond, 0).ok()?;
+        history.job().report(n_done + beyond, 0).ok()?;
         let should_continue = if sandbox.can_step() && has_groups {
             beyond += 1;
             visit_traces(sandbox, &mut visit)
@@ -259,7 +307,7 @@ fn run_branch(
             break;
         }
     }
-    Some((copy, beyond))
+    Some(beyond)
 }
 
 /// Re-executes the branch of one side, and adds the plugin results to the decisions of `pods`.
@@ -280,9 +328,11 @@ fn trace_decisions(
             untraced.insert(key, difference);
         }
     }
+
     if untraced.is_empty() {
         return Some(());
     }
+
     run_branch(history, branch, from, |trace| {
         let node = trace.selection.as_ref().map(|selection| selection.host.clone());
         if let Some(difference) = untraced.remove(&(trace.number, trace.pod_key(), node)) {

@@ -109,12 +109,17 @@ impl Cursor {
         if let Some(MidCycle { target, n_phases }) = self.mid_cycle.take() {
             // A fork has discarded the predictions, so another pod may be first in its queue.
             let scheduler = target.scheduler();
-            let predicted = scheduler.newest_trace().filter(|_| scheduler.observed_periods().is_observing());
-            let pop = predicted.map(|trace| Operation::Pop(trace.pod_key()));
+            let pop = match scheduler.newest_trace() {
+                Some(predicted) if scheduler.observed_periods().is_observing() => {
+                    Some(Operation::Pop(predicted.pod_key()))
+                }
+                _ => None,
+            };
             for phase in pop.into_iter().chain(std::iter::repeat(Operation::StepPhase)).take(n_phases) {
                 self.history.apply(phase);
             }
         }
+
         self.history.apply(op)
     }
 
@@ -180,7 +185,8 @@ impl Cursor {
     }
 
     fn bisect_cycles(&mut self, number: u64) -> Option<usize> {
-        let (mut before, mut after) = (self.history.start(), self.history.end());
+        let mut before = self.history.start();
+        let mut after = self.history.end();
         while before + 1 < after {
             let middle = before.midpoint(after);
             if self.cycles_at(middle)? < number {
@@ -189,10 +195,12 @@ impl Cursor {
                 after = middle;
             }
         }
+
         // The history of a live session may start after the cycle.
         if self.cycles_at(after)? < number || self.cycles_at(before)? > number {
             return None;
         }
+
         let mut has_moved = self.go_to_position(after);
         while has_moved && self.target().scheduler().is_in_cycle() {
             has_moved = self.step_operation();
@@ -240,9 +248,11 @@ impl Cursor {
             }
             return true;
         }
+
         if !self.history.is_past() {
             return self.step_at_end(Operation::StepPhase);
         }
+
         while let Some(op) = self.history.next_entry().map(|entry| &entry.op) {
             if !op.is_clock_only() {
                 return (op.is_cycle() && self.step_into_cycle(1)) || self.step_operation();
@@ -275,12 +285,14 @@ impl Cursor {
         if !self.history.is_past() {
             return self.step_at_end(Operation::StepCycle);
         }
+
         // The result of a recorded step is only certain after executing it.
         while let Some(is_step) = self.history.next_entry().map(|entry| entry.op.is_step()) {
             if !self.step_operation() || (is_step && !self.target().scheduler().is_in_cycle()) {
                 break;
             }
         }
+
         // A history of single phases can end within the cycle.
         if !self.history.is_past() && self.target().scheduler().is_in_cycle() {
             self.step_at_end(Operation::StepCycle);
@@ -318,6 +330,7 @@ impl Cursor {
     /// Rewinds to before the cycle with this number.
     pub fn back_to_cycle(&mut self, number: u64) -> bool {
         self.mid_cycle = None;
+
         let mut before = self.history.position();
         let before = loop {
             let found = self.history.find_back(before, |entry| entry.summary.cycles < number);
@@ -330,6 +343,7 @@ impl Cursor {
             }
             before = skipped + 1;
         };
+
         // Start after the last operation before that cycle; only the clock may have advanced since.
         let from = before.map_or(self.history.start(), |position| position + 1);
         let to =
@@ -364,6 +378,7 @@ impl Cursor {
         let to = self.history.position();
         self.mid_cycle = None;
         self.history.seek(from.min(to));
+
         for position in self.history.position()..to {
             let is_stopped = if let Some(mut copy) = self.copy_for_next_cycle() {
                 let (n_phases, is_stopped) =
@@ -378,6 +393,7 @@ impl Cursor {
                 !self.history.seek(position + 1)
                     || should_stop(&before, self.target().scheduler(), self.target().last_events())
             };
+
             if is_stopped {
                 return;
             }
@@ -411,28 +427,38 @@ impl Cursor {
     /// one checkpoint interval at a time, latest first.
     fn find_last_match(&self, condition: &Condition) -> Option<(usize, Match)> {
         let history = &self.history;
-        let (current, branch) = (history.position(), history.branch());
+        let current = history.position();
+        let branch = history.branch();
+
         let mut end = current;
         while end > history.start() {
             let (from, mut copy) = history.copy_before(branch, end - 1)?;
             // The checkpoint may be from the lean part of a seek, and conditions are evaluated on traces.
             copy.scheduler_mut().set_lean(false);
+
             let mut last = None;
             for position in from..end {
                 history.job().report(current - end + position - from, current - history.start()).ok()?;
                 let before = SchedulerProgress::of(copy.scheduler());
                 let group_copy = group_stepping_copy(&copy, history.entry(position)?);
                 history.reexecute(&mut copy, branch, position)?;
+
                 let is_current = self.mid_cycle.is_none() && position + 1 == current;
-                let in_group = group_copy.filter(|_| before.needs_phases(copy.scheduler()));
-                let found =
-                    in_group.and_then(|sandbox| last_match(sandbox, condition, is_current)).or_else(|| {
-                        let matches =
-                            find_matches(&[condition], &before, copy.scheduler(), copy.last_events());
-                        matches.into_iter().rfind(|found| !(is_current && found.is_last))
-                    });
-                last = found.map(|found| (position, found)).or(last);
+                let in_group = match group_copy {
+                    Some(sandbox) if before.needs_phases(copy.scheduler()) => {
+                        last_match(sandbox, condition, is_current)
+                    }
+                    _ => None,
+                };
+                let found = in_group.or_else(|| {
+                    let matches = find_matches(&[condition], &before, copy.scheduler(), copy.last_events());
+                    matches.into_iter().rfind(|found| !(is_current && found.is_last))
+                });
+                if let Some(found) = found {
+                    last = Some((position, found));
+                }
             }
+
             if last.is_some() {
                 return last;
             }

@@ -252,6 +252,7 @@ impl Debugger {
         } else if fork.is_some() {
             self.fork();
         }
+
         if pod_step::readiness(self.target().scheduler(), pod)? == Readiness::Queued {
             if self.target().scheduler().is_in_cycle() {
                 return Err(CannotStep::Blocked);
@@ -263,6 +264,7 @@ impl Debugger {
                 return Ok(StepOutcome::Moved);
             }
         }
+
         Ok(self.step(step))
     }
 
@@ -296,7 +298,8 @@ impl Debugger {
         let millis = |duration: Duration| usize::try_from(duration.as_millis()).unwrap_or(usize::MAX);
         let from = self.target().now();
         while self.target().next_timeout().is_some_and(|(at, _)| at <= to) {
-            let (done, total) = (millis(self.target().now() - from), millis(to.saturating_since(from)));
+            let done = millis(self.target().now() - from);
+            let total = millis(to.saturating_since(from));
             if self.history().job().report(done, total).is_err() {
                 return false;
             }
@@ -400,8 +403,10 @@ impl Debugger {
             self.last_search = Some(query.clone());
         }
         self.pending_seek = None;
+
         let scanned_to = self.scanned_to();
         let found = search::find(&mut self.cursor, &self.marks, scanned_to, to);
+
         let must_wait = match to {
             SeekTo::Next(query) if *query != SearchQuery::Mark => {
                 found.is_none() && scanned_to.max(self.history().position()) < self.history().end()
@@ -411,10 +416,14 @@ impl Debugger {
             }
             _ => false,
         };
+
         if !must_wait {
-            let go_to = |position| search::go_to(&mut self.cursor, position);
-            return found.map_or(SeekResult::NotFound, go_to);
+            return match found {
+                Some(position) => search::go_to(&mut self.cursor, position),
+                None => SeekResult::NotFound,
+            };
         }
+
         self.pending_seek = Some((to.clone(), self.branch_and_position()));
         SeekResult::Pending(self.percent_scanned())
     }
@@ -516,6 +525,7 @@ impl Debugger {
     pub fn check_breakpoints(&mut self, start: Option<MoveStart>) -> bool {
         let Some(MoveStart { position, progress }) = start else { return false };
         let is_mid_cycle = self.is_mid_cycle();
+
         let Self { cursor, breakpoints, .. } = self;
         let mut stop = None;
         if progress.needs_phases(cursor.target().scheduler()) && !is_mid_cycle {
@@ -537,6 +547,7 @@ impl Debugger {
                 }
             }
         }
+
         let Some(stop) = stop else { return false };
         self.mark(MarkKind::Marker, &stop.to_string());
         self.stop = Some(stop);

@@ -67,6 +67,7 @@ fn find_cycle(
         if let Some((position, trace)) = last_cycle(history, checkpoint.clone(), from..end, pod, is_match) {
             return Some(FoundCycle { checkpoint, lead_in: from..position, trace });
         }
+
         if !is_pending(&checkpoint, pod) {
             return None;
         }
@@ -81,12 +82,14 @@ fn end_of_pending(debugger: &Debugger, pod: &Pod) -> Option<usize> {
     if is_pending(history.machine(), pod) {
         return Some(history.position());
     }
+
     let mut gap = None;
     for position in (history.start()..history.position()).rev() {
         let group = history.entry(position)?.op.input_group()?;
         if group.split_at_snapshot().is_some_and(|(snapshot, _)| snapshot.gap.is_some()) {
             gap = Some(position);
         }
+
         for input in group.inputs().rev() {
             let (Input::Added(Object::Pod(version))
             | Input::Updated { old: Object::Pod(version), .. }
@@ -97,13 +100,14 @@ fn end_of_pending(debugger: &Debugger, pod: &Pod) -> Option<usize> {
             if version.uid() != pod.uid() {
                 continue;
             }
+
             if !version.is_assigned() {
                 // If no input assigned or deleted the pod, that happened in a gap.
                 let has_ended = match input {
                     Input::Updated { new: Object::Pod(new), .. } => new.is_assigned(),
                     other => matches!(other, Input::Deleted(_)),
                 };
-                return gap.filter(|_| !has_ended).or(Some(position + 1));
+                return if has_ended { Some(position + 1) } else { gap.or(Some(position + 1)) };
             }
             if matches!(input, Input::Added(_)) {
                 return None;
@@ -127,19 +131,25 @@ fn last_cycle(
     pod: &Pod,
     is_match: fn(&CycleTrace) -> bool,
 ) -> Option<(usize, CycleTrace)> {
-    let (key, mut last) = (pod.key(), None::<(usize, CycleTrace)>);
+    let key = pod.key();
+    let mut last = None::<(usize, CycleTrace)>;
+
     // The position before the latest cycle of any pod. A cycle that started earlier is found with earlier operations.
-    let (mut cycle_start, n_earlier) = (positions.start, copy.scheduler().counts().cycles);
+    let mut cycle_start = positions.start;
+    let n_earlier = copy.scheduler().counts().cycles;
+
     // A cycle that is running at the end is followed until it has a result.
     for position in positions.start..history.position() {
         if position >= positions.end && !copy.scheduler().is_in_cycle() {
             break;
         }
+
         let is_traced = is_pending(&copy, pod);
         copy.set_lean(!is_traced);
         if !copy.scheduler().is_in_cycle() {
             cycle_start = position;
         }
+
         let Target::Replay(replay) = &mut copy else { break };
         replay.play(history.entry(position)?.op.input_group()?, |_, replayer| {
             let periods = replayer.scheduler().observed_periods();
@@ -148,16 +158,18 @@ fn last_cycle(
                 .trace_of(&key)
                 .filter(|trace| !periods.contains_cycle(trace.number))
                 .filter(|trace| trace.uid() == pod.uid() && trace.number > n_earlier && is_match(trace));
-            match (trace, &mut last) {
-                (None, _) => {}
-                (Some(trace), Some((_, known))) if known.number == trace.number => {
+            let Some(trace) = trace else { return };
+
+            match &mut last {
+                Some((_, known)) if known.number == trace.number => {
                     if (known.phase, &known.outcome) != (trace.phase, &trace.outcome) {
                         known.clone_from(trace);
                     }
                 }
-                (Some(trace), last) => *last = Some((cycle_start, trace.clone())),
+                _ => last = Some((cycle_start, trace.clone())),
             }
         });
     }
+
     last.filter(|(_, trace)| trace.outcome != CycleOutcome::InProgress)
 }

@@ -169,6 +169,23 @@ const TRACED_OPS: usize = 24;
 /// Maximum number of operations searched backward for the last displayed one.
 const TRACED_OPS_LOOKBACK: usize = 4_096;
 
+/// The state of a history before a seek.
+struct SeekOrigin<M> {
+    machine: M,
+    position: usize,
+    branch: BranchId,
+    cost: Duration,
+}
+
+/// A checkpoint without its machine.
+#[derive(Clone, Copy)]
+struct CheckpointInfo {
+    branch: BranchId,
+    position: usize,
+    cost: Duration,
+    is_pinned: bool,
+}
+
 /// A machine with its history.
 #[derive(Clone, Debug)]
 pub struct History<M: Machine> {
@@ -205,6 +222,7 @@ impl<M: Machine> History<M> {
             job: JobHandle::default(),
             n_restores: 0,
         };
+
         history.store_checkpoint(branch, 0, history.machine.clone(), Duration::ZERO);
         history
     }
@@ -383,9 +401,11 @@ impl<M: Machine> History<M> {
     pub fn apply(&mut self, op: M::Op) -> M::Output {
         let stored =
             self.entry(self.position).filter(|entry| entry.op == op).map(|entry| entry.external.clone());
+
         let started = Instant::now();
         let applied = self.machine.apply(&op, stored.as_ref());
         self.cost += started.elapsed();
+
         if stored.is_none() {
             if self.is_past() || self.is_recorded() {
                 self.begin_branch();
@@ -399,6 +419,7 @@ impl<M: Machine> History<M> {
         } else {
             self.position += 1;
         }
+
         self.make_checkpoint_if_due();
         applied.output
     }
@@ -426,20 +447,25 @@ impl<M: Machine> History<M> {
         if position > found.end() || position < self.start_of(branch) || self.job.check().is_err() {
             return false;
         }
+
         let tracing_start = self.tracing_start(branch, position);
         let Some((owner, from)) = self.nearest_checkpoint(branch, tracing_start) else { return false };
         let is_ahead = branch == self.branch && (from..=position).contains(&self.position);
-        let origin =
-            self.job.is_running().then(|| (self.machine.clone(), self.position, self.branch, self.cost));
+        // A canceled seek returns to this state.
+        let origin = self.job.is_running().then(|| SeekOrigin {
+            machine: self.machine.clone(),
+            position: self.position,
+            branch: self.branch,
+            cost: self.cost,
+        });
+
         let earlier = if is_ahead { self.position } else { from };
         if let Some((at, machine)) = self.restore_snapshot(branch, (owner, from), earlier..tracing_start) {
-            self.store_checkpoint(
-                self.owner(branch, at - 1).unwrap_or(branch),
-                at,
-                machine.clone(),
-                Duration::ZERO,
-            );
-            (self.machine, self.position, self.cost) = (machine, at, Duration::ZERO);
+            let snapshot_owner = self.owner(branch, at - 1).unwrap_or(branch);
+            self.store_checkpoint(snapshot_owner, at, machine.clone(), Duration::ZERO);
+            self.machine = machine;
+            self.position = at;
+            self.cost = Duration::ZERO;
             self.n_restores += 1;
         } else if !is_ahead {
             let Some(checkpoint) = self.checkpoints.get(&(owner, from)) else { return false };
@@ -448,27 +474,36 @@ impl<M: Machine> History<M> {
             self.position = from;
             self.cost = Duration::ZERO;
         }
+
         self.branch = branch;
         let first = self.position;
         while self.position < position {
             if self.job.report(self.position - first, position - first).is_err()
                 && let Some(origin) = origin
             {
-                (self.machine, self.position, self.branch, self.cost) = origin;
+                self.machine = origin.machine;
+                self.position = origin.position;
+                self.branch = origin.branch;
+                self.cost = origin.cost;
                 return false;
             }
+
             let is_lean = self.position < tracing_start;
             self.machine.set_lean(is_lean);
             let Some(entry) = self.entry(self.position) else { break };
-            let (op, external) = (entry.op.clone(), entry.external.clone());
+            let op = entry.op.clone();
+            let external = entry.external.clone();
+
             let started = Instant::now();
             let applied = self.machine.apply(&op, Some(&external));
             self.cost += started.elapsed();
+
             // The summaries of a recorded branch are computed by executing its operations.
             self.set_summary(branch, self.position, applied.summary);
             self.position += 1;
             self.make_checkpoint_if_due();
         }
+
         self.machine.set_lean(false);
         self.position == position
     }
@@ -553,7 +588,8 @@ impl<M: Machine> History<M> {
                 }
             }
             let (parent, at) = parent?;
-            (branch, position) = (parent, position.min(at));
+            branch = parent;
+            position = position.min(at);
         }
     }
 
@@ -610,8 +646,10 @@ impl<M: Machine> History<M> {
     /// there is none. Branches that forked before the cut are kept and start at their fork position. If the
     /// current position is trimmed, seeks to the cut and returns `true`.
     pub(crate) fn trim_before(&mut self, recorded: BranchId, target: usize) -> bool {
-        let (first, end) = (self.first_of(recorded), self.end_of(recorded));
+        let first = self.first_of(recorded);
+        let end = self.end_of(recorded);
         let target = target.clamp(first, end);
+
         let existing =
             self.checkpoints.range((recorded, target)..=(recorded, end)).next().map(|((_, at), _)| *at);
         if existing.is_none() {
@@ -622,6 +660,7 @@ impl<M: Machine> History<M> {
             // The new checkpoint was dropped because of the limits; a later call will retry.
             return false;
         }
+
         // Branches that forked before the cut lose their prefix, so each gets a checkpoint at its fork
         // position.
         let forks: Vec<(BranchId, usize)> = self
@@ -633,11 +672,13 @@ impl<M: Machine> History<M> {
         for (id, at) in forks {
             self.store_initial_checkpoint(recorded, id, at);
         }
+
         if let Some(branch) = self.branches.get_mut(recorded.0) {
             branch.entries.drain(..(new_first - first).min(branch.entries.len()));
             branch.first = new_first;
         }
         self.drop_checkpoints(recorded, 0..new_first);
+
         let has_moved = self.branch == recorded && self.position < new_first;
         if has_moved {
             self.seek_uncancelable(new_first);
@@ -726,34 +767,58 @@ impl<M: Machine> History<M> {
     /// current position, except on a recorded branch, where all positions count equally. Returns `false` if
     /// no checkpoint can be dropped.
     fn evict_checkpoint(&mut self) -> bool {
-        let keys: Vec<(BranchId, usize, Duration)> =
-            self.checkpoints.iter().map(|((branch, at), copy)| (*branch, *at, copy.cost)).collect();
-        let gap = |i: usize, (branch, at, cost): (BranchId, usize, Duration)| {
-            let neighbor = |i: usize| keys.get(i).filter(|(id, ..)| *id == branch);
-            let next = neighbor(i + 1);
-            if self.is_recorded_branch(branch) {
-                // Count operations rather than time, so that load on the host does not cause large gaps.
-                let before = i.checked_sub(1).and_then(neighbor).map_or(0, |before| before.1);
-                let gap = (next.map_or(at * 2 - before, |next| next.1) - before) as u128;
-                let distance = self.position.abs_diff(at).min(self.end_of(branch).saturating_sub(at));
-                return if self.limits.is_live {
-                    gap * u128::from(u32::MAX) / (distance + 1) as u128
-                } else {
-                    gap
-                };
+        let checkpoints: Vec<CheckpointInfo> = self
+            .checkpoints
+            .iter()
+            .map(|(&(branch, position), checkpoint)| CheckpointInfo {
+                branch,
+                position,
+                cost: checkpoint.cost,
+                is_pinned: checkpoint.is_pinned,
+            })
+            .collect();
+
+        let gaps = checkpoints.iter().enumerate().filter_map(|(index, checkpoint)| {
+            if checkpoint.is_pinned || self.is_root_checkpoint(checkpoint.branch, checkpoint.position) {
+                return None;
             }
-            // Nothing was measured after the last checkpoint, so use its own cost as an estimate.
-            let cost = cost + next.map_or(cost, |next| next.2);
-            cost.as_nanos() * u128::from(u32::MAX) / (self.position.abs_diff(at) + 1) as u128
-        };
-        let is_pinned = |key| self.checkpoints.get(&key).is_some_and(|it| it.is_pinned);
-        let candidates = keys.iter().enumerate();
-        let candidates = candidates
-            .filter(|(_, (id, at, _))| !self.is_root_checkpoint(*id, *at) && !is_pinned((*id, *at)));
-        let gaps = candidates.map(|(i, key)| (gap(i, *key), (key.0, key.1)));
+            let neighbor = |index: usize| {
+                checkpoints.get(index).copied().filter(|other| other.branch == checkpoint.branch)
+            };
+            let gap =
+                self.weighted_gap(index.checked_sub(1).and_then(neighbor), *checkpoint, neighbor(index + 1));
+            Some((gap, (checkpoint.branch, checkpoint.position)))
+        });
         let Some((_, least)) = gaps.min() else { return false };
+
         self.drop_checkpoint(least);
         true
+    }
+
+    /// Returns the gap that dropping `checkpoint` would leave between its neighbors on its branch.
+    fn weighted_gap(
+        &self,
+        previous: Option<CheckpointInfo>,
+        checkpoint: CheckpointInfo,
+        next: Option<CheckpointInfo>,
+    ) -> u128 {
+        let CheckpointInfo { branch, position, cost, .. } = checkpoint;
+        if !self.is_recorded_branch(branch) {
+            // Nothing was measured after the last checkpoint, so use its own cost as an estimate.
+            let cost = cost + next.map_or(cost, |next| next.cost);
+            return cost.as_nanos() * u128::from(u32::MAX) / (self.position.abs_diff(position) + 1) as u128;
+        }
+
+        // Count operations rather than time, so that load on the host does not cause large gaps.
+        let start = previous.map_or(0, |previous| previous.position);
+        let end = next.map_or(position * 2 - start, |next| next.position);
+        let gap = (end - start) as u128;
+        if !self.limits.is_live {
+            return gap;
+        }
+
+        let distance = self.position.abs_diff(position).min(self.end_of(branch).saturating_sub(position));
+        gap * u128::from(u32::MAX) / (distance + 1) as u128
     }
 
     /// Enforces the retention limits. Discards inactive branches first, oldest first, then the start of the
@@ -765,6 +830,7 @@ impl<M: Machine> History<M> {
         if total <= self.limits.entries_max && n_retained <= BRANCHES_MAX {
             return;
         }
+
         let lineage = self.lineage();
         let inactive = (0..self.branches.len()).map(BranchId).find(|id| {
             let branch = self.branches.get(id.0);
@@ -810,11 +876,13 @@ impl<M: Machine> History<M> {
             .keys()
             .filter(|key| (target..=self.position).contains(&key.1) && is_on_lineage(key));
         let Some(first) = candidates.map(|(_, at)| *at).min() else { return };
+
         let root = self.owner(self.branch, first.saturating_sub(1)).unwrap_or(self.branch);
         // Inactive branches have already been discarded, so only ancestors remain.
         for id in lineage.into_iter().filter(|id| *id < root) {
             self.discard_single_branch(id);
         }
+
         if let Some(branch) = self.branches.get_mut(root.0) {
             branch.entries.drain(..(first - branch.first).min(branch.entries.len()));
             branch.first = first;

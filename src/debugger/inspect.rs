@@ -73,16 +73,24 @@ fn run_query(
         Inspect::Calls => "running the cycle again".to_owned(),
     };
     let guard = job.begin(label);
+
     let evaluate = |pod: &NamespacedName, node: Option<&Str>| {
         let is_observing = scheduler.observed_periods().is_observing();
-        let reported = debugger.filter(|_| is_observing).map(|debugger| debugger.target().as_reported());
+        let reported = match debugger {
+            Some(debugger) if is_observing => Some(debugger.target().as_reported()),
+            _ => None,
+        };
         let scheduler = reported.as_ref().map_or(scheduler, |target| target.scheduler());
+
         let Some(object) = scheduler.objects().pods.get(pod) else {
             return InspectResult::Unavailable(format!("Pod {pod} not found."));
         };
-        if let Some(node) = node.filter(|node| !scheduler.is_node_cached(node)) {
+        if let Some(node) = node
+            && !scheduler.is_node_cached(node)
+        {
             return InspectResult::Unavailable(format!("Node {node} not found."));
         }
+
         match scheduler
             .evaluate_fully_cancelable(object, node, &mut |done, total| job.report(done, total).is_ok())
         {
@@ -96,6 +104,7 @@ fn run_query(
             )),
         }
     };
+
     let result = match query {
         Inspect::Pod(pod) => evaluate(pod, None),
         Inspect::Pair(pod, node) => evaluate(pod, Some(node)),
@@ -108,6 +117,7 @@ fn run_query(
             Err(error) => InspectResult::Unavailable(error.to_string()),
         },
     };
+
     Inspected { query: query.clone(), at: scheduler.now(), result }
 }
 

@@ -122,7 +122,9 @@ impl LiveCapture {
 
     /// Completes the current input with its effects.
     pub fn end_input(&mut self, effects: &[Effect]) {
-        if let (Some((at, input)), Some((group, _))) = (self.current.take(), &mut self.open) {
+        if let Some((at, input)) = self.current.take()
+            && let Some((group, _)) = &mut self.open
+        {
             self.pending.update(&input, effects);
             group.push_input(at, input, decisions_checksum(effects));
         }
@@ -208,14 +210,13 @@ impl LiveBranch {
             LiveUpdate::Segment { number, checkpoint, is_after_gap } => {
                 if is_after_gap {
                     // The states before and after the gap need different positions. The entry is trimmed at once.
-                    let op = Operation::Recorded(Arc::new(InputGroup::starting_with(
-                        1,
-                        checkpoint.at,
-                        &Input::Timeout,
-                    )));
-                    let (external, summary) = (ExternalInput::default(), OperationSummary::default());
+                    let group = InputGroup::starting_with(1, checkpoint.at, &Input::Timeout);
+                    let op = Operation::Recorded(Arc::new(group));
+                    let external = ExternalInput::default();
+                    let summary = OperationSummary::default();
                     history.append(LIVE, StoredOperation { op, external, summary });
                 }
+
                 let position = history.end_of(LIVE);
                 history.pin_checkpoint(LIVE, position, checkpoint.target(&self.header));
                 self.segments.insert(number, position);

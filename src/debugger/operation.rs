@@ -157,7 +157,8 @@ pub struct OperationSummary {
 
 /// Returns the numbers of bound pods and of failed cycles, without predictions.
 pub(crate) fn applied_counts(scheduler: &Scheduler) -> (u64, u64) {
-    let (periods, counts) = (scheduler.observed_periods(), scheduler.counts());
+    let periods = scheduler.observed_periods();
+    let counts = scheduler.counts();
     (periods.count_outside(&counts, |it| it.bound), periods.count_outside(&counts, |it| it.failed))
 }
 

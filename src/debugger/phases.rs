@@ -69,7 +69,9 @@ pub fn last_match(mut sandbox: Sandbox, condition: &Condition, skips_final_phase
     step_until(&mut sandbox, |before, scheduler| {
         let is_last = is_cycle_over(scheduler);
         let found = find_matches(&[condition], before, scheduler, &[]).pop();
-        if let Some(found) = found.filter(|_| !(is_last && skips_final_phase)) {
+        if let Some(found) = found
+            && !(is_last && skips_final_phase)
+        {
             last = Some(Match { is_last, ..found });
         }
         false

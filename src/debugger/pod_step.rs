@@ -35,16 +35,23 @@ pub(crate) enum Readiness {
 
 pub(crate) fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<Readiness, CannotStep> {
     let pod = scheduler.objects().pods.get(key).ok_or_else(|| CannotStep::NotFound(key.clone()))?;
+
     let is_current = scheduler
         .newest_trace()
         .is_some_and(|trace| trace.pod_info.uid() == pod.uid() && trace.outcome == CycleOutcome::InProgress);
     if is_current && scheduler.is_in_cycle() {
         return Ok(Readiness::InCycle);
     }
-    let assumed = || scheduler.assumed_pods().find(|assumed| assumed.uid() == pod.uid());
-    if let Some(scheduled) = Some(pod).filter(|pod| pod.is_assigned()).or_else(assumed) {
+
+    let scheduled = if pod.is_assigned() {
+        Some(pod)
+    } else {
+        scheduler.assumed_pods().find(|assumed| assumed.uid() == pod.uid())
+    };
+    if let Some(scheduled) = scheduled {
         return Err(CannotStep::Scheduled { pod: key.clone(), node: scheduled.spec.node_name.clone() });
     }
+
     if !scheduler.has_profile(&pod.spec.scheduler_name) {
         let scheduler_name = pod.spec.scheduler_name.clone();
         return Err(CannotStep::OtherScheduler { pod: key.clone(), scheduler_name });
@@ -54,6 +61,7 @@ pub(crate) fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<R
         Some(plugin) => return Err(CannotStep::Gated { pod: key.clone(), plugin }),
         None => {}
     }
+
     if scheduler.is_queued(pod.uid()) {
         Ok(Readiness::Queued)
     } else if scheduler.is_in_cycle() && scheduler.in_flight_pods().iter().any(|it| it.uid() == pod.uid()) {

@@ -72,6 +72,7 @@ impl FromStr for PositionSpec {
 
     fn from_str(text: &str) -> Result<Self, InvalidPosition> {
         let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit() || b".-".contains(&byte));
+
         let position = match (text.split_once(':'), text.strip_suffix('%')) {
             (Some(("cycle", number)), _) => number.parse().ok().map(Self::Cycle),
             (Some(("input", number)), _) => number.parse().ok().map(Self::Input),
@@ -91,6 +92,7 @@ impl FromStr for PositionSpec {
                 Some(time.unwrap_or_else(|| Self::Marker(text.to_owned())))
             }
         };
+
         position.ok_or_else(|| InvalidPosition(text.to_owned()))
     }
 }

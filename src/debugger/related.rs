@@ -19,6 +19,7 @@ pub fn related(store: &ObjectStore, kind: Kind, key: &NamespacedName) -> Option<
             found.insert(object);
         }
     };
+
     match &object {
         Object::PersistentVolumeClaim(claim) => {
             add(Kind::PersistentVolume, NamespacedName::cluster(claim.spec.volume_name.clone()));
@@ -45,8 +46,9 @@ pub fn related(store: &ObjectStore, kind: Kind, key: &NamespacedName) -> Option<
             add_all(&mut found, &store.storage_classes, |class| class.provisioner == key.name)
         }
         Object::ResourceClaim(claim) => {
-            device_classes(claim)
-                .for_each(|class| add(Kind::DeviceClass, NamespacedName::cluster(class.clone())));
+            for class in device_classes(claim) {
+                add(Kind::DeviceClass, NamespacedName::cluster(class.clone()));
+            }
             for device in claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.results) {
                 let mut slices = store.resource_slices.values();
                 if let Some(slice) =
@@ -84,6 +86,7 @@ pub fn related(store: &ObjectStore, kind: Kind, key: &NamespacedName) -> Option<
         }
         _ => {}
     }
+
     found.insert(object);
     Some(found)
 }

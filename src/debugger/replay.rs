@@ -115,7 +115,8 @@ impl Replay {
         if self.divergence.is_some() || self.replayer.restore(snapshot).is_err() {
             return false;
         }
-        (self.now, self.pending) = (snapshot.at, PendingEffects::default());
+        self.now = snapshot.at;
+        self.pending = PendingEffects::default();
         self.play_records(rest, |_, _| {});
         true
     }
@@ -125,14 +126,16 @@ impl Replay {
             if self.divergence.is_some() {
                 break;
             }
+
             let record = match record.get() {
                 Ok(record) => record,
                 Err(error) => {
-                    self.divergence =
-                        Some(Arc::new(Divergence::Invalid { input: self.replayer.inputs() + 1, error }));
+                    let input = self.replayer.inputs() + 1;
+                    self.divergence = Some(Arc::new(Divergence::Invalid { input, error }));
                     break;
                 }
             };
+
             self.divergence = self.replayer.apply(record.clone()).err().map(Arc::new);
             match record {
                 Record::Input { at, input, .. } => {
@@ -141,10 +144,12 @@ impl Replay {
                 }
                 // A snapshot has no effects, and a fork must not depend on whether a seek has restored it.
                 Record::Snapshot(snapshot) => {
-                    (self.now, self.pending) = (snapshot.at, PendingEffects::default())
+                    self.now = snapshot.at;
+                    self.pending = PendingEffects::default();
                 }
                 _ => {}
             }
+
             observe(record, &self.replayer);
         }
     }

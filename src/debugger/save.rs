@@ -38,15 +38,20 @@ impl<'a> SavedHistory<'a> {
     /// # Errors
     /// Returns an error if the debugger's job is canceled.
     pub fn write(self, log: InputLog) -> Result<(), Canceled> {
-        let (history, mut target) = (self.debugger.history(), self.start);
-        let (first, end) = (history.start(), history.position());
+        let history = self.debugger.history();
+        let mut target = self.start;
+        let first = history.start();
+        let end = history.position();
+
         let mut marks: Vec<&Mark> = self.debugger.marks().collect();
         marks.sort_by_key(|mark| mark.position);
         let mut marks = marks.into_iter().peekable();
+
         let log = SharedInputLog::new(log);
         // All handles are at the end of the log, since nothing is rewound.
         let handle = || log.at_end();
         let attach = |sandbox: &mut Sandbox| *sandbox.input_log_handle() = Some(handle());
+
         target.scheduler_mut().set_lean(true);
         for position in first..=end {
             history.job().report(position - first, end - first)?;
@@ -56,7 +61,11 @@ impl<'a> SavedHistory<'a> {
                     handle().mark(mark.at, mark.kind, &mark.text, target.scheduler());
                 }
             }
-            let Some(entry) = history.entry(position).filter(|_| position < end) else { break };
+
+            if position == end {
+                break;
+            }
+            let Some(entry) = history.entry(position) else { break };
             let prepare = |sandbox: &mut Sandbox| {
                 attach(sandbox);
                 sandbox.begin_capture(entry.external.responses.iter().cloned());
@@ -83,6 +92,7 @@ impl<'a> SavedHistory<'a> {
             }
             entry.op.execute(target.fork());
         }
+
         handle().lock().finish(target.scheduler(), SAVED);
         Ok(())
     }

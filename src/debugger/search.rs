@@ -56,13 +56,17 @@ pub enum SeekResult {
 /// Returns the position of a destination. Forward searches end at `scanned_to`. The cursor may move if there is one.
 pub(crate) fn find(cursor: &mut Cursor, marks: &Marks, scanned_to: usize, to: &SeekTo) -> Option<usize> {
     let history = &cursor.history;
-    let (start, current, end) = (history.start(), history.position(), history.end());
+    let start = history.start();
+    let current = history.position();
+    let end = history.end();
+
     let marked = |query: &SearchQuery| -> Vec<usize> {
         let matching = marks.on_branch(history).filter(|mark| mark_matches(query, &mark.text));
         matching.map(|mark| mark.position).collect()
     };
     // Cancellation ends a search like a match, and `go_to` does not move then.
     let is_canceled = |done: usize, total: usize| history.job().report(done, total).is_err();
+
     match to {
         SeekTo::Next(query) => {
             let total = scanned_to.saturating_sub(current);
@@ -85,10 +89,13 @@ pub(crate) fn find(cursor: &mut Cursor, marks: &Marks, scanned_to: usize, to: &S
 /// Returns the position that `spec` names, but none before the initial cluster is loaded.
 fn resolve(cursor: &mut Cursor, marks: &Marks, spec: &PositionSpec) -> Option<usize> {
     let history = &cursor.history;
-    let (start, end) = (history.start(), history.end());
+    let start = history.start();
+    let end = history.end();
+
     let first_group = history.entry(start).and_then(|entry| entry.op.input_group());
     let is_loading =
         first_group.is_some_and(|group| matches!(group.kind, InputGroupKind::Load | InputGroupKind::Restore));
+
     let position = match spec {
         PositionSpec::Start | PositionSpec::Cycle(0) => start,
         PositionSpec::End => end,
@@ -103,7 +110,10 @@ fn resolve(cursor: &mut Cursor, marks: &Marks, spec: &PositionSpec) -> Option<us
             };
             let at = history.find_back(end, starts_by)?;
             let group = history.entry(at)?.op.input_group()?;
-            (*number - group.number < group.inputs().count() as u64).then_some(at + 1)?
+            if *number - group.number >= group.inputs().count() as u64 {
+                return None;
+            }
+            at + 1
         }
         PositionSpec::Marker(name) => {
             let mut markers = marks.on_branch(history).filter(|mark| mark.kind == MarkKind::Marker);
@@ -111,6 +121,7 @@ fn resolve(cursor: &mut Cursor, marks: &Marks, spec: &PositionSpec) -> Option<us
         }
         PositionSpec::Cycle(number) => cursor.position_after_cycle(*number)?,
     };
+
     Some(position.max(start + usize::from(is_loading)))
 }
 

@@ -214,7 +214,8 @@ impl Machine for Target {
                     }
                 });
                 let summary = OperationSummary::new(self.scheduler(), self.now(), before, changed);
-                let (external, output) = (ExternalInput::default(), OperationResult::Moved(true));
+                let external = ExternalInput::default();
+                let output = OperationResult::Moved(true);
                 return Applied { external, summary, output };
             }
             (Self::Replay(replay), _) => *self = replay.fork(true, prepare).into(),

@@ -93,37 +93,55 @@ impl TimelineCache {
 
     /// Counts the new operations up to position `scanned_to` and returns the timeline.
     pub fn update(&mut self, history: &History<Target>, scanned_to: usize, marks: &Marks) -> Arc<Timeline> {
-        let (branch, start, begin) = (history.branch(), history.start(), history.machine().start());
+        let branch = history.branch();
+        let start = history.start();
+        let begin = history.machine().start();
+
         let mut has_changed = self.timeline.end.position != history.end() - start;
         if self.counted != Some((branch, start))
             || self.counter.timeline.n_scanned > scanned_to.saturating_sub(start)
         {
-            (self.counter, self.counted, has_changed) = (Counter::default(), Some((branch, start)), true);
-            if let Some(origin) = self.origin.as_ref().filter(|_| start == 0) {
+            self.counter = Counter::default();
+            self.counted = Some((branch, start));
+            has_changed = true;
+            if start == 0
+                && let Some(origin) = &self.origin
+            {
                 self.counter.add(Point { position: 0, elapsed: origin.at - begin }, origin);
             }
         }
+
         let scenario = history.machine().sandbox().and_then(|sandbox| sandbox.scenario());
         let steps = scenario.map(|scenario| scenario.plan().steps.as_slice()).unwrap_or_default();
         for position in start + self.counter.timeline.n_scanned..scanned_to {
             let Some(entry) = history.entry(position) else { break };
             let at = Point { position: position + 1 - start, elapsed: entry.summary.at - begin };
+
             if entry.op.is_restore() {
                 self.counter.totals = Some(totals(&entry.summary));
             }
-            if let Some(group) = entry.op.input_group().filter(|_| entry.summary.is_predicted) {
-                group.timed_inputs().for_each(|(time, input, _)| self.counter.observed.add(time, input));
+            if entry.summary.is_predicted
+                && let Some(group) = entry.op.input_group()
+            {
+                for (time, input, _) in group.timed_inputs() {
+                    self.counter.observed.add(time, input);
+                }
             }
+
             self.counter.add(at, &entry.summary);
-            if let (Operation::Edit(edit), true) = (&entry.op, entry.summary.is_edit) {
+            if entry.summary.is_edit
+                && let Operation::Edit(edit) = &entry.op
+            {
                 self.counter.add_edit(at, edit.to_string().into());
             }
             self.counter.add_due_steps(at, steps);
             has_changed = true;
         }
+
         let mut timeline_marks = Arc::clone(&self.timeline.marks);
         if self.marks_key != Some((branch, marks.version)) {
-            (self.marks_key, has_changed) = (Some((branch, marks.version)), true);
+            self.marks_key = Some((branch, marks.version));
+            has_changed = true;
             let marks = marks.on_branch(history).map(|mark| TimelineMark {
                 at: Point { position: mark.position - start, elapsed: mark.at - begin },
                 text: mark.text.clone(),
@@ -133,6 +151,7 @@ impl TimelineCache {
             marks.sort_by_key(|mark| mark.at.position);
             timeline_marks = Arc::new(marks);
         }
+
         if has_changed {
             let last = history.end().checked_sub(1).and_then(|last| history.entry(last));
             let elapsed = last.map_or(self.counter.timeline.begin, |entry| entry.summary.at - begin);
@@ -143,6 +162,7 @@ impl TimelineCache {
                 ..self.counter.timeline.clone()
             });
         }
+
         Arc::clone(&self.timeline)
     }
 }
@@ -195,10 +215,12 @@ impl Counter {
         if timeline.by_order.n_bins() == 0 {
             timeline.begin = at.elapsed;
         }
+
         let now = totals(summary);
         // One operation starts at most one cycle, so a higher first total belongs to discarded history.
         let before = self.totals.replace(now).unwrap_or(if summary.cycles > 1 { now } else { [0; 4] });
         let [attempts, failed, preempted, bound] = std::array::from_fn(|i| now[i].saturating_sub(before[i]));
+
         let mut waits = WaitHistogram::default();
         for change in &summary.stage_changes {
             self.lanes.add(at, change);
@@ -206,7 +228,9 @@ impl Counter {
                 waits.add(wait);
             }
         }
-        let (peak, last) = (summary.depths, summary.depths);
+
+        let peak = summary.depths;
+        let last = summary.depths;
         let observed = std::mem::take(&mut self.observed);
         let bin = Bin { attempts, observed, waits, peak, last, position: at.position, ..Bin::default() };
         let bin = if summary.is_predicted {
@@ -214,13 +238,16 @@ impl Counter {
         } else {
             Bin { failed, preempted, bound, ..bin }
         };
+
         if bin.n_queued() > timeline.total.n_queued() {
             timeline.peak_at = at;
         }
         let micros = timeline.micros(at.elapsed);
+
         // A pod with none ahead of it in activeQ does not wait. If it stays, the following bins have it.
         let is_passing = peak[0] == 1 && timeline.total.last[0] == 0;
         let waiting = if is_passing { [0, peak[1], peak[2]] } else { peak };
+
         timeline.by_time.add(micros, &Bin { peak: waiting, ..bin.clone() });
         timeline.by_order.add(at.position as u64, &bin);
         timeline.total.append(&bin);

@@ -93,12 +93,14 @@ impl WatchLog for RecordingLog<'_> {
         segments: RangeInclusive<usize>,
         name: Option<&str>,
     ) -> Result<Vec<(Time, Input)>, LogError> {
-        let (mut events, budget) = (Vec::new(), InputBudget::default());
+        let mut events = Vec::new();
+        let budget = InputBudget::default();
         for segment in segments {
             let indexed = self.indexed(segment)?;
             if name.is_some_and(|name| !indexed.may_mention(name)) {
                 continue;
             }
+
             let text = self.read(segment)?;
             budget.spend(text.n_event_bytes()).map_err(log_error)?;
             let decoded: Result<Vec<_>, _> = match name {
@@ -111,7 +113,8 @@ impl WatchLog for RecordingLog<'_> {
     }
 
     fn initial_state(&self, segment: usize) -> Result<Scheduler, LogError> {
-        let (indexed, objects) = (self.indexed(segment)?, self.read(segment)?.objects().map_err(log_error)?);
+        let indexed = self.indexed(segment)?;
+        let objects = self.read(segment)?.objects().map_err(log_error)?;
         indexed.header().scheduler_with(self.registry, &objects, indexed.start).map_err(log_error)
     }
 
@@ -136,12 +139,16 @@ impl<'a> HistoryLog<'a> {
             let Some(group) = group_at(history, position) else { break };
             let restored = group.split_at_snapshot().filter(|(snapshot, _)| !snapshot.is_continuous());
             let follows_gap = restored.is_some() && !segments.is_empty();
-            match segments.last_mut().filter(|(_, positions)| !follows_gap && positions.len() < MAX_GROUPS) {
-                Some((segment, positions)) => (segment.end, positions.end) = (group.at, position + 1),
-                None => {
+
+            match segments.last_mut() {
+                Some((segment, positions)) if !follows_gap && positions.len() < MAX_GROUPS => {
+                    segment.end = group.at;
+                    positions.end = position + 1;
+                }
+                _ => {
                     let first = position + usize::from(restored.is_some());
-                    segments
-                        .push((Segment { start: group.at, end: group.at, follows_gap }, first..position + 1));
+                    let segment = Segment { start: group.at, end: group.at, follows_gap };
+                    segments.push((segment, first..position + 1));
                 }
             }
         }

@@ -228,6 +228,7 @@ impl<'a> EvalContext<'a> {
         let count = |n: usize| number(n as u64);
         let counts = &self.shared.counts;
         let trace = self.trace();
+
         Some(match field {
             Field::Pod => {
                 let (namespace, name) = self.pod_name()?;
@@ -387,10 +388,12 @@ fn phase_rows<'a>(trace: &'a CycleTrace, phase: Phase, visit: &mut dyn FnMut(&Ro
     let host = trace.selection.as_ref().map(|selection| &*selection.host);
     let mut verdicts = |node: Option<&'a str>| {
         trace.verdicts(phase).iter().any(|verdict| {
-            let (plugin, status) = (Some(verdict.plugin), Some(&verdict.status));
+            let plugin = Some(verdict.plugin);
+            let status = Some(&verdict.status);
             visit(&Row { plugin, status, node, ..Row::default() })
         })
     };
+
     match phase {
         Phase::Pop | Phase::Assume | Phase::WaitOnPermit => false,
         Phase::PreFilter | Phase::PreScore => verdicts(None),
@@ -415,6 +418,7 @@ fn filter_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> boo
     static SUCCESS: Status = Status::SUCCESS;
     let Some(filter) = &trace.filter else { return false };
     let enabled = || filter.plugins.iter().filter(|plugin| !filter.skipped.contains(*plugin));
+
     for (verdict, node) in filter.verdicts.iter().zip(trace.nodes()) {
         let node = Some(&**node.name());
         let rejection = match verdict {
@@ -422,15 +426,18 @@ fn filter_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> boo
             NodeVerdict::Rejected(status) => Some(status),
             NodeVerdict::Excluded | NodeVerdict::NotEvaluated => continue,
         };
-        let passed =
+
+        // The plugins before the one that rejected the node have passed it.
+        let mut passed =
             enabled().take_while(|plugin| rejection.is_none_or(|status| status.plugin() != **plugin));
-        let mut rows = passed
-            .map(|plugin| (*plugin, &SUCCESS))
-            .chain(rejection.map(|rejection| (rejection.plugin(), rejection)));
-        if rows.any(|(plugin, status)| visit(&row_of(plugin, status, node))) {
+        if passed.any(|plugin| visit(&row_of(plugin, &SUCCESS, node))) {
+            return true;
+        }
+        if rejection.is_some_and(|status| visit(&row_of(status.plugin(), status, node))) {
             return true;
         }
     }
+
     filter.by_extenders.iter().any(|(node, status)| visit(&row_of(status.plugin(), status, Some(node))))
 }
 
@@ -452,10 +459,16 @@ fn victim_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> boo
 
 fn score_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> bool) -> bool {
     let Some(score) = &trace.score else { return false };
-    score.nodes.iter().enumerate().any(|(i, node)| {
-        score.scores.plugins.iter().any(|plugin| {
-            let (plugin, score) = (Some(plugin.plugin), plugin.normalized.get(i).copied());
-            visit(&Row { plugin, node: Some(node), score, scored: Some(i), ..Row::default() })
+    score.nodes.iter().enumerate().any(|(index, node)| {
+        score.scores.plugins.iter().any(|scores| {
+            let normalized = scores.normalized.get(index).copied();
+            visit(&Row {
+                plugin: Some(scores.plugin),
+                node: Some(node),
+                score: normalized,
+                scored: Some(index),
+                ..Row::default()
+            })
         })
     })
 }

@@ -68,6 +68,7 @@ fn hit_with_values(expr: &Expr, context: &EvalContext<'_>, row: Option<&Row<'_>>
             values.push((name, text(&value)));
         }
     });
+
     // Include the row's plugin, node and reason even if the condition does not reference them.
     for field in [Field::Plugin, Field::Node, Field::Reason] {
         let operand = Operand::Field(field);
@@ -79,42 +80,52 @@ fn hit_with_values(expr: &Expr, context: &EvalContext<'_>, row: Option<&Row<'_>>
             values.push((field.name().to_owned(), text(&value)));
         }
     }
+
     values.retain(|(_, value)| !value.is_empty());
     Hit { location: context.location(), values }
 }
 
 /// Formats a field from the latest context that provides it: one value, or one per node.
 pub(super) fn format_watch(operand: &Operand, contexts: &[EvalContext<'_>]) -> String {
-    const MAX_VALUES: usize = 6;
     for context in contexts.iter().rev() {
         if let Some(value) = value(operand, context, None) {
             return text(&value);
         }
-        let mut values: Vec<String> = Vec::new();
-        let mut n = 0;
-        context.rows(&mut |row| {
-            let Some(found) = value(operand, context, Some(row)) else { return false };
-            let node = context.field(Field::Node, Some(row)).map(|node| text(&node));
-            let found = match node {
-                Some(node) if *operand != Operand::Field(Field::Node) => {
-                    format!("{node} {}", text(&found))
-                }
-                _ => text(&found),
-            };
-            if !values.contains(&found) {
-                n += 1;
-                if values.len() < MAX_VALUES {
-                    values.push(found);
-                }
-            }
-            n > MAX_VALUES
-        });
-        if !values.is_empty() {
-            let more = if n > values.len() { ", …" } else { "" };
-            return values.join(", ") + more;
+        if let Some(values) = format_row_values(operand, context) {
+            return values;
         }
     }
     "-".to_owned()
+}
+
+/// Lists the distinct values of a field in the rows of a context. Returns `None` if no row has the field.
+fn format_row_values(operand: &Operand, context: &EvalContext<'_>) -> Option<String> {
+    const MAX_VALUES: usize = 6;
+
+    let mut values: Vec<String> = Vec::new();
+    let mut n_distinct = 0;
+    context.rows(&mut |row| {
+        let Some(found) = value(operand, context, Some(row)) else { return false };
+        let node = context.field(Field::Node, Some(row)).map(|node| text(&node));
+        let found = match node {
+            Some(node) if *operand != Operand::Field(Field::Node) => format!("{node} {}", text(&found)),
+            _ => text(&found),
+        };
+
+        if !values.contains(&found) {
+            n_distinct += 1;
+            if values.len() < MAX_VALUES {
+                values.push(found);
+            }
+        }
+        n_distinct > MAX_VALUES
+    });
+    if values.is_empty() {
+        return None;
+    }
+
+    let more = if n_distinct > values.len() { ", …" } else { "" };
+    Some(values.join(", ") + more)
 }
 
 fn value<'a>(operand: &'a Operand, context: &EvalContext<'a>, row: Option<&Row<'a>>) -> Option<Value<'a>> {
@@ -154,7 +165,10 @@ fn eval<'a>(expr: &'a Expr, context: &EvalContext<'a>, row: Option<&Row<'a>>) ->
             if left == decisive {
                 return decisive;
             }
-            eval(right, context, row).filter(|right| Some(*right) == decisive || left.is_some())
+
+            // Otherwise, an unknown left operand makes the result unknown unless the right one decides it.
+            let right = eval(right, context, row);
+            if right == decisive || left.is_some() { right } else { None }
         }
         Expr::Compare { left, op, right } => {
             compare(&value(left, context, row)?, *op, &value(right, context, row)?)
@@ -215,6 +229,7 @@ fn is_like(left: &Value<'_>, right: &Value<'_>) -> bool {
 /// Returns whether `text` matches a pattern, ignoring case. `*` matches any characters and `?` matches one; a
 /// pattern with neither matches any substring.
 fn matches(pattern: &str, text: &str) -> bool {
-    let (pattern, text) = (pattern.to_lowercase(), text.to_lowercase());
+    let pattern = pattern.to_lowercase();
+    let text = text.to_lowercase();
     if pattern.contains(['*', '?']) { wildcard::matches(&pattern, &text) } else { text.contains(&pattern) }
 }

@@ -235,9 +235,11 @@ impl Breakpoints {
         match command {
             DebugCommand::Break { condition, is_once, n_ignored } => {
                 self.last_number += 1;
-                let (number, text) = (self.last_number, condition.text().to_owned());
+                let number = self.last_number;
+                let text = condition.text().to_owned();
                 let unknown = unknown_plugin(&condition.plugins(), scheduler)
                     .or_else(|| unknown_pod(&condition.pods(), scheduler));
+
                 let breakpoint = Breakpoint {
                     number,
                     condition,
@@ -252,8 +254,10 @@ impl Breakpoints {
             }
             DebugCommand::Watch(expression) => {
                 self.last_number += 1;
-                let (number, text) = (self.last_number, expression.text().to_owned());
+                let number = self.last_number;
+                let text = expression.text().to_owned();
                 let unknown = unknown_plugin(&expression.plugins(), scheduler);
+
                 let watch = Watch { number, expression, value: String::new(), previous: None, changed_in: 0 };
                 self.watches.push(watch);
                 Ok(BreakpointChange::Added { number, is_watch: true, is_once: false, text, unknown })
@@ -263,10 +267,10 @@ impl Breakpoints {
             DebugCommand::Delete(number) => {
                 self.breakpoints.retain(|breakpoint| breakpoint.number != number);
                 self.watches.retain(|watch| watch.number != number);
-                let is_deleted = self.breakpoints.len() + self.watches.len() < n_before;
-                is_deleted
-                    .then_some(BreakpointChange::Deleted(number))
-                    .ok_or(BreakpointError::NoBreakpointOrWatch(number))
+                if self.breakpoints.len() + self.watches.len() == n_before {
+                    return Err(BreakpointError::NoBreakpointOrWatch(number));
+                }
+                Ok(BreakpointChange::Deleted(number))
             }
             DebugCommand::DeleteAll => {
                 self.breakpoints.clear();
@@ -312,16 +316,20 @@ impl Breakpoints {
             if breakpoint.n_hits <= breakpoint.n_ignored {
                 continue;
             }
+
             breakpoint.is_enabled = !breakpoint.is_once;
-            let (number, condition) = (Some(breakpoint.number), breakpoint.condition.text().to_owned());
+            let number = Some(breakpoint.number);
+            let condition = breakpoint.condition.text().to_owned();
             stop.get_or_insert(Stop { number, condition, hit: hit.clone() });
         }
+
         if let Some(condition) = &self.run_to
             && let Some(hit) = found.hit_of(condition)
         {
             let condition = condition.text().to_owned();
             stop = Some(Stop { number: None, condition, hit: hit.clone() });
         }
+
         if stop.is_some() {
             self.run_to = None;
         }
@@ -363,6 +371,7 @@ impl Breakpoints {
             previous: watch.previous.clone(),
             changed_in: watch.changed_in,
         });
+
         Arc::new(DebugView {
             breakpoints: breakpoints.collect(),
             watches: watches.collect(),

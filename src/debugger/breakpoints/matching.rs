@@ -89,27 +89,31 @@ pub fn find_matches(
 ) -> Vec<Match> {
     let shared = SharedContext::new(scheduler);
     let trace = scheduler.newest_trace();
+
     let mut found = Vec::new();
     let phases: Vec<Phase> = trace.into_iter().flat_map(phases_done).collect();
     let mut last_phase = None;
-    for (i, phase) in phases.iter().enumerate() {
+    for (index, phase) in phases.iter().enumerate() {
         let Some(trace) = trace.filter(|trace| before.is_new(trace, *phase)) else { continue };
+
         let context = EvalContext::phase(trace, *phase, shared);
         let earlier =
-            phases.iter().take(i).next_back().map(|phase| EvalContext::phase(trace, *phase, shared));
+            phases.iter().take(index).next_back().map(|phase| EvalContext::phase(trace, *phase, shared));
         let was_true =
             |condition: &Condition| earlier.as_ref().is_some_and(|context| condition.is_true(context));
-        let hits = conditions
+        let hits: Vec<_> = conditions
             .iter()
             .filter_map(|condition| Some(((*condition).clone(), condition.hit(&context)?)))
-            .filter(|(condition, _)| !was_true(condition));
-        let hits: Vec<_> = hits.collect();
-        let is_last = i + 1 == phases.len();
+            .filter(|(condition, _)| !was_true(condition))
+            .collect();
+
+        let is_last = index + 1 == phases.len();
         if !hits.is_empty() {
             found.push(Match { phase: Some((trace.number, trace.pod_key(), *phase)), is_last, hits });
             last_phase = is_last.then_some(found.len() - 1);
         }
     }
+
     let after = after_phases(conditions, before, scheduler, events);
     match last_phase.and_then(|at| found.get_mut(at)) {
         // The results of the last phase belong to the same location.
@@ -123,6 +127,7 @@ pub fn find_matches(
         None if !after.is_empty() => found.push(Match { phase: None, is_last: true, hits: after }),
         None => {}
     }
+
     found
 }
 
@@ -136,12 +141,15 @@ fn after_phases(
     let shared = SharedContext::new(scheduler);
     let trace = scheduler.newest_trace();
     let history = scheduler.history();
+
     let n_new = scheduler.n_outcomes().saturating_sub(before.n_outcomes);
     let skipped = history.len().saturating_sub(usize::try_from(n_new).unwrap_or(usize::MAX));
+
     let ends = history.iter().skip(skipped).map(|record| EvalContext::outcome(record, trace, shared));
     let moves = scheduler.moves_after(before.n_moves).map(|record| EvalContext::queue_move(record, shared));
     let changes = events.iter().map(|event| EvalContext::change(event, shared));
     let contexts: Vec<EvalContext<'_>> = changes.chain(moves).chain(ends).collect();
+
     let first_hit = |condition: &Condition| contexts.iter().find_map(|context| condition.hit(context));
     conditions
         .iter()

@@ -108,6 +108,7 @@ impl<'a> Parser<'a> {
         if text.len() > LENGTH_MAX {
             return Err(parser.error(0..0, "the condition is longer than 4096 bytes"));
         }
+
         let mut rest = text.char_indices().peekable();
         while let Some((start, c)) = rest.next() {
             let mut eat = |expected: char| rest.next_if(|(_, c)| *c == expected).is_some();
@@ -162,6 +163,7 @@ impl<'a> Parser<'a> {
                     return Err(parser.error(start..start + other.len_utf8(), message));
                 }
             };
+
             let end = rest.peek().map_or(text.len(), |(at, _)| *at);
             parser.tokens.push(Token { kind, at: start..end });
         }
@@ -257,6 +259,7 @@ impl<'a> Parser<'a> {
             TokenKind::Quoted(text) if side == Side::Right => return Ok(Operand::Text(text)),
             _ => return Err(self.error(token.at, format!("expected {expected}"))),
         };
+
         if self.peek().is_some_and(|next| next.kind == TokenKind::Open)
             && let Some(function) = Function::named(&word)
         {
@@ -269,15 +272,17 @@ impl<'a> Parser<'a> {
         if side == Side::Right {
             return Ok(literal(word));
         }
+
         if Function::named(&word).is_some() {
             let at = token.at.end..token.at.end;
             return Err(self.error(at, format!("write {word}(PLUGIN), or label(KEY)")));
         }
+
         let fields: Vec<&str> = Field::ALL.iter().map(|field| field.name()).collect();
-        let hint = nearest(&word, &fields).map_or_else(
-            || format!("fields are {}", fields.join(", ")),
-            |near| format!("did you mean {near}?"),
-        );
+        let hint = match nearest(&word, &fields) {
+            Some(near) => format!("did you mean {near}?"),
+            None => format!("fields are {}", fields.join(", ")),
+        };
         Err(self.error(token.at, format!("unknown field {word:?}; {hint}")))
     }
 
@@ -310,6 +315,7 @@ impl<'a> Parser<'a> {
             Operand::Score(..) => Kind::Number,
             _ => Kind::Text,
         };
+
         let is_pattern = matches!(op, Op::Like | Op::NotLike);
         let is_order = !is_pattern && !matches!(op, Op::Relation(Relation::Equal | Relation::NotEqual));
         let is_amount = matches!(kind, Kind::Number | Kind::Duration);
@@ -317,16 +323,19 @@ impl<'a> Parser<'a> {
             let expected = if is_order { "== or ~" } else { "==, < or >" };
             return Err(self.error(op_at.clone(), format!("{left} must be compared with {expected}")));
         }
+
         // A comparison of two fields, as in `chosen != last`.
         if right.is_variable() {
             return Ok(right);
         }
+
         let invalid = |message: String| Err(self.error(at.clone(), message));
         let one_of =
             |names: &[&str], text: &str| match names.iter().find(|name| name.eq_ignore_ascii_case(text)) {
                 Some(name) => Ok(Operand::Text((*name).to_owned())),
                 None => invalid(format!("{text:?} is not one of {}", names.join(", "))),
             };
+
         match (kind, right) {
             (Kind::Number, number @ Operand::Number(_)) => Ok(number),
             (Kind::Number, _) => invalid(format!("{left} is a number")),

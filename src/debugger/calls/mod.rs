@@ -37,13 +37,16 @@ pub enum CallsError {
 pub fn call_log(debugger: &Debugger) -> Result<CallLog, CallsError> {
     let trace = debugger.target().scheduler().view().cycle.ok_or(CallsError::NoCycle)?;
     let history = debugger.history();
-    let (branch, end) = (history.branch(), history.position());
+    let branch = history.branch();
+    let end = history.position();
     let before = history.find_back(end, |entry| entry.summary.cycles < trace.number);
     let start = before.map_or(history.start(), |position| position + 1);
     let (from, mut copy) = history.copy_before(branch, start).ok_or(CallsError::NotInHistory)?;
+
     let recorder = CallRecorder::new(trace);
     copy.scheduler_mut().disable_metrics();
     copy.set_lean(true);
+
     for position in from..=end {
         if position == start {
             copy.set_lean(false);
@@ -54,12 +57,16 @@ pub fn call_log(debugger: &Debugger) -> Result<CallLog, CallsError> {
             history.reexecute(&mut copy, branch, position).ok_or(CallsError::NotInHistory)?;
         }
     }
+
     let n_phases = debugger.position().phases_inside;
-    let entry = history.next_entry().filter(|_| n_phases > 0);
-    if let Some(mut sandbox) = entry.and_then(|entry| stepping_copy(&copy, entry)) {
+    if n_phases > 0
+        && let Some(entry) = history.next_entry()
+        && let Some(mut sandbox) = stepping_copy(&copy, entry)
+    {
         for _ in 0..n_phases {
             sandbox.step_phase();
         }
     }
+
     recorder.finish().ok_or(CallsError::NotInHistory)
 }

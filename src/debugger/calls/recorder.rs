@@ -68,10 +68,13 @@ impl CallRecorder {
     /// Returns the log, or `None` if the cycle did not begin while it was observed.
     pub fn finish(&self) -> Option<CallLog> {
         let Progress { has_begun, mut phases, trial_on_node, .. } = mem::take(&mut *self.progress());
-        if let Some(mut trial) = trial_on_node.filter(|_| !self.has_reached_node(&phases)) {
+        if let Some(mut trial) = trial_on_node
+            && !self.has_reached_node(&phases)
+        {
             trial.append(&mut phases.split_off(&Phase::WaitOnPermit));
             phases = trial;
         }
+
         // A phase that waits for an external call has been rolled back.
         phases.retain(|phase, _| *phase <= self.trace.phase || *phase >= Phase::Select);
         if let Some(PhaseCalls { calls, listed_nodes, .. }) = phases.get_mut(&Phase::Score) {
@@ -79,6 +82,7 @@ impl CallRecorder {
             let rank = |name: &Str| listed_nodes.iter().position(|listed| listed == name);
             calls.sort_by_key(|call| call.node_name().and_then(rank).unwrap_or(usize::MAX));
         }
+
         has_begun.then(|| CallLog { trace: Arc::clone(&self.trace), phases })
     }
 
@@ -101,13 +105,17 @@ impl CallRecorder {
         let PhaseCalls { calls, listed_nodes, omitted_nodes, counts } =
             progress.phases.entry(phase).or_default();
         counts.add(&call);
+
         let is_blocked = |call: &PluginCall| call.result == CallResult::Blocked;
         let mut still_blocked = calls.iter().rev().take_while(|earlier| is_blocked(earlier));
         // A blocked plugin is polled after every event that it may depend on.
         if is_blocked(&call) && still_blocked.any(|earlier| earlier.plugin == call.plugin) {
             return;
         }
-        if let Some(name) = call.node_name().filter(|name| !listed_nodes.contains(*name)) {
+
+        if let Some(name) = call.node_name()
+            && !listed_nodes.contains(name)
+        {
             let is_full = listed_nodes.len() >= MAX_NODES || calls.len() >= MAX_CALLS;
             if is_full && self.chosen_node() != Some(name) {
                 omitted_nodes.insert(name.clone());
@@ -115,6 +123,7 @@ impl CallRecorder {
             }
             listed_nodes.push(name.clone());
         }
+
         calls.push(call);
     }
 
@@ -139,7 +148,11 @@ impl CallRecorder {
 impl Progress {
     fn pass_of(&mut self, call: &Call<'_>, scope: StateScope) -> Option<FilterPass> {
         let previous = self.node_in_passes.take();
-        let node = call.node.filter(|_| call.method == Method::Filter)?.name();
+        if call.method != Method::Filter {
+            return None;
+        }
+        let node = call.node?.name();
+
         let pass = match scope.has_nominated_pods {
             true => FilterPass::WithNominatedPods,
             false if previous.as_ref() == Some(node) => FilterPass::WithoutNominatedPods,
@@ -188,6 +201,7 @@ impl CallObserver for CallRecorder {
     fn end_call(&self, call: Call<'_>, state: &CycleState, scope: StateScope) {
         let mut progress = self.progress();
         let Accesses { read, written } = progress.stack.pop().unwrap_or_default();
+
         let call = PluginCall {
             method: call.method,
             plugin: call.plugin,
@@ -205,6 +219,7 @@ impl CallObserver for CallRecorder {
             state: state.entries_only(),
             scope,
         };
+
         if !call.is_on_copy() {
             progress.state = call.state.clone();
         }
@@ -221,7 +236,8 @@ impl CycleObserver for CallRecorder {
 
     fn begin_phase(&self, phase: Phase) {
         let mut progress = self.progress();
-        (progress.phase, progress.node_in_passes) = (Some(phase), None);
+        progress.phase = Some(phase);
+        progress.node_in_passes = None;
         if phase < Phase::Select {
             let discarded = progress.phases.split_off(&phase);
             if phase == Phase::PreFilter && self.has_reached_node(&discarded) {
@@ -233,7 +249,9 @@ impl CycleObserver for CallRecorder {
     fn request(&self, request: &HandleRequest) {
         match request {
             HandleRequest::Write { pod, plugin, write } if pod == self.trace.uid() => {
-                let (verb, kind, key) = (write.verb.as_str(), write.object.kind(), write.object.key());
+                let verb = write.verb.as_str();
+                let kind = write.object.kind();
+                let key = write.object.key();
                 self.add_request(Some(*plugin), ApiRequest { verb, kind, key, part: None });
             }
             HandleRequest::Preempt { preemptor, candidate, .. } if preemptor.uid() == self.trace.uid() => {
@@ -250,6 +268,7 @@ impl CycleObserver for CallRecorder {
                 self.add_request(None, ApiRequest { verb, kind: Kind::Pod, key: pod.clone(), part });
             }
         };
+
         match effect {
             EffectKind::Bind { pod, uid, node } => {
                 add("create", pod, uid, Some(WrittenPart::Binding(node.clone())))
@@ -257,12 +276,8 @@ impl CycleObserver for CallRecorder {
             EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, .. } => {
                 let condition =
                     condition.as_ref().map(|it| WrittenPart::Condition(Str::from(it.type_.as_str())));
-                add(
-                    "patch",
-                    pod,
-                    uid,
-                    nominated_node_name.clone().map(WrittenPart::Nomination).or(condition),
-                );
+                let nomination = nominated_node_name.clone().map(WrittenPart::Nomination);
+                add("patch", pod, uid, nomination.or(condition));
             }
             EffectKind::DeletePod { pod, uid } => add("delete", pod, uid, None),
             _ => {}

@@ -104,6 +104,7 @@ impl RecordedSession {
             Err(error @ ReadError::Io(_)) => return Err(error),
             Err(error) => Ending::Corrupt(error.to_string()),
         };
+
         let rewind_targets = records.iter().filter_map(|record| match record {
             LazyRecord::Decoded(Record::Rewind { input }) => Some(*input),
             _ => None,
@@ -117,6 +118,7 @@ impl RecordedSession {
             grouper.push(record);
         }
         grouper.close();
+
         let InputGrouper { branches, marks, number: n_inputs, .. } = grouper;
         let ending = match (ending, session_end) {
             (Ending::Complete(_), Some(reason)) => Ending::Complete(reason),
@@ -148,6 +150,7 @@ impl RecordedSession {
             });
             history.add_recorded_branch(parent, entries);
         }
+
         let last = BranchId(self.branches.len().saturating_sub(1));
         let first = history.entry_of(last, 0).and_then(|entry| entry.op.input_group());
         let is_loading =
@@ -185,7 +188,8 @@ impl InputGrouper {
 
     fn close(&mut self) {
         self.must_split = false;
-        let (Some(group), Some(branch)) = (self.open.take(), self.branches.last_mut()) else { return };
+        let Some(group) = self.open.take() else { return };
+        let Some(branch) = self.branches.last_mut() else { return };
         branch.groups.push(Arc::new(group));
     }
 
@@ -212,11 +216,14 @@ impl InputGrouper {
         match &record {
             LazyRecord::Encoded(input) => {
                 self.number += 1;
-                let open = self.open.as_mut().filter(|_| !self.must_split && self.pending_rewind.is_none());
-                match open.filter(|open| open.continues_with_kind(input.at, input.kind)) {
-                    Some(open) => open.at = input.at,
-                    None => self.begin(input.at, input.kind),
+                let may_continue = !self.must_split && self.pending_rewind.is_none();
+                match &mut self.open {
+                    Some(open) if may_continue && open.continues_with_kind(input.at, input.kind) => {
+                        open.at = input.at
+                    }
+                    _ => self.begin(input.at, input.kind),
                 }
+
                 if self.rewind_targets.contains(&self.number) {
                     let position = self.position();
                     self.positions.insert(self.number, position);
@@ -247,7 +254,10 @@ impl InputGrouper {
             // `read_lazily` decodes no input.
             LazyRecord::Decoded(Record::End { .. } | Record::Input { .. }) => return,
         }
-        if let (Some(open), None) = (&mut self.open, self.pending_rewind) {
+
+        if let Some(open) = &mut self.open
+            && self.pending_rewind.is_none()
+        {
             open.records.push(record);
         }
         if let Some((at, text)) = gap {

@@ -155,11 +155,16 @@ impl Scanner {
         let (parent, begin) = recorded_branch.parent.unwrap_or((0, 0));
         // There is no state to start from if the parent branch diverged before the fork.
         let Some(mut target) = self.copies.get(&(parent, begin)).cloned() else { return Ok(()) };
+
         let branch = BranchId(index);
-        let (mut cost, mut copy_cost) = (Duration::ZERO, Duration::ZERO);
-        let (mut summaries, mut from, mut last_report) = (Vec::new(), begin, Instant::now());
-        for (i, group) in recorded_branch.groups.iter().enumerate() {
-            let position = begin + i + 1;
+        let mut cost = Duration::ZERO;
+        let mut copy_cost = Duration::ZERO;
+        let mut summaries = Vec::new();
+        let mut from = begin;
+        let mut last_report = Instant::now();
+
+        for (offset, group) in recorded_branch.groups.iter().enumerate() {
+            let position = begin + offset + 1;
             let started = Instant::now();
             // Lean mode suffices: a seek re-executes the last operations with full traces.
             target.set_lean(true);
@@ -168,9 +173,11 @@ impl Scanner {
             target.scheduler_mut().take_internal_errors();
             cost += started.elapsed();
             summaries.push(applied.summary);
+
             if self.fork_points.contains(&(index, position)) {
                 self.copies.insert((index, position), target.clone());
             }
+
             let has_diverged = target.divergence().is_some();
             // The first checkpoint, with the cluster loaded, makes seeking to the start fast.
             let is_due = is_checkpoint_due(cost, copy_cost);
@@ -180,6 +187,7 @@ impl Scanner {
                 self.send(ScanResult::Summaries { branch, from, summaries })?;
                 from = position;
             }
+
             if is_due {
                 let started = Instant::now();
                 let copy = Box::new(target.clone());
@@ -187,10 +195,12 @@ impl Scanner {
                 let cost = std::mem::take(&mut cost);
                 self.send(ScanResult::Checkpoint { branch, position, target: copy, cost })?;
             }
+
             if has_diverged {
                 return self.send(ScanResult::Diverged { branch, position });
             }
         }
+
         self.send(ScanResult::Summaries { branch, from, summaries })
     }
 

@@ -52,6 +52,7 @@ impl LaneBuilder {
         if !self.lanes.contains_key(&change.pod) && !self.make_room() {
             return;
         }
+
         let lane = Arc::make_mut(self.lanes.entry(change.pod.clone()).or_default());
         match (lane.is_finished(), change.stage.is_final()) {
             (false, true) => self.finished.push_back(change.pod.clone()),
@@ -59,6 +60,7 @@ impl LaneBuilder {
             (true, false) => self.finished.retain(|pod| *pod != change.pod),
             _ => {}
         }
+
         lane.owner = change.owner.clone().or(lane.owner.take());
         if lane.steps.len() == STEPS_MAX {
             let dropped = lane.steps.pop_front().map(|(at, _)| at);

@@ -107,13 +107,16 @@ impl Bin {
         self.predicted.bound += next.predicted.bound;
         self.observed.bound += next.observed.bound;
         self.observed.evicted += next.observed.evicted;
+
         for (millis, n) in &next.waits.0 {
             *self.waits.0.entry(*millis).or_default() += n;
         }
+
         if next.n_queued() >= self.n_queued() {
             self.peak = next.peak;
         }
-        (self.last, self.position) = (next.last, next.position);
+        self.last = next.last;
+        self.position = next.position;
     }
 
     fn merge(bins: &[Self]) -> Self {
