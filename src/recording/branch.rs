@@ -127,31 +127,44 @@ impl<R: BufRead> BranchReader<R> {
     pub fn next_record(&mut self) -> Result<Option<Record>, ReadError> {
         // A snapshot that no input leads to belongs to the branch of the input after it.
         let mut snapshot = None;
-        while let Some(record) =
-            self.next_input.take().map_or_else(|| self.reader.next_record(), |it| Ok(Some(it)))?
-        {
+        while let Some(record) = self.take_or_read()? {
             match &record {
                 Record::Input { .. } => {
-                    self.is_on_branch =
-                        self.branch.iter().any(|range| range.contains(&(self.inputs_read + 1)));
-                    if let Some(snapshot) = snapshot.take().filter(|_| self.is_on_branch) {
+                    let number = self.inputs_read + 1;
+                    self.is_on_branch = self.branch.iter().any(|range| range.contains(&number));
+                    if let Some(snapshot) = snapshot.take()
+                        && self.is_on_branch
+                    {
                         self.next_input = Some(record);
                         return Ok(Some(snapshot));
                     }
                     self.inputs_read += 1;
                 }
                 Record::Snapshot(it) if !it.is_continuous() => {
-                    (snapshot, self.is_on_branch) = (Some(record), false);
+                    snapshot = Some(record);
+                    self.is_on_branch = false;
                     continue;
                 }
-                Record::Rewind { .. } => (snapshot, self.is_on_branch) = (None, false),
+                Record::Rewind { .. } => {
+                    snapshot = None;
+                    self.is_on_branch = false;
+                }
                 Record::Snapshot(_) | Record::Digest { .. } => {}
                 Record::Marker { .. } | Record::Note { .. } | Record::End { .. } => continue,
             }
+
             if self.is_on_branch {
                 return Ok(Some(record));
             }
         }
         Ok(snapshot)
+    }
+
+    /// Returns the input that was set aside for its snapshot, or else reads a record.
+    fn take_or_read(&mut self) -> Result<Option<Record>, ReadError> {
+        match self.next_input.take() {
+            Some(input) => Ok(Some(input)),
+            None => self.reader.next_record(),
+        }
     }
 }

@@ -74,6 +74,8 @@ impl Chain {
             return Mismatch::Flipped(at);
         }
         let Some((text, seal)) = split(line) else { return Mismatch::Flipped(line.len()) };
+
+        // The flipped bit may be in the checksum itself, or else in the text.
         let next = self.extend(text);
         let expected = next.seal_bytes();
         let differences: Vec<(usize, u32)> = seal
@@ -86,9 +88,11 @@ impl Chain {
         if let [(at, 1)] = differences.as_slice() {
             return Mismatch::Flipped(text.len() + at);
         }
+
         if let Some(checksum) = parse_checksum(seal) {
             return flipped_byte(text, next.0 ^ checksum).map_or(Mismatch::Unknown, Mismatch::Flipped);
         }
+
         // The line does not end with a checksum suffix: a flipped bit turned a character into a line feed.
         let could_be_line_feed = !seal.ends_with(CHECKSUM_SUFFIX);
         if could_be_line_feed { Mismatch::Flipped(line.len()) } else { Mismatch::Unknown }
@@ -126,8 +130,10 @@ fn split(line: &[u8]) -> Option<(&[u8], &[u8])> {
 fn parse_checksum(seal: &[u8]) -> Option<u32> {
     let digits = seal.strip_prefix(CHECKSUM_PREFIX)?.strip_suffix(CHECKSUM_SUFFIX)?;
     let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
-    let text = std::str::from_utf8(digits).ok().filter(|_| digits.iter().all(is_digit))?;
-    u32::from_str_radix(text, 16).ok()
+    if !digits.iter().all(is_digit) {
+        return None;
+    }
+    u32::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()
 }
 
 /// Returns the offset of the byte in `text` where a single flipped bit changes the checksum by `difference`.

@@ -15,8 +15,10 @@ pub fn decisions_checksum(effects: &[Effect]) -> Option<u32> {
         if matches!(effect.kind, EffectKind::Event(_)) {
             continue;
         }
+
         is_empty = false;
         hasher.update(&effect.id.0.to_le_bytes());
+
         let mut text = |parts: &[&str]| {
             for part in parts {
                 hasher.update(&(part.len() as u64).to_le_bytes());
@@ -53,6 +55,7 @@ pub fn decisions_checksum(effects: &[Effect]) -> Option<u32> {
             EffectKind::Event(_) => {}
         }
     }
+
     (!is_empty).then(|| hasher.finalize())
 }
 
@@ -76,16 +79,17 @@ fn describe(effect: &Effect) -> Option<String> {
             format!("{pod} is patched:{}{}", condition.unwrap_or_default(), nominated.unwrap_or_default())
         }
         EffectKind::PatchPodGroupStatus { pod_group, condition, .. } => {
-            let (type_, status, reason) = (&condition.type_, &condition.status, &condition.reason);
-            format!("pod group {pod_group} is patched: {type_}={status} ({reason})")
+            format!(
+                "pod group {pod_group} is patched: {}={} ({})",
+                condition.type_, condition.status, condition.reason
+            )
         }
         EffectKind::DeletePod { pod, .. } => format!("{pod} is deleted"),
         EffectKind::CallExtender(call) => {
             format!("extender {} is called for {}", call.extender, call.verb.as_str())
         }
         EffectKind::Write(write) => {
-            let (verb, kind) = (write.verb.as_str(), write.object.kind());
-            format!("{verb} of {kind} {}", write.object.key())
+            format!("{} of {} {}", write.verb.as_str(), write.object.kind(), write.object.key())
         }
         EffectKind::Event(_) => return None,
     })

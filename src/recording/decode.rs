@@ -133,6 +133,7 @@ pub(super) fn line(line: &[u8]) -> Result<Line, DecodeError> {
     if let Some((at, name)) = input_prefix(line) {
         return Ok(Line::Input(at, group_kind(name)));
     }
+
     let fields: Fields<'_> = serde_json::from_slice(line)?;
     if let Some(name) = &fields.input {
         return Ok(Line::Input(fields.time()?, group_kind(name.as_bytes())));
@@ -140,6 +141,7 @@ pub(super) fn line(line: &[u8]) -> Result<Line, DecodeError> {
     if let Some(gap) = &fields.gap {
         return Ok(Line::Gap(gap.lost.map_or(Gap::Unknown, Gap::Lost)));
     }
+
     let Some(n_lines) = fields.snapshot else { return other_record(&fields).map(Line::Other) };
     Ok(Line::Snapshot(RecordedSnapshot {
         at: fields.time()?,
@@ -239,6 +241,7 @@ fn other_record(fields: &Fields<'_>) -> Result<Record, DecodeError> {
     if let Some(input) = fields.rewind {
         return Ok(Record::Rewind { input });
     }
+
     match &fields.end {
         Some(reason) => Ok(Record::End { inputs: inputs()?, reason: reason.clone() }),
         None => Err(DecodeError::UnknownLineType),
@@ -356,42 +359,45 @@ impl Fields<'_> {
                 Input::Written { id, result }
             }
             "timeout" => Input::Timeout,
-            "scheduleOne" => Input::Command(Command::ScheduleOne),
-            "nextPhase" => Input::Command(Command::NextPhase),
-            "pop" => Input::Command(Command::Pop(Str::from(required(self.uid, "uid")?))),
-            "goOn" => Input::Command(Command::ResumeTask(self.background_task()?)),
-            "activate" => Input::Command(Command::Activate(self.pods()?)),
-            "setWeight" => Input::Command(Command::SetWeight {
-                plugin: required(self.plugin, "plugin")?,
-                weight: required(self.weight, "weight")?,
-            }),
-            "configure" => Input::Command(Command::Configure {
-                configuration: required(self.configuration, "configuration")?,
-            }),
-            "selectNode" => Input::Command(Command::SelectNode {
-                uid: Str::from(required(self.uid, "uid")?),
-                node: Str::from(required(self.node, "node")?),
-            }),
-            "abort" => Input::Command(Command::Abort { message: required(self.message, "message")? }),
-            "hold" => Input::Command(Command::Hold {
-                uid: Str::from(required(self.uid, "uid")?),
-                message: required(self.message, "message")?,
-            }),
-            "release" => Input::Command(Command::Release(Str::from(required(self.uid, "uid")?))),
-            "observe" => Input::Command(Command::Observe),
-            "operate" | "restart" => Input::Command(Command::Operate),
-            "allow" => Input::Command(Command::AllowWaitingPod {
-                uid: Str::from(required(self.uid, "uid")?),
-                plugin: required(self.plugin, "plugin")?,
-            }),
-            "reject" => Input::Command(Command::RejectWaitingPod {
-                uid: Str::from(required(self.uid, "uid")?),
-                plugin: required(self.plugin, "plugin")?,
-                message: required(self.message, "message")?,
-            }),
-            other => return Err(invalid(other, "a supported input")),
+            _ => Input::Command(self.into_command()?),
         };
         Ok(input)
+    }
+
+    fn into_command(self) -> Result<Command, DecodeError> {
+        let uid = |uid: Option<String>| required(uid, "uid").map(Str::from);
+        let command = match self.input.as_deref().unwrap_or_default() {
+            "scheduleOne" => Command::ScheduleOne,
+            "nextPhase" => Command::NextPhase,
+            "pop" => Command::Pop(uid(self.uid)?),
+            "goOn" => Command::ResumeTask(self.background_task()?),
+            "activate" => Command::Activate(self.pods()?),
+            "setWeight" => Command::SetWeight {
+                plugin: required(self.plugin, "plugin")?,
+                weight: required(self.weight, "weight")?,
+            },
+            "configure" => {
+                Command::Configure { configuration: required(self.configuration, "configuration")? }
+            }
+            "selectNode" => {
+                Command::SelectNode { uid: uid(self.uid)?, node: Str::from(required(self.node, "node")?) }
+            }
+            "abort" => Command::Abort { message: required(self.message, "message")? },
+            "hold" => Command::Hold { uid: uid(self.uid)?, message: required(self.message, "message")? },
+            "release" => Command::Release(uid(self.uid)?),
+            "observe" => Command::Observe,
+            "operate" | "restart" => Command::Operate,
+            "allow" => {
+                Command::AllowWaitingPod { uid: uid(self.uid)?, plugin: required(self.plugin, "plugin")? }
+            }
+            "reject" => Command::RejectWaitingPod {
+                uid: uid(self.uid)?,
+                plugin: required(self.plugin, "plugin")?,
+                message: required(self.message, "message")?,
+            },
+            other => return Err(invalid(other, "a supported input")),
+        };
+        Ok(command)
     }
 
     fn background_task(self) -> Result<BackgroundTask, DecodeError> {

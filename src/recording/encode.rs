@@ -67,13 +67,14 @@ impl Line {
         self.bytes.extend_from_slice(kind.api_version().as_bytes());
         self.bytes.extend_from_slice(b"\",\"kind\":\"");
         self.bytes.extend_from_slice(kind.as_str().as_bytes());
-        let at = self.bytes.len();
+
+        let fields_start = self.bytes.len();
         self.value(&ObjectFields(&object));
         // Replace the opening brace of the object's own fields with the closing quote of the kind.
-        if self.bytes.get(at..).is_some_and(|fields| fields.starts_with(b"{\"")) {
-            self.bytes.splice(at..=at, *b"\",");
+        if self.bytes.get(fields_start..).is_some_and(|fields| fields.starts_with(b"{\"")) {
+            self.bytes.splice(fields_start..=fields_start, *b"\",");
         } else {
-            self.bytes.truncate(at);
+            self.bytes.truncate(fields_start);
             self.bytes.extend_from_slice(b"\"}");
         }
         self
@@ -139,6 +140,7 @@ impl Line {
             }
             Input::Command(command) => self.command(command, masking),
         }
+
         if let Some(decided) = decided {
             self.field("decided", &format!("{decided:08x}"));
         }

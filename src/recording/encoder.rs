@@ -102,6 +102,7 @@ impl<W: Write> Encoder<W> {
         if !matches!(input, Input::Added(_) | Input::Timeout) || !effects.is_empty() {
             self.end_loading()?;
         }
+
         let Some(verifier) = &mut self.verifier else { return Ok(self.writer.input(at, input, decided)?) };
         if let Some(held) = &mut self.held
             && (!held.is_empty() || matches!(input, Input::Added(Object::ResourceSlice(_))))
@@ -109,12 +110,14 @@ impl<W: Write> Encoder<W> {
             held.push(Held::Input(at, Box::new(input.clone())));
             return Ok(verifier.announce(input)?);
         }
+
         if let Some(gap) = verifier.revise_devices(at, input)? {
             self.writer.snapshot(at, verifier.scheduler(), Some(gap))?;
             if let Some(log) = &mut self.rewind_log {
                 log.push_state(verifier.replayer.clone());
             }
         }
+
         let (redacted, decided) = verifier.input(at, input, effects)?;
         self.writer.input(at, &redacted, decided)?;
         if let Some(log) = &mut self.rewind_log {
@@ -196,7 +199,9 @@ impl<W: Write> Encoder<W> {
     /// Writes a rewind to the state after input number `input`. Requires [`Self::with_rewinds`].
     pub(crate) fn rewind(&mut self, input: u64) -> io::Result<()> {
         self.end_loading()?;
-        if let (Some(verifier), Some(log)) = (&mut self.verifier, &mut self.rewind_log) {
+        if let Some(verifier) = &mut self.verifier
+            && let Some(log) = &mut self.rewind_log
+        {
             verifier.rewind(log.rewind(input));
         }
         self.writer.rewind(input)

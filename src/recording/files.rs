@@ -162,13 +162,17 @@ impl BaseDirectory {
             );
             io::Error::new(io::ErrorKind::PermissionDenied, message)
         };
+
         if !name.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) {
             return Err(denied());
         }
+
+        // A symbolic link may still lead out of the directory.
         let path = base.join(name).canonicalize()?;
         if !path.starts_with(&base) {
             return Err(denied());
         }
+
         require_regular_file(&path)?;
         Ok(path)
     }

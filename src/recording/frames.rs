@@ -63,7 +63,9 @@ impl<R: BufRead> Read for Checked<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let available = self.inner.fill_buf()?;
         let n = available.len().min(buffer.len());
-        if let (Some(to), Some(from)) = (buffer.get_mut(..n), available.get(..n)) {
+        if let Some(to) = buffer.get_mut(..n)
+            && let Some(from) = available.get(..n)
+        {
             to.copy_from_slice(from);
         }
         self.consume(n);
@@ -137,7 +139,8 @@ impl<W: Write> FrameWriter<W> {
                 let Checked { mut inner, hasher, offset, .. } = encoder.finish()?;
                 inner.write_all(&checksum_frame(hasher.finalize()))?;
                 inner.flush()?;
-                (self.in_frame, self.offset) = (0, offset + CHECKSUM_FRAME_BYTES);
+                self.in_frame = 0;
+                self.offset = offset + CHECKSUM_FRAME_BYTES;
                 self.state = Some(WriterState::BetweenFrames(inner));
                 Ok(())
             }
@@ -243,6 +246,7 @@ impl<R: BufRead> FrameReader<R> {
                     if inner.fill_buf().map_err(FrameError::Io)?.is_empty() {
                         return Ok(0);
                     }
+
                     self.frame_start = inner.offset;
                     inner.hasher = Hasher::new();
                     inner.frame_bytes.clear();
@@ -266,7 +270,8 @@ impl<R: BufRead> FrameReader<R> {
                         return Err(FrameError::Truncated { at: decoder.get_ref().offset });
                     }
                     Err(error) => {
-                        let (from, to) = (self.frame_start, decoder.get_ref().offset);
+                        let from = self.frame_start;
+                        let to = decoder.get_ref().offset;
                         let flipped = find_flipped(decoder.get_mut(), from);
                         let reason = error.to_string();
                         return Err(FrameError::Corrupt { from, to, flipped, reason });
@@ -292,7 +297,8 @@ impl<R: BufRead> FrameReader<R> {
 
     fn check_frame(&self, inner: &mut Checked<R>) -> Result<(), FrameError> {
         let expected = checksum_frame(std::mem::take(&mut inner.hasher).finalize());
-        let (start, mut found) = (inner.offset, Vec::new());
+        let start = inner.offset;
+        let mut found = Vec::new();
         inner.by_ref().take(CHECKSUM_FRAME_BYTES).read_to_end(&mut found).map_err(FrameError::Io)?;
         if found == expected {
             return Ok(());
@@ -300,13 +306,16 @@ impl<R: BufRead> FrameReader<R> {
         if expected.starts_with(&found) {
             return Err(FrameError::Truncated { at: inner.offset });
         }
-        let (from, to) = (self.frame_start, inner.offset);
-        let bits: Vec<u32> = found.iter().zip(&expected).map(|(a, b)| (a ^ b).count_ones()).collect();
-        let flipped = if found.len() == expected.len() && bits.iter().sum::<u32>() == 1 {
-            bits.iter().position(|n| *n == 1).map(|at| start + at as u64)
+
+        let from = self.frame_start;
+        let to = inner.offset;
+        let flipped_bits: Vec<u32> = found.iter().zip(&expected).map(|(a, b)| (a ^ b).count_ones()).collect();
+        let flipped = if found.len() == expected.len() && flipped_bits.iter().sum::<u32>() == 1 {
+            flipped_bits.iter().position(|n_bits| *n_bits == 1).map(|index| start + index as u64)
         } else {
             find_flipped(inner, from)
         };
+
         let reason = if found.starts_with(&CHECKSUM_FRAME_HEADER) {
             "the frame checksum does not match"
         } else {
@@ -322,30 +331,37 @@ fn find_flipped<R: BufRead>(inner: &mut Checked<R>, start: u64) -> Option<u64> {
     let mut from = 0;
     loop {
         let bytes = &inner.frame_bytes;
-        let at = bytes
-            .get(from..)?
-            .windows(CHECKSUM_FRAME_HEADER.len())
-            .position(|window| window == CHECKSUM_FRAME_HEADER);
-        let digits =
-            at.and_then(|at| bytes.get(from + at + CHECKSUM_FRAME_HEADER.len()..)?.first_chunk::<4>());
-        if let (Some(at), Some(digits)) = (at, digits) {
-            let frame = bytes.get(..from + at)?;
-            let difference = crc32fast::hash(frame) ^ u32::from_le_bytes(*digits);
-            let in_digits = difference.to_le_bytes().iter().position(|byte| *byte != 0);
-            if let (1, Some(digit)) = (difference.count_ones(), in_digits) {
-                return Some(start + (from + at + CHECKSUM_FRAME_HEADER.len() + digit) as u64);
+        let mut windows = bytes.get(from..)?.windows(CHECKSUM_FRAME_HEADER.len());
+        if let Some(distance) = windows.position(|window| window == CHECKSUM_FRAME_HEADER)
+            && let Some(checksum) = bytes.get(from + distance + CHECKSUM_FRAME_HEADER.len()..)
+            && let Some(checksum) = checksum.first_chunk::<4>()
+        {
+            let frame_end = from + distance;
+            if let Some(index) = flipped_in_frame(bytes.get(..frame_end)?, *checksum) {
+                return Some(start + index as u64);
             }
-            if let Some(found) = flipped_byte(frame, difference) {
-                return Some(start + found as u64);
-            }
-            from += at + 1;
+            // The compressed data may contain the bytes of the header by coincidence.
+            from = frame_end + 1;
             continue;
         }
+
+        // A header and its checksum may start in the last bytes, so those are searched again.
         from = from.max(bytes.len().saturating_sub(CHECKSUM_FRAME_HEADER.len() + 4));
-        let n = inner.fill_buf().ok()?.len();
-        if n == 0 || inner.frame_bytes.len() >= SEARCHED_BYTES_MAX {
+        let n_buffered = inner.fill_buf().ok()?.len();
+        if n_buffered == 0 || inner.frame_bytes.len() >= SEARCHED_BYTES_MAX {
             return None;
         }
-        inner.consume(n);
+        inner.consume(n_buffered);
     }
+}
+
+/// Returns the index, from the start of `frame`, of a single flipped bit's byte in it or in its `checksum`.
+fn flipped_in_frame(frame: &[u8], checksum: [u8; 4]) -> Option<usize> {
+    let difference = crc32fast::hash(frame) ^ u32::from_le_bytes(checksum);
+    if difference.count_ones() == 1
+        && let Some(index) = difference.to_le_bytes().iter().position(|byte| *byte != 0)
+    {
+        return Some(frame.len() + CHECKSUM_FRAME_HEADER.len() + index);
+    }
+    flipped_byte(frame, difference)
 }

@@ -155,6 +155,7 @@ impl Header {
             left_out: config.left_out.clone(),
             configuration: without_connection_settings(config.document.to_document()),
         };
+
         let reloaded = header.configuration(&|_| true)?;
         if reloaded.profiles == config.profiles && reloaded.gates == config.gates {
             Ok(header)
@@ -283,6 +284,7 @@ impl Header {
     pub fn scheduler(&self, registry: &Registry, is_tracing: bool) -> Result<Scheduler, HeaderError> {
         let profiles = |error: &dyn std::fmt::Display| HeaderError::Profiles(error.to_string());
         let config = self.configuration(&|name| registry.contains(name))?;
+
         let mut missing: Vec<String> = Vec::new();
         for profile in &config.profiles {
             let is_available =
@@ -296,11 +298,13 @@ impl Header {
         if !missing.is_empty() {
             return Err(HeaderError::MissingPlugins(missing));
         }
+
         let frameworks =
             build_profiles(&config.profiles, registry, &config.gates).map_err(|error| profiles(&error))?;
         let options = SchedulerOptions { is_tracing, ..self.options()? };
         let mut scheduler =
             Scheduler::new(frameworks.into_values().collect(), options).map_err(|error| profiles(&error))?;
+
         if self.observed {
             scheduler.handle(Time::ZERO, Input::Command(Command::Observe));
         }

@@ -82,12 +82,14 @@ pub fn join<R: BufRead, W: Write>(
     compression: Compression,
     reason: &str,
 ) -> Result<JoinReport, JoinError> {
-    let (mut parts, mut damage) = (parts.into_iter(), Vec::new());
+    let mut parts = parts.into_iter();
+    let mut damage = Vec::new();
     let first = parts.find_map(|part| open(part, &mut damage));
     let Some((name, reader)) = first else {
         ignore_truncation(&mut damage, 0);
         return Err(damage.into_iter().next().map_or(JoinError::Empty, JoinError::Read));
     };
+
     let header = reader.header().clone();
     let mut joiner = Joiner {
         writer: RecordingWriter::new(sink, compression, &header, Masking::default())?,
@@ -96,6 +98,7 @@ pub fn join<R: BufRead, W: Write>(
     };
     let mut n_before_last = joiner.report.damage.len();
     joiner.append(name, reader)?;
+
     let is_same_session = |other: &Header| {
         header == Header { start: header.start, coverage: header.coverage.clone(), ..other.clone() }
     };
@@ -109,10 +112,12 @@ pub fn join<R: BufRead, W: Write>(
             None => joiner.is_cut = true,
         }
     }
+
     ignore_truncation(&mut joiner.report.damage, n_before_last);
     if joiner.is_empty() && !joiner.report.damage.is_empty() {
         return Err(JoinError::Read(joiner.report.damage.swap_remove(0)));
     }
+
     joiner.writer.end(reason)?;
     Ok(JoinReport { inputs: joiner.writer.inputs(), is_truncated: joiner.is_cut, ..joiner.report })
 }
@@ -152,6 +157,7 @@ impl<W: Write> Joiner<W> {
         let offset = self.writer.inputs();
         let mut needs_snapshot = !self.is_empty();
         self.is_cut &= needs_snapshot;
+
         let mut line = Vec::new();
         loop {
             line.clear();
@@ -164,9 +170,11 @@ impl<W: Write> Joiner<W> {
                     return Ok(());
                 }
             };
+
             if std::mem::take(&mut needs_snapshot) && !matches!(entry, Entry::Other(Record::Snapshot(_))) {
                 return Err(JoinError::NoSnapshot(part));
             }
+
             match entry {
                 Entry::Input((at, _)) => {
                     self.report.last = at;

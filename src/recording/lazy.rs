@@ -56,8 +56,11 @@ impl LazyRecord {
 
 /// Reads all remaining records. Also returns the error that ended the reading, if any.
 pub fn read_lazily<R: BufRead>(reader: &mut RecordingReader<R>) -> (Vec<LazyRecord>, Result<(), ReadError>) {
-    let (mut records, mut pending, budget) = (Vec::new(), Pending::default(), InputBudget::default());
+    let mut records = Vec::new();
+    let mut pending = Pending::default();
+    let budget = InputBudget::default();
     let start = reader.bytes_read();
+
     let result = loop {
         if let Err(error) = budget.check(reader.bytes_read() - start) {
             break Err(ReadError::Io(error.into()));
@@ -76,6 +79,7 @@ pub fn read_lazily<R: BufRead>(reader: &mut RecordingReader<R>) -> (Vec<LazyReco
             other => break other.map(drop),
         }
     };
+
     records.extend(pending.into_records());
     (records, result)
 }
@@ -107,7 +111,9 @@ impl Pending {
 }
 
 fn decode_inputs(text: &[u8], ends: &[(u64, usize)]) -> Decoded {
-    let (mut records, mut store, mut start) = (Vec::with_capacity(ends.len()), ObjectStore::default(), 0);
+    let mut records = Vec::with_capacity(ends.len());
+    let mut store = ObjectStore::default();
+    let mut start = 0;
     for &(line, end) in ends {
         match decode::input(text.get(start..end).unwrap_or_default(), &mut store) {
             Ok(record) => records.push(record),

@@ -55,6 +55,7 @@ impl Masking {
         // Only kubelets and controllers read it.
         let masks_restart_policy = matches!(object, Object::Pod(pod) if pod.spec.restart_policy.is_some());
         let masks_urls = has_url_credentials(object);
+
         if !(masks_annotations
             || masks_volumes
             || masks_parameters
@@ -64,6 +65,7 @@ impl Masking {
         {
             return Cow::Borrowed(object);
         }
+
         let mut object = object.clone();
         if masks_annotations {
             self.mask_annotations(object.metadata_mut());
@@ -83,6 +85,7 @@ impl Masking {
         if masks_template && let Object::ResourceClaimTemplate(template) = &mut object {
             self.mask_annotations(&mut Arc::make_mut(template).spec.metadata);
         }
+
         Cow::Owned(object)
     }
 
@@ -144,10 +147,13 @@ fn redact_urls(object: &mut Object) {
             *url = redacted;
         }
     };
+
     match object {
         Object::Pod(pod) => {
             for volume in &mut Arc::make_mut(pod).spec.volumes {
-                URLS.iter().for_each(|(source, field)| redact(volume.get_mut(source), field));
+                for (source, field) in URLS {
+                    redact(volume.get_mut(source), field);
+                }
             }
         }
         Object::PersistentVolume(volume) => redact(Arc::make_mut(volume).spec.azure_disk.as_mut(), "diskURI"),
@@ -205,12 +211,14 @@ fn has_unmasked_parameters(object: &Object) -> bool {
         parameters
             .is_some_and(|parameters| !parameters.is_null() && !parameters.as_str().is_some_and(is_masked))
     };
+
     match object {
         Object::DeviceClass(class) => class.spec.config.iter().any(|config| is_unmasked(&config.opaque)),
         Object::ResourceClaim(claim) => {
-            let allocation = claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.config);
+            let mut allocated =
+                claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.config);
             claim.spec.devices.config.iter().any(|config| is_unmasked(&config.opaque))
-                || allocation.into_iter().any(|config| is_unmasked(&config.opaque))
+                || allocated.any(|config| is_unmasked(&config.opaque))
         }
         Object::ResourceClaimTemplate(template) => {
             template.spec.spec.devices.config.iter().any(|config| is_unmasked(&config.opaque))
@@ -226,6 +234,7 @@ fn mask_parameters(object: &mut Object) {
             opaque.parameters = Value::String(masked(&opaque.parameters.to_string()));
         }
     };
+
     match object {
         Object::DeviceClass(class) => {
             Arc::make_mut(class).spec.config.iter_mut().for_each(|config| mask(&mut config.opaque));

@@ -151,15 +151,18 @@ impl<R: BufRead> Lines<R> {
             if let Some(found) = memchr::memchr(b'\n', unread) {
                 return Ok(RawLine::Terminated(self.at..searched + found));
             }
+
             searched = self.buffer.len();
             if searched - self.at > LINE_BYTES_MAX {
                 let reason = format!("it is longer than {LINE_BYTES_MAX} bytes");
                 return Err(self.corrupt_at_unknown_offset(searched - self.at, reason));
             }
+
             // Discard consumed lines.
             self.buffer.drain(..self.at);
             searched -= self.at;
             self.at = 0;
+
             let old_len = self.buffer.len();
             // In an unoptimized build, `resize` writes one byte at a time.
             self.buffer.extend_from_slice(&[0; READ_BYTES]);
@@ -211,6 +214,7 @@ impl<R: BufRead> Lines<R> {
             (Mismatch::Unknown, Source::Plain(_)) => None,
             (_, Source::Zstd(frames)) => frames.flipped(),
         };
+
         match flipped {
             Some(at) => ReadError::Corrupt {
                 line: self.count + 1,
@@ -303,7 +307,8 @@ impl<R: BufRead> RecordingReader<R> {
     /// Restricts reading to the lines after the first `lines.start`, as if they were a whole recording.
     pub(super) fn select_lines(&mut self, lines: Range<u64>) -> Result<(), ReadError> {
         while self.lines.count < lines.start && self.next_with(|_, _, _| Ok(()))?.is_some() {}
-        (self.is_at_origin, self.last_line) = (true, lines.end);
+        self.is_at_origin = true;
+        self.last_line = lines.end;
         Ok(())
     }
 
@@ -370,14 +375,17 @@ impl<R: BufRead> RecordingReader<R> {
         if self.state == State::Done || self.lines.count >= self.last_line {
             return Ok(None);
         }
+
         let entry = self.read_entry(read_input);
         match &entry {
             Ok(Some(Entry::Input(_))) => self.is_at_origin = false,
             Ok(Some(Entry::Other(Record::Snapshot(_)))) => {
-                (self.objects, self.is_at_origin) = (ObjectStore::default(), false);
+                self.objects = ObjectStore::default();
+                self.is_at_origin = false;
             }
             Ok(Some(Entry::Other(Record::Rewind { input }))) => {
-                (self.objects, self.is_at_origin) = (ObjectStore::default(), *input == 0);
+                self.objects = ObjectStore::default();
+                self.is_at_origin = *input == 0;
             }
             Ok(Some(Entry::Other(_))) => {}
             Ok(None) | Err(_) => self.state = State::Done,
@@ -397,6 +405,7 @@ impl<R: BufRead> RecordingReader<R> {
             }
             Ok(line)
         })?;
+
         let record = match line {
             None => return Ok(None),
             Some((Line::Input(..), _)) => return Ok(input.map(Entry::Input)),
@@ -421,7 +430,10 @@ impl<R: BufRead> RecordingReader<R> {
 
     /// Reads the lines that follow the first line of a snapshot.
     fn read_snapshot(&mut self, first_line: RecordedSnapshot, gap: Option<Gap>) -> Result<Record, ReadError> {
-        let (line, budget, mut body) = (self.lines.count, InputBudget::default(), Vec::new());
+        let line = self.lines.count;
+        let budget = InputBudget::default();
+        let mut body = Vec::new();
+
         // Each snapshot repeats the cluster, and replaces the state when it is restored.
         let budget_of_inputs = std::mem::take(&mut self.budget);
         for _ in 0..first_line.n_lines {
@@ -432,6 +444,7 @@ impl<R: BufRead> RecordingReader<R> {
             })?;
             budget.check(body.len() as u64).map_err(io::Error::from)?;
         }
+
         self.budget = budget_of_inputs;
         body.shrink_to_fit();
         let is_first = self.is_at_origin;
@@ -448,6 +461,7 @@ impl<R: BufRead> RecordingReader<R> {
             RawLine::Terminated(line) => (line, true),
             RawLine::Unterminated(line) => (line, false),
         };
+
         let chain = self.lines.chain;
         let text = self.lines.text(line.clone());
         if self.state == State::Ended {
@@ -457,6 +471,7 @@ impl<R: BufRead> RecordingReader<R> {
             let reason = "unexpected data after the end of the recording".to_owned();
             return Err(self.lines.corrupt_at_unknown_offset(text.len(), reason));
         }
+
         let chain = match chain.check(text) {
             Ok(chain) => chain,
             Err(Mismatch::Flipped(at)) if is_terminated || at < text.len() => {
@@ -467,9 +482,11 @@ impl<R: BufRead> RecordingReader<R> {
             }
             Err(_) => return Err(self.lines.truncated(text.len())),
         };
+
         charge(&self.budget, text, self.lines.count + 1)?;
         let parsed = parse(text, &mut self.objects)
             .map_err(|error| self.lines.corrupt_at_unknown_offset(text.len(), error.to_string()))?;
+
         self.lines.chain = chain;
         // Accept a line that lacks only its line feed. The next call reports the truncation.
         self.lines.advance(if is_terminated { line.end + 1 } else { line.end });
@@ -508,6 +525,7 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
             });
         }
     };
+
     let text = lines.text(line.clone());
     let format = parse_format_version(text);
     let supported = OLDEST_FORMAT_VERSION..=FORMAT_VERSION;
@@ -521,9 +539,11 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
         (Err(mismatch), _) => return Err(lines.checksum_error(line.len(), mismatch)),
         (Ok(_), Some(found)) => return Err(ReadError::Format { found }),
     };
+
     charge(&DecodeBudget::default(), text, 1)?;
     let header = serde_json::from_slice(text)
         .map_err(|error| lines.corrupt_at_unknown_offset(text.len(), error.to_string()))?;
+
     lines.chain = chain;
     lines.advance(line.end + 1);
     Ok(header)

@@ -166,7 +166,8 @@ impl Replayer {
 
     /// Wraps an existing scheduler of the session that `header` describes.
     pub fn with_scheduler(scheduler: Scheduler, header: &Header) -> Self {
-        let (now, header) = (header.start, Arc::new(header.clone()));
+        let now = header.start;
+        let header = Arc::new(header.clone());
         Self { scheduler, effects: Vec::new(), inputs: 0, now, last_match: 0, header }
     }
 
@@ -207,7 +208,8 @@ impl Replayer {
     /// Continues with input number `next` of the file. The inputs before it belong to other branches.
     pub fn skip_to(&mut self, next: u64) {
         if next != self.inputs + 1 {
-            (self.last_match, self.inputs) = (self.inputs, next - 1);
+            self.last_match = self.inputs;
+            self.inputs = next - 1;
         }
     }
 
@@ -225,7 +227,8 @@ impl Replayer {
     /// # Errors
     /// Returns an error, and keeps the state, if the snapshot is corrupt or restores to another state.
     pub fn restore(&mut self, snapshot: &RecordedSnapshot) -> Result<(), Divergence> {
-        let (input, line) = (snapshot.inputs, snapshot.line);
+        let input = snapshot.inputs;
+        let line = snapshot.line;
         let invalid = |error| Divergence::Invalid { input, error };
         let state = snapshot.decode().map_err(invalid)?;
         let scheduler = self.restored(&state).map_err(|error| invalid(snapshot.invalid(&error)))?;
@@ -235,7 +238,8 @@ impl Replayer {
             return Err(Divergence::Snapshot { input, line, component, recorded, found });
         }
         self.replace_scheduler(scheduler, snapshot.at);
-        (self.inputs, self.last_match) = (input, input);
+        self.inputs = input;
+        self.last_match = input;
         Ok(())
     }
 
@@ -258,7 +262,8 @@ impl Replayer {
 
     /// Continues at time `at` with another scheduler.
     pub(crate) fn replace_scheduler(&mut self, scheduler: Scheduler, at: Time) {
-        (self.scheduler, self.now) = (scheduler, at);
+        self.scheduler = scheduler;
+        self.now = at;
         self.effects.clear();
     }
 
@@ -280,7 +285,8 @@ impl Replayer {
                 Err(Divergence::Decision { input: self.inputs, at, recorded, found_checksum, found })
             }
             Record::Digest { inputs, parts } => {
-                self.verify_count(inputs).and_then(|()| self.verify_digests(&parts))
+                self.verify_count(inputs)?;
+                self.verify_digests(&parts)
             }
             Record::Snapshot(snapshot) => {
                 self.verify_count(snapshot.inputs)?;
@@ -305,7 +311,9 @@ impl Replayer {
             return Ok(());
         }
         if let Some((component, recorded, found)) = first_difference(&self.scheduler, parts) {
-            let (input, at, since) = (self.inputs, self.now, self.last_match);
+            let input = self.inputs;
+            let at = self.now;
+            let since = self.last_match;
             return Err(Divergence::Component { input, at, component, recorded, found, since });
         }
         self.last_match = self.inputs;
@@ -397,6 +405,7 @@ pub fn check<R: BufRead>(
     report.lines = 1;
     report.version = reader.header().version();
     report.compares_digests = replayer.compares_digests();
+
     let mut tree = InputTree::default();
     while let Some(entry) = reader.next_entry()? {
         report.lines = entry.line;
@@ -405,7 +414,9 @@ pub fn check<R: BufRead>(
             Record::Digest { .. } => report.digests += 1,
             Record::Snapshot(snapshot) => {
                 report.snapshots += 1;
-                report.gaps.extend(snapshot.gap.map(|gap| (snapshot.at, gap)));
+                if let Some(gap) = snapshot.gap {
+                    report.gaps.push((snapshot.at, gap));
+                }
             }
             Record::Marker { .. } | Record::Note { .. } => report.marks += 1,
             Record::Rewind { input } => {
@@ -418,12 +429,14 @@ pub fn check<R: BufRead>(
             }
             Record::End { reason, .. } => report.end = Some(reason.clone()),
         }
+
         let outcome = match entry.record {
             Record::Snapshot(snapshot) if snapshot.is_continuous() => replayer
                 .apply(Record::Snapshot(Arc::clone(&snapshot)))
                 .and_then(|()| replayer.restore(&snapshot)),
             record => replayer.apply(record),
         };
+
         report.inputs = replayer.inputs();
         report.last = replayer.now();
         report.has_only_observed = replayer.scheduler().observed_periods().has_only_observed();
@@ -440,6 +453,7 @@ fn replay_branch<R: BufRead>(
 ) -> Result<Replayer, ReplayError> {
     let mut reader = BranchReader::new(reader, tree.current_branch())?;
     let mut replayer = Replayer::new(reader.header(), registry, false)?;
+
     while reader.inputs_read() < tree.position() {
         match reader.next_record()? {
             Some(Record::Input { at, input, .. }) => replayer.input(at, *input),
@@ -448,6 +462,8 @@ fn replay_branch<R: BufRead>(
             None => break,
         }
     }
-    (replayer.last_match, replayer.inputs) = (tree.position(), tree.inputs());
+
+    replayer.last_match = tree.position();
+    replayer.inputs = tree.inputs();
     Ok(replayer)
 }

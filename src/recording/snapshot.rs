@@ -88,7 +88,8 @@ impl RecordedSnapshot {
     /// # Errors
     /// Returns an error if a line is invalid, or the parsed state would exceed `--max-input-size`.
     pub fn decode(&self) -> Result<StateSnapshot, InvalidRecord> {
-        let (mut snapshot, mut state) = (StateSnapshot::default(), String::new());
+        let mut snapshot = StateSnapshot::default();
+        let mut state = String::new();
         for (line, text) in (self.line + 1..).zip(self.lines()) {
             decode::snapshot_line(text, &mut snapshot, &mut state)
                 .map_err(|error| InvalidRecord { line, reason: error.to_string() })?;
@@ -103,11 +104,13 @@ impl RecordedSnapshot {
     pub(crate) fn objects(&self) -> Result<ObjectStore, InvalidRecord> {
         let StateSnapshot { objects, state, inputs, .. } = self.decode()?;
         let invalid = || self.invalid(&"its list of objects is invalid");
+
         let mut store = ObjectStore::default();
         for index in state.get("objects").and_then(Value::as_array).ok_or_else(invalid)? {
             let object = index.as_u64().and_then(|index| objects.get(usize::try_from(index).ok()?));
             store.insert(object.ok_or_else(invalid)?.clone());
         }
+
         // The state is that at the start of an unfinished cycle.
         for (_, input) in inputs {
             match input {

@@ -87,6 +87,7 @@ impl<W: Write> RecordingWriter<W> {
             Compression::None => Sink::Plain(sink),
             Compression::Zstd => Sink::Zstd(FrameWriter::new(sink)),
         };
+
         let mut writer = Self {
             sink,
             chain: Chain::default(),
@@ -99,6 +100,7 @@ impl<W: Write> RecordingWriter<W> {
             summary: Summary::default(),
             last_index: None,
         };
+
         writer.line.bytes = header.line();
         writer.write_line()?;
         writer.flush()?;
@@ -156,6 +158,7 @@ impl<W: Write> RecordingWriter<W> {
         let state_text = state.to_string();
         drop(state);
         let parts = split_text(&state_text);
+
         let n_lines = commands.len()
             + objects.len()
             + texts.len()
@@ -165,6 +168,7 @@ impl<W: Write> RecordingWriter<W> {
         let periods = scheduler.observed_periods();
         let is_operating = !periods.is_empty() && !periods.is_observing();
         self.begin_snapshot(at, gap, n_lines as u64, &scheduler.digest_parts(), is_operating)?;
+
         for command in commands {
             self.line.snapshot_input("command", at, &Input::Command(command), &self.masking);
             self.write_line()?;
@@ -202,10 +206,12 @@ impl<W: Write> RecordingWriter<W> {
     ) -> io::Result<()> {
         self.end_segment()?;
         self.summary.add_snapshot(at, gap, is_operating);
+
         if let Some(gap) = gap {
             self.line.gap(at, gap);
             self.write_line()?;
         }
+
         // A segment must not refer to the objects of earlier ones.
         self.objects = ObjectStore::default();
         self.line.snapshot(at, n_lines, self.inputs, digest, is_operating);

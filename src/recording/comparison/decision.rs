@@ -82,6 +82,7 @@ fn node_result(trace: &CycleTrace, node: &Str) -> NodeResult {
     let Some(index) = trace.nodes().iter().position(|info| info.name() == node) else {
         return NodeResult::NodeAbsent;
     };
+
     let by_extenders = trace.filter.as_ref().and_then(|filter| filter.by_extenders.get(node));
     if let Some(status) = by_extenders {
         return NodeResult::Rejected {
@@ -89,6 +90,7 @@ fn node_result(trace: &CycleTrace, node: &Str) -> NodeResult {
             reason: status.reasons().join("; "),
         };
     }
+
     match trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index)) {
         Some(NodeVerdict::Feasible) => NodeResult::Feasible(score_summary(trace, node)),
         Some(NodeVerdict::Rejected(status)) => {

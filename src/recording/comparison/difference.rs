@@ -29,6 +29,7 @@ impl RunDifference {
     pub fn new(runs: [&RunOutcome; 2]) -> Self {
         let [a, b] = runs;
         let mut difference = Self { waits: runs.map(RunOutcome::waits), ..Self::default() };
+
         let pods: BTreeSet<&NamespacedName> = a.pods().chain(b.pods()).collect();
         for pod in pods {
             if a.contains(pod) && b.contains(pod) && a.node(pod) == b.node(pod) {
@@ -43,6 +44,7 @@ impl RunDifference {
                 });
             }
         }
+
         let nodes: BTreeSet<&Str> = a.loads.keys().chain(b.loads.keys()).collect();
         for node in nodes {
             let loads = runs.map(|run| run.loads.get(node).copied().unwrap_or_default());
@@ -50,6 +52,7 @@ impl RunDifference {
                 difference.nodes.push((node.clone(), loads));
             }
         }
+
         difference
     }
 }
@@ -122,8 +125,10 @@ impl PodDifference {
                 _ => {}
             }
         }
+
         causes.extend(self.score_shifts().into_iter().map(|shift| DifferenceCause::Plugin(shift.plugin)));
         causes.dedup();
+
         if causes.is_empty() {
             let has_tie =
                 self.decisions.iter().flatten().any(|it| it.selection == Some(SelectionReason::Tie));
@@ -181,7 +186,8 @@ mod tests {
 
     #[test]
     fn tie_break_is_the_cause_only_if_no_score_shifted() {
-        let (tie, highest) = (SelectionReason::Tie, SelectionReason::HighestTotal);
+        let tie = SelectionReason::Tie;
+        let highest = SelectionReason::HighestTotal;
         assert_eq!(scored(tie, [[50, 50], [80, 80]]).causes(), [DifferenceCause::TieBreak]);
         assert_eq!(scored(tie, [[50, 50], [80, 50]]).causes(), [DifferenceCause::Plugin("ImageLocality")]);
         assert_eq!(scored(highest, [[50, 50], [50, 50]]).causes(), [DifferenceCause::EarlierCycles]);

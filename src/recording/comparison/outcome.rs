@@ -113,6 +113,7 @@ impl RunOutcome {
     /// Processes a pod that was added or updated.
     pub fn on_pod_changed(&mut self, at: Time, pod: &Pod) {
         self.end = at;
+
         if pod.is_assigned() {
             if let Some(tracked) = self.pods.get_mut(&pod.key())
                 && tracked.uid == *pod.uid()

@@ -28,7 +28,8 @@ pub fn compare<R: BufRead>(
     open_b: Open<'_, R>,
     registry: &Registry,
 ) -> Result<RunDifference, ReplayError> {
-    let (a, b) = (read_outcome(open_a, registry)?, read_outcome(open_b, registry)?);
+    let a = read_outcome(open_a, registry)?;
+    let b = read_outcome(open_b, registry)?;
     let mut difference = RunDifference::new([&a, &b]);
     if !difference.pods.is_empty() {
         trace_decisions(open_a, registry, 0, &mut difference.pods)?;
@@ -40,7 +41,9 @@ pub fn compare<R: BufRead>(
 /// Reads the final branch of a recording. What changed in a gap counts as changed at its end.
 fn read_outcome<R: BufRead>(open: Open<'_, R>, registry: &Registry) -> Result<RunOutcome, ReplayError> {
     let mut branch = BranchReader::open(open)?;
-    let (mut outcome, mut objects) = (RunOutcome::default(), ObjectStore::default());
+    let mut outcome = RunOutcome::default();
+    let mut objects = ObjectStore::default();
+
     while let Some(record) = branch.next_record()? {
         match record {
             Record::Input { at, input, .. } => apply(at, *input, &mut outcome, &mut objects),
@@ -54,6 +57,7 @@ fn read_outcome<R: BufRead>(open: Open<'_, R>, registry: &Registry) -> Result<Ru
             _ => {}
         }
     }
+
     // A header with unknown gates does not prevent the comparison of what was recorded.
     let gates = branch.header().feature_gates().unwrap_or_default();
     outcome.measure_loads(&objects, RequestOptions::from_gates(&gates));
@@ -82,12 +86,14 @@ fn trace_decisions<R: BufRead>(
 ) -> Result<(), ReplayError> {
     let mut branch = BranchReader::open(open)?;
     let mut replayer = Replayer::new(branch.header(), registry, true)?;
+
     while let Some(record) = branch.next_record()? {
         match record {
             Record::Input { at, input, .. } => replayer.input(at, *input),
             Record::Snapshot(snapshot) if !snapshot.is_continuous() => replayer.restore(&snapshot)?,
             _ => continue,
         }
+
         for effect in replayer.effects() {
             if let EffectKind::Bind { pod, .. } | EffectKind::PatchPodStatus { pod, .. } = &effect.kind
                 && let Ok(index) = pods.binary_search_by(|difference| difference.pod.cmp(pod))

@@ -85,7 +85,9 @@ pub struct IndexedSegment {
 impl IndexedSegment {
     fn new(file: &Arc<IndexedFile>, origin: SeekPoint, lines: Range<u64>, summary: Summary) -> Self {
         let (start, end) = summary.span().unwrap_or((file.header.start, file.header.start));
-        let (gap, summary, file) = (summary.gap, Arc::new(summary), Arc::clone(file));
+        let gap = summary.gap;
+        let summary = Arc::new(summary);
+        let file = Arc::clone(file);
         Self { start, end, gap, is_restart: false, summary, file, origin, lines }
     }
 
@@ -182,12 +184,18 @@ impl RecordingIndex {
     /// # Errors
     /// Returns an error if no file has an input or a snapshot.
     pub fn of_history(processes: impl IntoIterator<Item = Vec<Option<PathBuf>>>) -> Result<Self, ReadError> {
-        let (mut segments, mut damage) = (Vec::new(), Vec::new());
+        let mut segments = Vec::new();
+        let mut damage = Vec::new();
+
         for paths in processes {
-            let (n_earlier, mut is_cut) = (segments.len(), true);
+            let n_earlier = segments.len();
+            let mut is_cut = true;
             for path in paths {
                 let mut file = path.map_or(Self { segments: Vec::new(), damage: Vec::new() }, Self::of_part);
-                if let Some(first) = file.segments.first_mut().filter(|_| is_cut && !segments.is_empty()) {
+                if is_cut
+                    && !segments.is_empty()
+                    && let Some(first) = file.segments.first_mut()
+                {
                     first.gap = first.gap.or(Some(Gap::Unknown));
                     first.is_restart = segments.len() == n_earlier;
                 }
@@ -196,6 +204,7 @@ impl RecordingIndex {
                 damage.extend(file.damage.into_iter().filter(|it| !is_expected_in_history(&it.error)));
             }
         }
+
         if segments.is_empty() {
             let empty = ReadError::NotARecording("nothing has been recorded yet".to_owned());
             return Err(damage.into_iter().next().map_or(empty, |first| first.error));
@@ -217,7 +226,8 @@ impl RecordingIndex {
         let mut stream = content.open_at(0)?;
         let header = RecordingReader::new(&mut stream)?.header().clone();
         let file = Arc::new(IndexedFile { name, content, header });
-        let (mut segments, mut origin) = (Vec::new(), SeekPoint::default());
+        let mut segments = Vec::new();
+        let mut origin = SeekPoint::default();
         for (frame, end) in read_frames(&mut stream)?.into_iter().flatten() {
             segments.push(IndexedSegment::new(&file, origin, origin.lines..frame.lines, frame.segment));
             origin = SeekPoint { offset: end, lines: frame.lines, checksum: frame.checksum };
@@ -244,7 +254,8 @@ impl RecordingIndex {
     /// Returns false, and changes nothing, if no segment would remain.
     pub fn skip_damage(&mut self, segment: usize) -> bool {
         let Some(damaged) = self.segments.get(segment) else { return false };
-        let (readable, is_restart) = (damaged.readable_part(), damaged.is_restart);
+        let readable = damaged.readable_part();
+        let is_restart = damaged.is_restart;
         let is_removed = readable.is_none();
         if is_removed && self.segments.len() == 1 {
             return false;
@@ -299,24 +310,26 @@ fn scan(
     segments: &mut Vec<IndexedSegment>,
 ) -> Result<(), ReadError> {
     let mut reader = file.reader_at(origin)?;
-    let (start, budget) = (reader.bytes_read(), InputBudget::default());
-    let (mut summary, mut lines, mut line) = (Summary::default(), origin.lines..origin.lines, Vec::new());
+    let start = reader.bytes_read();
+    let budget = InputBudget::default();
+    let mut summary = Summary::default();
+    let mut lines = origin.lines..origin.lines;
+    let mut line = Vec::new();
+
     let result = loop {
         budget.check(reader.bytes_read() - start).map_err(io::Error::from)?;
         lines.end = reader.lines_read();
         let point = reader.seek_point();
         line.clear();
+
         match reader.next_encoded(&mut line) {
             Ok(Some(Entry::Input((at, _)))) => summary.add_input(at, &line),
             Ok(Some(Entry::Other(Record::Snapshot(snapshot)))) => {
                 if summary.span().is_some() {
-                    segments.push(IndexedSegment::new(
-                        file,
-                        origin,
-                        lines.clone(),
-                        std::mem::take(&mut summary),
-                    ));
-                    (origin, lines.start) = (point.unwrap_or(origin), lines.end);
+                    let finished = std::mem::take(&mut summary);
+                    segments.push(IndexedSegment::new(file, origin, lines.clone(), finished));
+                    origin = point.unwrap_or(origin);
+                    lines.start = lines.end;
                 }
                 summary.add_snapshot(snapshot.at, snapshot.gap, snapshot.is_operating);
             }
@@ -324,6 +337,7 @@ fn scan(
             end => break end.map(drop),
         }
     };
+
     if summary.span().is_some() || segments.is_empty() {
         segments.push(IndexedSegment::new(file, origin, lines, summary));
     }

@@ -27,8 +27,11 @@ pub struct Segment {
 
 impl Segment {
     pub(super) fn read(mut reader: RecordingReader<impl BufRead>) -> Result<Self, ReadError> {
-        let (mut segment, mut line, budget) = (Self::default(), Vec::new(), InputBudget::default());
+        let mut segment = Self::default();
+        let mut line = Vec::new();
+        let budget = InputBudget::default();
         let start = reader.bytes_read();
+
         while let Some(entry) = reader.next_encoded(&mut line)? {
             budget.check(reader.bytes_read() - start).map_err(io::Error::from)?;
             match entry {

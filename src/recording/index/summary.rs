@@ -77,6 +77,7 @@ impl Summary {
         if let Some(is_operating) = decode::sets_operating(line) {
             self.set_operating(at, is_operating);
         }
+
         if !decode::may_be_watch_event(line) {
             return;
         }
@@ -86,7 +87,9 @@ impl Summary {
                     self.has_more_names = true;
                     return;
                 }
-                self.names.extend(name.get(..end).map(crc32fast::hash));
+                if let Some(prefix) = name.get(..end) {
+                    self.names.insert(crc32fast::hash(prefix));
+                }
             }
         }
     }
@@ -130,28 +133,42 @@ impl IndexFrame {
 /// Returns the frames of a file in order, each with the offset of its end. Returns `None` if it has none, or if any
 /// is invalid.
 pub(super) fn read_frames(file: &mut (impl Read + Seek)) -> io::Result<Option<Vec<(IndexFrame, u64)>>> {
-    let (mut frames, budget) = (Vec::new(), InputBudget::default());
-    let (mut next, mut later) = (find_last_frame(file)?, (u64::MAX, LINES_MAX));
+    let mut frames = Vec::new();
+    let budget = InputBudget::default();
+    let mut next = find_last_frame(file)?;
+    // The frames are read from the last to the first.
+    let mut later_offset = u64::MAX;
+    let mut later_lines = LINES_MAX;
+
     while let Some(offset) = next {
         file.seek(SeekFrom::Start(offset))?;
         let Some(content) = read_skippable(file, &budget)? else { return Ok(None) };
         let json = content.strip_prefix(TAG).unwrap_or_default();
         let Ok(frame) = serde_json::from_slice::<IndexFrame>(json) else { return Ok(None) };
+
         let end = file.stream_position()?;
-        let is_in_order = end < later.0 && frame.lines < later.1 && frame.previous < Some(offset);
+        let is_in_order = end < later_offset && frame.lines < later_lines && frame.previous < Some(offset);
         if !is_in_order {
             return Ok(None);
         }
-        (next, later) = (frame.previous, (offset, frame.lines));
+
+        next = frame.previous;
+        later_offset = offset;
+        later_lines = frame.lines;
         frames.push((frame, end));
     }
+
+    if frames.is_empty() {
+        return Ok(None);
+    }
     frames.reverse();
-    Ok(Some(frames).filter(|frames| !frames.is_empty()))
+    Ok(Some(frames))
 }
 
 /// Searches backward, because an unfinished segment or the end record follows the last frame.
 fn find_last_frame(file: &mut (impl Read + Seek)) -> io::Result<Option<u64>> {
-    let (mut start, mut block) = (file.seek(SeekFrom::End(0))?, Vec::new());
+    let mut start = file.seek(SeekFrom::End(0))?;
+    let mut block = Vec::new();
     while start > 0 {
         start = start.saturating_sub(SEARCH_BYTES);
         file.seek(SeekFrom::Start(start))?;

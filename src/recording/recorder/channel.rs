@@ -134,6 +134,7 @@ impl Channel {
             self.count_wait(start.elapsed());
         }
         self.shared.queued_bytes.fetch_add(bytes, Ordering::AcqRel);
+
         let is_last = matches!(message, Message::End { .. });
         // If the receiver is gone, the recorder has already reported why it stopped.
         if let Err(TrySendError::Full(message)) = self.sender.try_send(message) {
@@ -142,6 +143,7 @@ impl Channel {
                 self.count_wait(start.elapsed());
             }
         }
+
         // Ending the delay before the queue is full keeps the session from blocking on an idle writer.
         let n_sent = self.shared.n_sent.fetch_add(1, Ordering::Relaxed) + 1;
         if is_last || n_sent.is_multiple_of(QUEUE_LEN / 2) {

@@ -71,7 +71,8 @@ impl InputLog {
     /// Continues the recording from a state that its inputs do not lead to, by writing a snapshot. A scheduler that
     /// has handled no input requires none.
     pub fn resume(&mut self, at: Time, scheduler: &Scheduler, gap: Option<Gap>) {
-        (self.inputs_since_digest, self.inputs_since_snapshot) = (0, 0);
+        self.inputs_since_digest = 0;
+        self.inputs_since_snapshot = 0;
         if scheduler.now() != Time::ZERO || gap.is_some() {
             self.write(|| Message::Resume { at, scheduler: Box::new(scheduler.clone()), gap });
         }
@@ -119,20 +120,23 @@ impl InputSink for InputLog {
 
     fn record(&mut self, at: Time, input: &Input, effects: &[Effect], scheduler: &Scheduler) {
         self.inputs += 1;
-        (self.position, self.logged_position) = (self.inputs, self.inputs);
+        self.position = self.inputs;
+        self.logged_position = self.inputs;
+
         let Some(channel) = &self.channel else { return };
         self.write(|| {
             let decided = decisions_checksum(effects);
             let effects = if channel.is_redacting { effects.to_vec() } else { Vec::new() };
             Message::Input { at, input: input.clone(), decided, effects }
         });
+
         self.inputs_since_digest += 1;
         self.inputs_since_snapshot += 1;
         let n_objects = scheduler.objects().len() as u64;
-        if self.inputs_since_snapshot
-            >= channel.snapshot_interval_min.max(n_objects * SNAPSHOT_INPUTS_PER_OBJECT)
-        {
-            (self.inputs_since_digest, self.inputs_since_snapshot) = (0, 0);
+        let snapshot_interval = channel.snapshot_interval_min.max(n_objects * SNAPSHOT_INPUTS_PER_OBJECT);
+        if self.inputs_since_snapshot >= snapshot_interval {
+            self.inputs_since_digest = 0;
+            self.inputs_since_snapshot = 0;
             self.write(|| Message::Snapshot { at, scheduler: Box::new(scheduler.clone()) });
         } else if self.inputs_since_digest >= channel.digest_interval_min.max(n_objects) {
             // A digest visits every object, so this spacing amortizes the writer's work to one object per input.

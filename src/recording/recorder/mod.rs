@@ -168,10 +168,12 @@ impl Recorder {
         } = options;
         let encoder = Encoder::new(sink, compression, header, masking, redact_with.as_ref());
         let encoder = encoder.map_err(|error| RecorderError::Write(error.to_string()))?.with_rewinds();
+
         let shared = Arc::new(Shared::default());
         let (sender, messages) = sync_channel(QUEUE_LEN);
         let (end_sender, ended) = sync_channel(1);
         let signals = if options.exits_on_signal { Some(Signals::new()?) } else { None };
+
         let mut writer = WriterThread { encoder, shared: Arc::clone(&shared), flush_at: None };
         let thread = thread::Builder::new().name("recorder".to_owned()).spawn(move || {
             if let Err(error) = writer.run(&messages, signals.as_ref()) {
@@ -181,6 +183,7 @@ impl Recorder {
             let _ = end_sender.send(());
         });
         let thread = thread.map_err(RecorderError::Start)?;
+
         let channel = Channel {
             sender,
             writer: thread.thread().clone(),
@@ -288,6 +291,7 @@ impl WriterThread {
                 return Ok(());
             }
             self.flush_if_due()?;
+
             if let Some(signal) = signals.and_then(Signals::received) {
                 let queued = messages.try_iter().take(QUEUE_LEN).collect();
                 if self.write_batch(queued)?.is_continue() {
@@ -304,15 +308,18 @@ impl WriterThread {
             if self.shared.is_canceled.load(Ordering::Relaxed) {
                 return Err(io::Error::other("canceled").into());
             }
+
             self.shared.queued_bytes.fetch_sub(message.owned_bytes(), Ordering::AcqRel);
             self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_INTERVAL);
             let is_last = matches!(message, Message::End { .. });
             self.write(message)?;
+
             self.shared.inputs.store(self.encoder.inputs(), Ordering::Relaxed);
             self.shared.bytes.store(self.encoder.bytes(), Ordering::Relaxed);
             if is_last {
                 return Ok(ControlFlow::Break(()));
             }
+
             // Flush within the batch, so that a slow sink does not delay earlier data.
             self.flush_if_due()?;
         }

@@ -70,6 +70,7 @@ impl UsedAttributes {
         if !tokens.contains(&"attributes") {
             return;
         }
+
         for start in 0..tokens.len() {
             let name = match *tokens.get(start..).unwrap_or_default() {
                 ["attributes", ".", function, "(", ..]

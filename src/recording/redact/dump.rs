@@ -68,16 +68,14 @@ const MESSAGE_WORDS: &str = "a access affinity affinity/selector all allocate al
 /// Returns an error if an object of the dump is not valid JSON.
 pub fn redact_dump(dump: &ClusterDump, annotations: &[&str]) -> serde_json::Result<ClusterDump> {
     let mut names = Names::default();
-    PUBLIC_NAMES
-        .iter()
-        .chain(&POOL_LABELS)
-        .chain(&autoscaling::NAMESPACES)
-        .chain(annotations)
-        .for_each(|name| names.preserve(name));
+    for name in PUBLIC_NAMES.iter().chain(&POOL_LABELS).chain(&autoscaling::NAMESPACES).chain(annotations) {
+        names.preserve(name);
+    }
     for (namespace, name) in static_pods() {
         names.preserve(namespace);
         names.preserve(name);
     }
+
     for item in dump.lists.iter().flat_map(|list| &list.items) {
         let object: Value = serde_json::from_str(item)?;
         collect_stateful_sets(&mut names, &object);
@@ -85,6 +83,7 @@ pub fn redact_dump(dump: &ClusterDump, annotations: &[&str]) -> serde_json::Resu
             names.attributes.add(&object);
         }
     }
+
     // Pseudonyms that are assigned as the words appear would exceed the length limit of label values.
     redact_with(&mut names, dump)?;
     names.shorten();
@@ -101,12 +100,20 @@ fn collect_stateful_sets(names: &mut Names, value: &Value) {
     match value {
         Value::Object(fields) => {
             let name = fields.get("name").or_else(|| value.pointer("/metadata/name")).and_then(Value::as_str);
-            if let Some(name) = name.filter(|_| value["kind"] == "StatefulSet") {
+            if value["kind"] == "StatefulSet"
+                && let Some(name) = name
+            {
                 names.preserve_ordinals(name);
             }
-            fields.values().for_each(|field| collect_stateful_sets(names, field));
+            for field in fields.values() {
+                collect_stateful_sets(names, field);
+            }
         }
-        Value::Array(items) => items.iter().for_each(|item| collect_stateful_sets(names, item)),
+        Value::Array(items) => {
+            for item in items {
+                collect_stateful_sets(names, item);
+            }
+        }
         _ => {}
     }
 }
@@ -136,6 +143,7 @@ fn metadata(names: &mut Names, metadata: &mut DumpMetadata) {
     if let Some(version) = &mut metadata.server_version {
         *version = fields::version(names, version);
     }
+
     for resource in &mut metadata.resources {
         resource_type(names, &mut resource.resource);
         match &mut resource.outcome {
@@ -144,6 +152,7 @@ fn metadata(names: &mut Names, metadata: &mut DumpMetadata) {
             ListOutcome::Listed | ListOutcome::NotServed | ListOutcome::Forbidden => {}
         }
     }
+
     for scheduler in &mut metadata.schedulers {
         // The namespace decides whether the scheduler's settings are used.
         for key in std::iter::once(&mut scheduler.pod).chain(&mut scheduler.config_map) {
@@ -158,35 +167,52 @@ fn metadata(names: &mut Names, metadata: &mut DumpMetadata) {
 fn object(names: &mut Names, object: &mut Value) -> serde_json::Result<()> {
     let kind = Kind::ALL.iter().copied().find(|kind| object["kind"] == kind.as_str());
     let verdict = scheduler_message(object).map(|text| redact_message(names, text));
-    let mut data = object.get_mut("data").map(Value::take);
+    let data = object.get_mut("data").map(Value::take);
     let static_pod = static_pods().find(|(namespace, name)| {
         let node = object["spec"]["nodeName"].as_str().unwrap_or_default();
         object["metadata"]["namespace"] == *namespace
             && object["metadata"]["name"] == format!("{name}-{node}")
     });
+
     // The Events of cluster-scoped objects are found only in this namespace.
     let is_cluster_event = object["metadata"]["namespace"] == "default"
         && object.get("involvedObject").is_some_and(|it| it.get("namespace").is_none());
+
     fields::fields(names, object, kind);
+
+    // These parts have a meaning that the general rules do not preserve.
     if is_cluster_event {
         object["metadata"]["namespace"] = "default".into();
     }
-    if let (Some((_, name)), Some(node)) = (static_pod, object["spec"]["nodeName"].as_str()) {
+    if let Some((_, name)) = static_pod
+        && let Some(node) = object["spec"]["nodeName"].as_str()
+    {
         object["metadata"]["name"] = format!("{name}-{node}").into();
     }
-    if let (Some(text), Some(verdict)) = (scheduler_message(object), verdict) {
+    if let Some(text) = scheduler_message(object)
+        && let Some(verdict) = verdict
+    {
         *text = verdict;
     }
-    // A ConfigMap of a dump holds the status of cluster-autoscaler or a scheduler configuration, as JSON.
+
+    redact_data(names, object, data)
+}
+
+/// Redacts the `data` that was taken from `object` and puts it back.
+///
+/// A ConfigMap of a dump holds the status of cluster-autoscaler or a scheduler configuration, as JSON.
+fn redact_data(names: &mut Names, object: &mut Value, data: Option<Value>) -> serde_json::Result<()> {
     if object["metadata"]["name"] == STATUS_CONFIG_MAP
         && let Some(text) = data.as_ref().and_then(|data| data["status"].as_str())
     {
         let mut status: Status = serde_json::from_str(text)?;
         status.remove_messages();
-        status.names_mut().for_each(|name| *name = names.name(name));
+        for name in status.names_mut() {
+            *name = names.name(name);
+        }
         object["data"]["status"] = serde_json::to_string(&status)?.into();
-    } else if let Some(Value::Object(files)) = &mut data {
-        for (name, text) in std::mem::take(files) {
+    } else if let Some(Value::Object(files)) = data {
+        for (name, text) in files {
             let mut configuration = serde_json::from_str(text.as_str().unwrap_or_default())?;
             fields::configuration(names, &mut configuration);
             object["data"][names.name(&name)] = configuration.to_string().into();
@@ -213,11 +239,15 @@ fn scheduler_message(object: &mut Value) -> Option<&mut String> {
 fn redact_message(names: &mut Names, message: &str) -> String {
     let is_delimiter = |c: char| c.is_whitespace() || ",:()[]{}\"".contains(c);
     let mut redacted = String::new();
-    let (mut is_quoted, mut is_taint, mut previous) = (false, false, "");
+    let mut is_quoted = false;
+    let mut is_taint = false;
+    let mut previous = "";
+
     for piece in message.split_inclusive(is_delimiter) {
         let word = piece.trim_end_matches(is_delimiter).trim_end_matches('.');
         let is_count = word.split('/').all(|number| number.parse::<u16>().is_ok());
         let is_keyword = MESSAGE_WORDS.split_ascii_whitespace().any(|it| it.eq_ignore_ascii_case(word));
+
         redacted += &match word {
             "" => String::new(),
             _ if is_taint && piece.ends_with(':') => names.label_key(word),
@@ -228,6 +258,7 @@ fn redact_message(names: &mut Names, message: &str) -> String {
             _ => names.name(word),
         };
         redacted += piece.get(word.len()..).unwrap_or_default();
+
         is_quoted ^= piece.ends_with('"');
         is_taint = piece.ends_with('{') || is_taint && !piece.ends_with('}');
         if !word.is_empty() {

@@ -94,6 +94,7 @@ fn field(names: &mut Names, key: &str, value: &mut Value, kind: Option<Kind>) {
     if kind.is_some_and(|kind| DEVICE_KINDS.contains(&kind)) && SELECTABLE_FIELDS.contains(&key) {
         return;
     }
+
     match value {
         Value::String(text) => *text = string(names, key, text),
         Value::Array(items) => {
@@ -115,7 +116,9 @@ fn field(names: &mut Names, key: &str, value: &mut Value, kind: Option<Kind>) {
         Value::Object(map)
             if matches!(key, "nodeAllocatableResourceMappings" | "nodeAllocatableResources") =>
         {
-            map.values_mut().for_each(|mapping| fields(names, mapping, kind));
+            for mapping in map.values_mut() {
+                fields(names, mapping, kind);
+            }
             rename(map, |resource| names.resource(resource));
         }
         Value::Object(map) if key == "annotations" => annotations(names, map),
@@ -172,10 +175,12 @@ fn requirement_or_fields(names: &mut Names, value: &mut Value, kind: Option<Kind
         map_fields(names, map, kind);
         return;
     };
+
     let is_field = key == "metadata.name";
     let redact_value = |names: &mut Names, text: &str| {
         if is_field { names.name(text) } else { names.label_value(&key, text) }
     };
+
     for (field_key, value) in map.iter_mut() {
         match (field_key.as_str(), value) {
             ("key", Value::String(text)) => {
@@ -309,6 +314,7 @@ pub(super) fn configuration(names: &mut Names, configuration: &mut Value) {
             }
         }
     }
+
     for (number, extender) in items(configuration, "extenders").enumerate() {
         if let Some(Value::String(url)) = extender.get_mut("urlPrefix") {
             *url = format!("http://extender-{number}");
@@ -358,6 +364,7 @@ const EXTENDER_FIELDS: &[&str] = &[
 /// Redacts the value or a list element of the field `key`. The value may have any type.
 fn extender_value(names: &mut Names, key: &str, value: &mut Value) {
     let is_by_node = key.starts_with("failed") || key.starts_with("nodenameto");
+
     match value {
         Value::String(text) => {
             *text = match key {
@@ -369,7 +376,9 @@ fn extender_value(names: &mut Names, key: &str, value: &mut Value) {
         Value::Array(items) => items.iter_mut().for_each(|item| extender_value(names, key, item)),
         Value::Object(node) if key == "items" => map_fields(names, node, Some(Kind::Node)),
         Value::Object(nodes) if is_by_node => {
-            nodes.values_mut().for_each(|result| extender_value(names, "", result));
+            for result in nodes.values_mut() {
+                extender_value(names, "", result);
+            }
             rename(nodes, |node| names.name(node));
         }
         Value::Object(map) => {

@@ -73,11 +73,13 @@ pub fn redact<R: BufRead, W: Write>(
     let rewind_targets = read_rewind_targets(open()?)?;
     let mut names = Names::default();
     let mut retries = 1..=RETRIES_MAX;
+
     loop {
         let reader = RecordingReader::new(open()?)?;
         let (mut verifier, header) = RedactionVerifier::new(names.clone(), reader.header(), registry)?;
         let writer = RecordingWriter::new(create()?, compression, &header, Masking::default())?;
         let outcome = redact_once(reader, writer, &mut verifier, &rewind_targets, registry);
+
         let has_new_mappings = verifier.names().n_messages() > names.n_messages();
         match outcome {
             Err(RedactError::Diverged { .. }) if has_new_mappings && retries.next().is_some() => {
@@ -103,10 +105,12 @@ fn redact_once<R: BufRead, W: Write>(
     let mut checkpoints = BTreeMap::new();
     let mut report = RedactReport::default();
     let mut ends_with_digest = false;
+
     let reason = loop {
         if rewind_targets.contains(&report.inputs) && !checkpoints.contains_key(&report.inputs) {
             checkpoints.insert(report.inputs, (original.clone(), verifier.replayer.clone()));
         }
+
         let entry = match reader.next_entry() {
             Ok(Some(entry)) => entry,
             Ok(None) => break "the recording ended".to_owned(),
@@ -116,11 +120,13 @@ fn redact_once<R: BufRead, W: Write>(
             }
             Err(error) => return Err(error.into()),
         };
+
         // Avoid writing the final digest twice.
         ends_with_digest = match &entry.record {
             Record::End { .. } => ends_with_digest,
             record => matches!(record, Record::Digest { .. }),
         };
+
         match entry.record {
             Record::Input { at, input, .. } => {
                 if let Some(gap) = verifier.revise_devices(at, &input)? {
@@ -145,19 +151,23 @@ fn redact_once<R: BufRead, W: Write>(
             // Notes are free text and may be sensitive.
             Record::Note { .. } => {}
             Record::Rewind { input } => {
-                if let Some(checkpoint) = checkpoints.get(&input) {
-                    original.clone_from(&checkpoint.0);
-                    verifier.rewind(checkpoint.1.clone());
+                if let Some((earlier_original, earlier_redacted)) = checkpoints.get(&input) {
+                    original.clone_from(earlier_original);
+                    verifier.rewind(earlier_redacted.clone());
                 }
                 writer.rewind(input)?;
             }
             Record::End { reason, .. } => break reason,
         }
     };
+
     if !ends_with_digest {
         writer.digest(&verifier.scheduler().digest_parts())?;
     }
     writer.end(&reason)?;
-    (report.words, report.uids) = verifier.names().count();
+
+    let (n_words, n_uids) = verifier.names().count();
+    report.words = n_words;
+    report.uids = n_uids;
     Ok(report)
 }

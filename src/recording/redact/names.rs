@@ -100,11 +100,11 @@ impl Names {
         let mut out = String::new();
         let mut is_ordinal = false;
         for piece in text.split_inclusive(separators) {
-            let word = piece.strip_suffix(separators);
-            let (word, separator) = match word {
+            let (word, separator) = match piece.strip_suffix(separators) {
                 Some(word) => (word, piece.get(word.len()..).unwrap_or_default()),
                 None => (piece, ""),
             };
+
             if is_ordinal && word.parse::<u16>().is_ok() {
                 out.push_str(word);
             } else if !word.is_empty() {
@@ -228,7 +228,9 @@ mod tests {
     #[test]
     fn pseudonyms_preserve_concatenation() {
         let mut names = Names::default();
-        let (pod, volume, claim) = (names.name("web-1"), names.name("data"), names.name("web-1-data"));
+        let pod = names.name("web-1");
+        let volume = names.name("data");
+        let claim = names.name("web-1-data");
         assert_eq!(format!("{pod}-{volume}"), claim);
         assert_eq!(names.image("registry/nginx:latest"), format!("{}:latest", names.image("registry/nginx")));
         assert_eq!(names.name(""), "");
@@ -278,7 +280,8 @@ mod tests {
         for resource in ["pods", "count/pods", "limits.cpu", "requests.hugepages-2Mi", "requests.storage"] {
             assert_eq!(names.quota_resource(resource), resource);
         }
-        let (gpu, gold) = (names.resource("example.com/gpu"), names.name("gold"));
+        let gpu = names.resource("example.com/gpu");
+        let gold = names.name("gold");
         assert_eq!(names.quota_resource("requests.example.com/gpu"), format!("requests.{gpu}"));
         assert_eq!(
             names.quota_resource("gold.storageclass.storage.k8s.io/requests.storage"),

@@ -130,21 +130,26 @@ fn between(before: &[u8], after: Option<&[u8]>) -> Vec<u8> {
         part.write(&mut pseudonym);
         pseudonym
     };
+
     let mut candidates: Vec<Vec<u8>> = Vec::new();
     let last = Part::split_last(before);
     let first = after.and_then(Part::split_last);
-    if let (Some((prefix, low)), Some((other, high))) = (last, first)
+    if let Some((prefix, low)) = last
+        && let Some((other, high)) = first
         && prefix == other
         && low.head == high.head
     {
         candidates.push(with(prefix, Part { number: low.number.midpoint(high.number), ..low }));
     }
-    for step in [STEP, 1] {
-        candidates.extend(last.and_then(|(prefix, low)| Some(with(prefix, low.plus(step)?))));
+    if let Some((prefix, low)) = last {
+        let parts = [STEP, 1].into_iter().filter_map(|step| low.plus(step));
+        candidates.extend(parts.map(|part| with(prefix, part)));
     }
-    for step in [STEP, 1] {
-        candidates.extend(first.and_then(|(prefix, high)| Some(with(prefix, high.minus(step)?))));
+    if let Some((prefix, high)) = first {
+        let parts = [STEP, 1].into_iter().filter_map(|step| high.minus(step));
+        candidates.extend(parts.map(|part| with(prefix, part)));
     }
+
     // If there is no gap at this level, append another part.
     let middle = Part { head: MIDDLE, number: 0 };
     let deeper = with(before, middle);

@@ -137,6 +137,7 @@ impl Redactor {
     fn snapshot(&mut self, snapshot: &StateSnapshot) -> serde_json::Result<StateSnapshot> {
         let StateSnapshot { commands, objects, texts, state, inputs, has_plugin_data } = snapshot;
         let commands = commands.iter().map(|command| self.command(command)).collect::<Result<_, _>>()?;
+
         for object in objects.iter().chain(inputs.iter().filter_map(|(_, input)| new_object(input))) {
             self.names.attributes.add_object(object)?;
         }
@@ -144,6 +145,7 @@ impl Redactor {
         let texts = texts.iter().map(|text| self.text(text)).collect();
         let inputs = inputs.iter().map(|(at, input)| Ok((*at, self.input(input)?)));
         let inputs = inputs.collect::<serde_json::Result<_>>()?;
+
         Ok(StateSnapshot {
             commands,
             objects,
@@ -171,17 +173,24 @@ impl Redactor {
                 CycleOutcome::Unschedulable { message, .. } => Some(message),
                 _ => None,
             };
+
         let mut seen = BTreeSet::new();
         for pod in original.objects().pods.values().filter(|pod| !pod.is_assigned()) {
-            if pod.condition("PodScheduled").is_some_and(|condition| seen.insert(&condition.message)) {
-                let key = NamespacedName::new(
-                    self.names.name(&pod.metadata.namespace),
-                    self.names.name(&pod.metadata.name),
-                );
-                let replacement = redacted.objects().pods.get(&key).and_then(|pod| message(redacted, pod));
-                if let Some((message, replacement)) = message(original, pod).zip(replacement) {
-                    self.names.map_message(&message, &replacement);
-                }
+            let is_new_message =
+                pod.condition("PodScheduled").is_some_and(|condition| seen.insert(&condition.message));
+            if !is_new_message {
+                continue;
+            }
+
+            let key = NamespacedName::new(
+                self.names.name(&pod.metadata.namespace),
+                self.names.name(&pod.metadata.name),
+            );
+            let replacement = redacted.objects().pods.get(&key).and_then(|pod| message(redacted, pod));
+            if let Some(message) = message(original, pod)
+                && let Some(replacement) = replacement
+            {
+                self.names.map_message(&message, &replacement);
             }
         }
     }
@@ -273,55 +282,59 @@ impl Redactor {
     /// Returns whether two effects are equal except for names, and stores the mapping between their messages.
     fn matches(&mut self, original: &Effect, redacted: &Effect) -> bool {
         use EffectKind::{Bind, CallExtender, DeletePod, Event, PatchPodGroupStatus, PatchPodStatus, Write};
+
+        if original.id != redacted.id {
+            return false;
+        }
+
         let mut key = |key: &NamespacedName| (self.names.name(&key.namespace), self.names.name(&key.name));
         let unchanged = |key: &NamespacedName| (key.namespace.to_string(), key.name.to_string());
-        original.id == redacted.id
-            && match (&original.kind, &redacted.kind) {
-                (Bind { pod, node, .. }, Bind { pod: other, node: other_node, .. }) => {
-                    key(pod) == unchanged(other) && self.names.name(node) == **other_node
-                }
-                (DeletePod { pod, .. }, DeletePod { pod: other, .. }) => key(pod) == unchanged(other),
-                (CallExtender(call), CallExtender(other)) => {
-                    (call.extender, call.verb) == (other.extender, other.verb)
-                }
-                (Write(write), Write(other)) => {
-                    let operation = (write.verb, write.object.kind());
-                    // The API server completes a name prefix, which also contains words that the plugin
-                    // generates.
-                    let is_prefix = write.object.metadata().name.ends_with('-');
-                    operation == (other.verb, other.object.kind())
-                        && (is_prefix || key(&write.object.key()) == unchanged(&other.object.key()))
-                }
-                (
-                    PatchPodStatus { pod, condition, nominated_node_name, .. },
-                    PatchPodStatus {
-                        pod: other,
-                        condition: other_condition,
-                        nominated_node_name: other_node,
-                        ..
-                    },
-                ) => {
-                    let is_same_pod = key(pod) == unchanged(other);
-                    let is_same_condition = match (condition, other_condition) {
-                        (Some(condition), Some(other)) => self.conditions_match(condition, other),
-                        (one, other) => one.is_none() && other.is_none(),
-                    };
-                    let node = nominated_node_name.as_ref().map(|node| self.names.name(node));
-                    is_same_pod && is_same_condition && node.as_deref() == other_node.as_deref()
-                }
-                (
-                    PatchPodGroupStatus { pod_group, condition, .. },
-                    PatchPodGroupStatus { pod_group: other_group, condition: other, .. },
-                ) => {
-                    let is_same_group = key(pod_group) == unchanged(other_group);
-                    self.conditions_match(condition, other) && is_same_group
-                }
-                (Event(event), Event(other)) => {
-                    self.names.map_message(&event.note, &other.note);
-                    (event.type_, event.reason) == (other.type_, other.reason)
-                }
-                _ => false,
+        match (&original.kind, &redacted.kind) {
+            (Bind { pod, node, .. }, Bind { pod: other, node: other_node, .. }) => {
+                key(pod) == unchanged(other) && self.names.name(node) == **other_node
             }
+            (DeletePod { pod, .. }, DeletePod { pod: other, .. }) => key(pod) == unchanged(other),
+            (CallExtender(call), CallExtender(other)) => {
+                (call.extender, call.verb) == (other.extender, other.verb)
+            }
+            (Write(write), Write(other)) => {
+                let operation = (write.verb, write.object.kind());
+                // The API server completes a name prefix, which also contains words that the plugin
+                // generates.
+                let is_prefix = write.object.metadata().name.ends_with('-');
+                operation == (other.verb, other.object.kind())
+                    && (is_prefix || key(&write.object.key()) == unchanged(&other.object.key()))
+            }
+            (
+                PatchPodStatus { pod, condition, nominated_node_name, .. },
+                PatchPodStatus {
+                    pod: other,
+                    condition: other_condition,
+                    nominated_node_name: other_node,
+                    ..
+                },
+            ) => {
+                let is_same_pod = key(pod) == unchanged(other);
+                let is_same_condition = match (condition, other_condition) {
+                    (Some(condition), Some(other)) => self.conditions_match(condition, other),
+                    (one, other) => one.is_none() && other.is_none(),
+                };
+                let node = nominated_node_name.as_ref().map(|node| self.names.name(node));
+                is_same_pod && is_same_condition && node.as_deref() == other_node.as_deref()
+            }
+            (
+                PatchPodGroupStatus { pod_group, condition, .. },
+                PatchPodGroupStatus { pod_group: other_group, condition: other, .. },
+            ) => {
+                let is_same_group = key(pod_group) == unchanged(other_group);
+                self.conditions_match(condition, other) && is_same_group
+            }
+            (Event(event), Event(other)) => {
+                self.names.map_message(&event.note, &other.note);
+                (event.type_, event.reason) == (other.type_, other.reason)
+            }
+            _ => false,
+        }
     }
 
     /// Returns whether two conditions are equal except for their messages, and stores the mapping between those.
@@ -412,11 +425,14 @@ impl RedactionVerifier {
         if !std::mem::take(&mut self.may_lack_attributes) || self.redactor.slices.is_empty() {
             return Ok(None);
         }
-        let (mut state, input) = (self.scheduler().save()?, self.replayer.inputs() + 1);
+
+        let mut state = self.scheduler().save()?;
+        let input = self.replayer.inputs() + 1;
         let in_cycle = state.inputs.iter_mut().filter_map(|(_, input)| match input {
             Input::Added(object) | Input::Updated { new: object, .. } => Some(object),
             _ => None,
         });
+
         let mut is_changed = false;
         for object in state.objects.iter_mut().chain(in_cycle) {
             is_changed |=
@@ -425,6 +441,7 @@ impl RedactionVerifier {
         if !is_changed {
             return Ok(None);
         }
+
         self.replayer.replace_scheduler(self.replayer.restored(&state)?, at);
         self.has_revised_devices = true;
         Ok(Some(Gap::Lost(0)))
@@ -456,19 +473,23 @@ impl RedactionVerifier {
             let invalid = |reason| RedactError::Object { input: number, reason };
             refuse_rules(&serde_json::from_str(configuration).map_err(invalid)?)?;
         }
+
         let redacted =
             self.redactor.input(input).map_err(|reason| RedactError::Object { input: number, reason })?;
         self.replayer.input(at, redacted.clone());
+
         let found = self.replayer.effects();
-        let mut is_same = found.len() == original_effects.len();
-        for (original, found) in original_effects.iter().zip(found) {
-            is_same = is_same && self.redactor.matches(original, found);
-        }
+        let is_same = found.len() == original_effects.len()
+            && original_effects
+                .iter()
+                .zip(found)
+                .all(|(original, found)| self.redactor.matches(original, found));
         if !is_same {
             self.redactor.map_event_messages(original_effects, found);
             let effects = describe_all(found);
             return Err(RedactError::Diverged { input: number, effects });
         }
+
         Ok((redacted, decisions_checksum(found)))
     }
 
