@@ -49,14 +49,17 @@ pub(super) fn check(
         issues: Vec::new(),
     };
     checker.infer(root);
+
     // A type can still grow after its node was checked, when a variable in it is constrained.
     if checker.checked.types.iter().any(|ty| checker.inference.is_too_large(ty)) {
         checker.report(root.id, &TypeError::TooLarge);
     }
+
     let Checker { inference, mut checked, issues, .. } = checker;
     if !issues.is_empty() {
         return Err(issues);
     }
+
     for ty in &mut checked.types {
         *ty = inference.closed(ty);
     }
@@ -165,6 +168,7 @@ impl<'a> Checker<'a> {
             self.refer(expr.id, reference);
             return Ok(ty);
         }
+
         Ok(match &expr.kind {
             ExprKind::Broken => Type::Error,
             ExprKind::Literal(literal) => literal_type(literal),
@@ -188,7 +192,8 @@ impl<'a> Checker<'a> {
                 Type::list(common.unwrap_or_else(|| self.inference.variable()))
             }
             ExprKind::Map(entries) => {
-                let (mut keys, mut values) = (None, None);
+                let mut keys = None;
+                let mut values = None;
                 for entry in entries {
                     self.add_item(&mut keys, &entry.key, false);
                     self.add_item(&mut values, &entry.value, entry.optional);
@@ -224,6 +229,7 @@ impl<'a> Checker<'a> {
     fn selection(&mut self, id: Id, operand: &'a Expr, field: &str) -> (Type, bool) {
         let operand = self.infer(operand);
         let (container, optional) = self.inference.current(&operand).unwrap_optional();
+
         let ty = match container {
             Type::Map(..) | Type::Struct(_) => {
                 self.field(&container, field).unwrap_or_else(|error| self.report(id, &error))
@@ -254,14 +260,14 @@ impl<'a> Checker<'a> {
                 }
             });
         }
-        let found = match container {
-            Type::Map(_, value) => Some(Type::clone(value)),
+
+        match container {
+            Type::Map(_, value) => Ok(Type::clone(value)),
             Type::Struct(_) | Type::Opaque(..) | Type::Type(_) => {
-                return Err(TypeError::HiddenFields(container.name()));
+                Err(TypeError::HiddenFields(container.name()))
             }
-            _ => None,
-        };
-        found.ok_or_else(|| TypeError::UndefinedField(field.to_owned()))
+            _ => Err(TypeError::UndefinedField(field.to_owned())),
+        }
     }
 
     /// Returns the type that an item of a literal contributes. An item marked `?` contributes its content.
@@ -293,9 +299,11 @@ impl<'a> Checker<'a> {
             Some((_, other)) => return Err(TypeError::NotAType(other.name())),
             None => return Err(TypeError::Undeclared(name.to_owned())),
         };
+
         if !matches!(message, Type::Struct(_)) {
             self.report(id, &TypeError::NotAMessage(message.name()));
         }
+
         for Field { id, name, value, optional } in fields {
             let found = self.item(value, *optional);
             let expected = self.field(&message, name).unwrap_or_else(|error| self.report(*id, &error));
@@ -317,8 +325,9 @@ impl<'a> Checker<'a> {
             .and_then(dotted_name)
             .map(|namespace| format!("{namespace}.{function}"))
             .filter(|name| FUNCTIONS.contains_key(absolute(name)));
-        let receiver = target.filter(|_| namespaced.is_none());
+        let receiver = if namespaced.is_some() { None } else { target };
         let name = absolute(namespaced.as_deref().unwrap_or(function));
+
         let (result, overloads) = match (name, args) {
             (operator::AND | operator::OR, _) => (self.logical(args), Vec::new()),
             (
@@ -327,7 +336,10 @@ impl<'a> Checker<'a> {
             ) => (Type::optional(self.selection(id, operand, field).0), Vec::new()),
             _ => {
                 let mut types: Vec<Type> = args.iter().map(|arg| self.infer(arg)).collect();
-                types.splice(0..0, receiver.map(|receiver| self.infer(receiver)));
+                if let Some(receiver) = receiver {
+                    types.insert(0, self.infer(receiver));
+                }
+
                 let declared =
                     FUNCTIONS.get(name).ok_or_else(|| TypeError::Undeclared(function.to_owned()))?;
                 self.overloads(declared, receiver.is_some(), &types).ok_or_else(|| TypeError::NoOverload {
@@ -336,10 +348,10 @@ impl<'a> Checker<'a> {
                 })?
             }
         };
-        self.refer(
-            id,
-            Reference::Function { name: name.to_owned(), overloads, qualified: namespaced.is_some() },
-        );
+
+        let reference =
+            Reference::Function { name: name.to_owned(), overloads, qualified: namespaced.is_some() };
+        self.refer(id, reference);
         Ok(result)
     }
 
@@ -402,14 +414,19 @@ impl<'a> Checker<'a> {
         let range = self.infer(&fold.range);
         let accumulator = self.infer(&fold.init);
         let (first, second) = self.loop_variables(fold, &range);
+
         let outer = self.variables.len();
         self.variables.push((&fold.accumulator, accumulator.clone()));
         self.variables.push((&fold.variable, first));
-        self.variables.extend(fold.second_variable.as_deref().map(|name| (name, second)));
+        if let Some(name) = fold.second_variable.as_deref() {
+            self.variables.push((name, second));
+        }
+
         for (part, expected) in [(&fold.condition, Type::Bool), (&fold.step, accumulator)] {
             let found = self.infer(part);
             self.require(part.id, expected, found);
         }
+
         // The result can refer to the accumulator, but not to the loop variables.
         self.variables.truncate(outer + 1);
         let result = self.infer(&fold.result);

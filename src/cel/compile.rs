@@ -44,15 +44,18 @@ pub(super) fn compile(
 ) -> Result<Plan, Failure> {
     let parsed = parse(&Source::new(expression)).map_err(Failure::Issues)?;
     let checked = check(&parsed.root, &parsed.positions, declared).map_err(Failure::Issues)?;
+
     let mut issues = validate(&parsed.root, &checked, &parsed.positions);
     issues.extend(misleading_comparisons(&parsed.root, &checked, &parsed.positions, declared));
     if !issues.is_empty() {
         return Err(Failure::Issues(issues));
     }
+
     let result = checked.types.get(parsed.root.id).cloned().unwrap_or(Type::Error);
     if !is_result_type(&result) {
         return Err(Failure::ResultType(result));
     }
+
     plan(&parsed.root, &checked).map_err(Failure::Plan)
 }
 

@@ -56,14 +56,19 @@ pub(super) fn named_type(name: &str) -> Option<Type> {
 /// Parses `name id target.(args) -> result` or `name id (args) -> result`.
 fn declaration(line: &'static str) -> Option<(&'static str, Overload)> {
     let mut words = line.splitn(3, ' ');
-    let (name, id, signature) = (words.next()?, words.next()?, words.next()?);
+    let name = words.next()?;
+    let id = words.next()?;
+    let signature = words.next()?;
+
     let (call, result) = signature.rsplit_once(" -> ")?;
     let (target, args) = if call.starts_with('(') {
         (None, call)
     } else {
-        call.split_once(".(").map(|(t, a)| (Some(t), a))?
+        let (target, args) = call.split_once(".(")?;
+        (Some(target), args)
     };
     let args = args.trim_start_matches('(').strip_suffix(')')?;
+
     let mut types = Vec::new();
     if let Some(target) = target {
         types.push(parse_type(target)?);
@@ -71,6 +76,7 @@ fn declaration(line: &'static str) -> Option<(&'static str, Overload)> {
     for arg in split(args) {
         types.push(parse_type(arg)?);
     }
+
     let parameters: std::collections::BTreeSet<char> =
         signature.split(|c: char| !c.is_ascii_alphanumeric()).filter_map(parameter).collect();
     let overload = Overload {
@@ -116,6 +122,7 @@ fn parse_type(text: &str) -> Option<Type> {
             _ => return None,
         });
     }
+
     if let Some(letter) = parameter(text) {
         return Some(Type::Param(letter));
     }

@@ -97,11 +97,13 @@ impl Device {
                 Err(reason) => keep_first(&mut first_invalid, name, reason),
             }
         }
+
         let capacity = capacity.into_iter().map(|(name, quantity)| {
             let (domain, id) = split_name(name, &driver);
             (domain, id, quantity)
         });
         let capacity = by_domain(capacity.collect());
+
         Self(Arc::new(DeviceData {
             driver,
             allow_multiple_allocations: allow_multiple_allocations.unwrap_or(false),
@@ -125,12 +127,15 @@ impl Device {
     /// Returns the error that makes every selector fail on this device, if any. Upstream visits attributes in
     /// random order. This reports the first by name.
     pub(super) fn unreadable(&self, lists: bool) -> Option<&AttributeError> {
-        let list = self.0.first_list.as_ref().filter(|_| !lists);
-        match (&self.0.first_invalid, list) {
-            (Some(first_invalid), Some(list)) => {
-                Some(if first_invalid.name <= list.name { first_invalid } else { list })
-            }
-            (first_invalid, list) => first_invalid.as_ref().or(list),
+        let first_invalid = self.0.first_invalid.as_ref();
+        if lists {
+            return first_invalid;
+        }
+
+        match (first_invalid, &self.0.first_list) {
+            (Some(invalid), Some(list)) if invalid.name <= list.name => Some(invalid),
+            (_, Some(list)) => Some(list),
+            (_, None) => first_invalid,
         }
     }
 }

@@ -10,7 +10,7 @@ use super::plan::{
 use super::stack::with_stack;
 use super::surcharge::surcharge;
 use super::text::{go_type, go_value};
-use super::value::{Fatal, Fault, Outcome, Value};
+use super::value::{Fatal, Fault, List, Outcome, Value};
 use super::variables::Data;
 
 /// What an evaluation may cost.
@@ -120,8 +120,12 @@ impl Evaluator<'_> {
                 break;
             }
         }
+
         self.charge(cost::LIST_CREATE)?;
-        fault.map_or(Ok(Value::list(values)), Err)
+        match fault {
+            Some(fault) => Err(fault),
+            None => Ok(Value::list(values)),
+        }
     }
 
     fn map(&mut self, entries: &[PlannedEntry]) -> Outcome {
@@ -142,7 +146,8 @@ impl Evaluator<'_> {
             Value::Optional(Some(value)) if optional => built.put(key, (*value).clone()),
             Value::Optional(None) if optional => built.remove(&key),
             value if optional => {
-                let (key, value) = (go_value(&key), go_value(&value));
+                let key = go_value(&key);
+                let value = go_value(&value);
                 return Err(Fault::new(format!(
                     "cannot initialize optional entry '{key}' from non-optional value {value}"
                 )));
@@ -173,6 +178,7 @@ impl Evaluator<'_> {
                 }
             }
         }
+
         if call.overload == Some("list_distinct") {
             self.require_list(&args, fault.is_some())?;
         }
@@ -183,6 +189,7 @@ impl Evaluator<'_> {
         if self.budget.has_surcharges {
             self.charge(surcharge(call, &args, self.budget.limit))?;
         }
+
         let outcome = match fault {
             Some(fault) => Err(fault),
             None => invoke(call, &args),
@@ -235,11 +242,13 @@ impl Evaluator<'_> {
     fn append(&mut self, slot: Slot, added: &Node) -> Outcome {
         let initialized = self.read(slot).map(|_| ());
         self.charge(1)?;
+
         let added = self.eval(added);
         if matches!(added, Err(Fault::Fatal(_))) {
             return added;
         }
         self.charge(1)?;
+
         initialized?;
         match (added?, self.take(slot)?) {
             (Value::List(added), Value::List(list)) => {
@@ -258,6 +267,7 @@ impl Evaluator<'_> {
         if args.len() > 1 {
             initialized.clone()?;
         }
+
         let mut values = Vec::with_capacity(args.len());
         let mut fault = None;
         for (index, arg) in args.iter().enumerate() {
@@ -268,11 +278,13 @@ impl Evaluator<'_> {
                 Err(error) => fault = Some(error),
             }
         }
+
         self.charge(1)?;
         initialized?;
         if let Some(fault) = fault {
             return Err(fault);
         }
+
         let Value::Map(map) = self.take(slot)? else { return Err(Fault::no_overload()) };
         let added = match values.as_slice() {
             [Value::Map(added)] => added.entries(),
@@ -285,33 +297,10 @@ impl Evaluator<'_> {
     fn fold(&mut self, fold: &Fold) -> Outcome {
         let range = self.eval(&fold.range)?;
         self.write(fold.accumulator, None);
+
         match (&range, fold.second_variable) {
-            (Value::List(list), second) => {
-                for (index, value) in list.iter().enumerate() {
-                    match second {
-                        Some(second) => {
-                            let index = i64::try_from(index).unwrap_or(i64::MAX);
-                            self.write(fold.variable, Some(Ok(Value::Int(index))));
-                            self.write(second, Some(Ok(value)));
-                        }
-                        None => self.write(fold.variable, Some(Ok(value))),
-                    }
-                    if !self.step(fold)? {
-                        break;
-                    }
-                }
-            }
-            (Value::Map(map), second) => {
-                for key in map.keys() {
-                    if let Some(second) = second {
-                        self.write(second, map.find(&key).map(Ok));
-                    }
-                    self.write(fold.variable, Some(Ok(key)));
-                    if !self.step(fold)? {
-                        break;
-                    }
-                }
-            }
+            (Value::List(list), _) => self.iterate_list(fold, list)?,
+            (Value::Map(map), _) => self.iterate_map(fold, map)?,
             (other, Some(_)) => {
                 let type_name = go_type(other);
                 return Err(Fault::new(format!("unsupported comprehension range type: {type_name}")));
@@ -321,7 +310,38 @@ impl Evaluator<'_> {
                 return Err(Fault::new(format!("got '{type_name}', expected iterable type")));
             }
         }
+
         self.eval(&fold.result)
+    }
+
+    fn iterate_list(&mut self, fold: &Fold, list: &List) -> Result<(), Fault> {
+        for (index, value) in list.iter().enumerate() {
+            match fold.second_variable {
+                Some(second) => {
+                    let index = i64::try_from(index).unwrap_or(i64::MAX);
+                    self.write(fold.variable, Some(Ok(Value::Int(index))));
+                    self.write(second, Some(Ok(value)));
+                }
+                None => self.write(fold.variable, Some(Ok(value))),
+            }
+            if !self.step(fold)? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn iterate_map(&mut self, fold: &Fold, map: &Map) -> Result<(), Fault> {
+        for key in map.keys() {
+            if let Some(second) = fold.second_variable {
+                self.write(second, map.find(&key).map(Ok));
+            }
+            self.write(fold.variable, Some(Ok(key)));
+            if !self.step(fold)? {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Runs one iteration of a fold. Returns `false` if the loop condition ends it.

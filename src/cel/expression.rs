@@ -64,6 +64,7 @@ impl Expression {
             ResultType::Bool => Type::Bool,
             ResultType::Int => Type::Int,
         };
+
         let compiled = compile(text, declared, |found| *found == expected || found.is_dyn());
         compiled.map(Self).map_err(|failure| {
             let (offset, message) = match failure {

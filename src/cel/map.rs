@@ -180,6 +180,7 @@ impl Map {
             _ => None,
         };
         let or_empty = |map: Option<Self>| Value::Map(map.unwrap_or_else(|| Self::new(Entries::default())));
+
         match self {
             Self::Entries(_) => None,
             Self::Object(object) => (object.read)(name?),

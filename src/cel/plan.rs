@@ -219,22 +219,20 @@ impl Planner<'_> {
             ExprKind::Select { operand, field, test_only } => self.select(expr, operand, field, *test_only),
             ExprKind::Call { target, args, .. } => self.call(expr, target.as_deref(), args),
             ExprKind::List(elements) => {
-                let planned: Result<Vec<(Node, bool)>, PlanError> =
-                    elements.iter().map(|e| Ok((self.node(&e.value)?, e.optional))).collect();
-                Ok(fold_list(planned?))
+                let mut planned = Vec::with_capacity(elements.len());
+                for element in elements {
+                    planned.push((self.node(&element.value)?, element.optional));
+                }
+                Ok(fold_list(planned))
             }
             ExprKind::Map(entries) => {
-                let planned: Result<Vec<PlannedEntry>, PlanError> = entries
-                    .iter()
-                    .map(|e| {
-                        Ok(PlannedEntry {
-                            key: self.node(&e.key)?,
-                            value: self.node(&e.value)?,
-                            optional: e.optional,
-                        })
-                    })
-                    .collect();
-                Ok(fold_map(planned?))
+                let mut planned = Vec::with_capacity(entries.len());
+                for entry in entries {
+                    let key = self.node(&entry.key)?;
+                    let value = self.node(&entry.value)?;
+                    planned.push(PlannedEntry { key, value, optional: entry.optional });
+                }
+                Ok(fold_map(planned))
             }
             ExprKind::Struct { name, .. } => Err(PlanError::UnknownType(name.clone())),
             ExprKind::Comprehension(fold) => self.fold(fold),
@@ -299,7 +297,10 @@ impl Planner<'_> {
         else {
             return Err(PlanError::Malformed("unresolved function"));
         };
-        let (name, overloads, qualified) = (name.clone(), overloads.clone(), *qualified);
+        let name = name.clone();
+        let overloads = overloads.clone();
+        let qualified = *qualified;
+
         match (name.as_str(), args) {
             (operator::AND, _) => return Ok(Node::And(self.pair(args)?)),
             (operator::OR, _) => return Ok(Node::Or(self.pair(args)?)),
@@ -316,10 +317,12 @@ impl Planner<'_> {
             }
             _ => {}
         }
-        let target = target.filter(|_| !qualified);
-        let nodes: Result<Vec<Node>, PlanError> =
-            target.into_iter().chain(args).map(|arg| self.node(arg)).collect();
-        let nodes = nodes?;
+
+        // The target of a qualified function is its namespace, not an argument.
+        let receiver = if qualified { None } else { target };
+        let nodes =
+            receiver.into_iter().chain(args).map(|arg| self.node(arg)).collect::<Result<Vec<_>, _>>()?;
+
         let overload = match overloads.as_slice() {
             [one] => Some(*one),
             _ => None,
@@ -362,6 +365,7 @@ impl Planner<'_> {
             }
             _ => {}
         }
+
         self.plain_call(name, overload, args)
     }
 
@@ -374,14 +378,21 @@ impl Planner<'_> {
                 Call { function: name, overload, args, dispatch: Dispatch::Regex(regex), stops_early: true };
             return Ok(Node::Call(Box::new(call)));
         }
+
         let overloads: &'static [Overload] =
             FUNCTIONS.get(name.as_str()).map(Vec::as_slice).unwrap_or_default();
-        let one = overload.and_then(|id| overloads.iter().find(|o| o.id == id));
+        let only_overload = match overloads {
+            [only] => Some(only),
+            _ => None,
+        };
+        let resolved =
+            overload.and_then(|id| overloads.iter().find(|overload| overload.id == id)).or(only_overload);
+
         let (dispatch, stops_early) = if name == operator::NOT_STRICTLY_FALSE {
             (Dispatch::NotStrictlyFalse, false)
         } else if let Some(native) = functions::singleton(&name) {
             (Dispatch::Singleton(native), args.len() > 2)
-        } else if let Some(overload) = one.or(overloads.first().filter(|_| overloads.len() == 1)) {
+        } else if let Some(overload) = resolved {
             let native = functions::native(overload.id);
             let guards = !matches!(name.as_str(), "contains" | "startsWith" | "endsWith" | "flatten");
             let early = args.len() > 2 || matches!(name.as_str(), "format" | operator::MAP_INSERT);
@@ -389,6 +400,7 @@ impl Planner<'_> {
         } else {
             (Dispatch::Any(overloads), true)
         };
+
         let call = Call { function: name, overload, args, dispatch, stops_early };
         if is_conversion(&call.function)
             && let [Node::Constant(arg)] = call.args.as_slice()
@@ -417,29 +429,37 @@ impl Planner<'_> {
     fn fold(&mut self, fold: &Comprehension) -> Planned {
         let init = self.node(&fold.init)?;
         let range = self.node(&fold.range)?;
+
         let accumulator = self.slot();
         let variable = self.slot();
         let second_variable = fold.second_variable.as_ref().map(|_| self.slot());
-        let hidden = fold.accumulator.starts_with('@');
-        let empty = matches!(&init, Node::Constant(Value::List(list)) if list.len() == 0)
+
+        let is_hidden = fold.accumulator.starts_with('@');
+        let starts_empty = matches!(&init, Node::Constant(Value::List(list)) if list.len() == 0)
             || matches!(&init, Node::Constant(Value::Map(map)) if map.len() == 0);
         if let Some(slot) = self.inits.get_mut(accumulator) {
             *slot = Some(init);
         }
-        if hidden && empty {
+        if is_hidden && starts_empty {
             self.owned.insert(accumulator);
         }
+
         let outer = self.scopes.len();
         self.scopes.push((fold.accumulator.clone(), accumulator));
         self.scopes.push((fold.variable.clone(), variable));
-        if let (Some(name), Some(slot)) = (&fold.second_variable, second_variable) {
+        if let Some(name) = &fold.second_variable
+            && let Some(slot) = second_variable
+        {
             self.scopes.push((name.clone(), slot));
         }
         let condition = self.node(&fold.condition)?;
         let step = self.node(&fold.step)?;
+
+        // The result can refer to the accumulator, but not to the loop variables.
         self.scopes.truncate(outer + 1);
         let result = self.node(&fold.result)?;
         self.scopes.truncate(outer);
+
         let fold = Fold { range, accumulator, variable, second_variable, condition, step, result };
         Ok(Node::Fold(Box::new(fold)))
     }

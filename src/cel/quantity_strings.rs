@@ -20,6 +20,7 @@ pub(super) fn misleading_comparisons(
     if declared.quantity_fields.is_empty() {
         return Vec::new();
     }
+
     let is_string = |expr: &Expr| checked.types.get(expr.id) == Some(&Type::String);
     let is_quantity_field = |expr: &Expr| match &expr.kind {
         ExprKind::Select { operand, field, test_only: false } => matches!(
@@ -28,12 +29,16 @@ pub(super) fn misleading_comparisons(
         ),
         _ => false,
     };
+
     let is_misleading = |expr: &&Expr| {
         let ExprKind::Call { function, args, .. } = &expr.kind else { return false };
+        if !args.iter().all(is_string) {
+            return false;
+        }
+
         let reads_quantity = || descendants(expr).any(is_quantity_field);
         let mut literals = args.iter().filter_map(quantity_literal);
         match function.as_str() {
-            _ if !args.iter().all(is_string) => false,
             operator::LESS | operator::LESS_EQUALS | operator::GREATER | operator::GREATER_EQUALS => {
                 literals.next().is_some() || reads_quantity()
             }
@@ -44,6 +49,7 @@ pub(super) fn misleading_comparisons(
             _ => false,
         }
     };
+
     let issue = |expr: &Expr| Issue {
         position: positions.get(expr.id).copied().flatten(),
         message: COMPARED_AS_STRINGS.to_owned(),

@@ -110,16 +110,26 @@ impl Timestamp {
     pub(super) fn parse(text: &str) -> Option<Result<Self, TimestampOverflow>> {
         let number = |range: std::ops::Range<usize>| -> Option<i16> {
             let part = text.get(range)?;
-            part.bytes().all(|b| b.is_ascii_digit()).then(|| part.parse().ok()).flatten()
+            if !part.bytes().all(|byte| byte.is_ascii_digit()) {
+                return None;
+            }
+            part.parse().ok()
         };
+
         let is = |at: usize, c: char| text.get(at..at + 1).is_some_and(|s| s.starts_with(c));
         if !(is(4, '-') && is(7, '-') && is(10, 'T') && is(13, ':') && is(16, ':')) {
             return None;
         }
+
         let two_digits = |at: usize| i8::try_from(number(at..at + 2)?).ok();
-        let (year, month, day) = (number(0..4)?, two_digits(5)?, two_digits(8)?);
-        let local =
-            DateTime::new(year, month, day, two_digits(11)?, two_digits(14)?, two_digits(17)?, 0).ok()?;
+        let year = number(0..4)?;
+        let month = two_digits(5)?;
+        let day = two_digits(8)?;
+        let hour = two_digits(11)?;
+        let minute = two_digits(14)?;
+        let second = two_digits(17)?;
+        let local = DateTime::new(year, month, day, hour, minute, second, 0).ok()?;
+
         let mut rest = text.get(19..)?;
         let mut nanos = 0;
         if let Some(fraction) = rest.strip_prefix(['.', ',']) {
@@ -131,6 +141,7 @@ impl Timestamp {
             nanos = format!("{significant:0<9}").parse().ok()?;
             rest = fraction.get(digits..)?;
         }
+
         let offset = parse_offset(rest)?;
         let seconds = local.duration_since(EPOCH).as_secs() - i64::from(offset);
         Some(Self::new(seconds, nanos).map(|at| Self { offset, ..at }))
@@ -162,7 +173,8 @@ impl Timestamp {
 
     /// Formats the offset from UTC as a sign, hours and minutes.
     fn offset_text(self, separator: &str) -> String {
-        let (sign, minutes) = (if self.offset < 0 { '-' } else { '+' }, self.offset.abs() / 60);
+        let sign = if self.offset < 0 { '-' } else { '+' };
+        let minutes = self.offset.abs() / 60;
         format!("{sign}{:02}{separator}{:02}", minutes / 60, minutes % 60)
     }
 
@@ -195,7 +207,8 @@ fn parse_offset(text: &str) -> Option<i32> {
     let two = |part: &str| -> Option<i32> {
         (part.len() == 2 && part.bytes().all(|b| b.is_ascii_digit())).then(|| part.parse().ok()).flatten()
     };
-    let (hours, minutes) = (two(hours)?, two(minutes)?);
+    let hours = two(hours)?;
+    let minutes = two(minutes)?;
     (hours <= 24 && minutes < 60).then_some(sign * (hours * 3600 + minutes * 60))
 }
 
@@ -205,11 +218,13 @@ pub(super) fn parse_duration(text: &str) -> Option<i64> {
     if terms == "0" {
         return Some(0);
     }
+
     // Numbers and units alternate, so they pair up if a number comes first and a unit last.
     let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
     if !terms.starts_with(is_numeric) || terms.ends_with(is_numeric) {
         return None;
     }
+
     let numbers = terms.split(|c: char| !is_numeric(c)).filter(|number| !number.is_empty());
     let units = terms.split(is_numeric).filter(|unit| !unit.is_empty());
     let mut nanos: i128 = 0;
@@ -231,10 +246,12 @@ fn term_nanos(number: &str, unit: &str) -> Option<i128> {
         "h" => SignedDuration::from_hours(1),
         _ => return None,
     };
+
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if number == "." || fraction.contains('.') {
         return None;
     }
+
     // With exactly 18 decimal places, every duration that fits an i64 fits an i128.
     let fixed_point: i128 = format!("{whole}{fraction:0<18.18}").parse().ok()?;
     Some(fixed_point.checked_mul(unit.as_nanos())? / 10_i128.pow(18))

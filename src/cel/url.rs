@@ -270,9 +270,11 @@ fn decode_host(text: &str, scheme: &str) -> Result<Vec<u8>, Reason> {
         let colon = if matches!(scheme, "http" | "https") { text.find(':') } else { text.rfind(':') };
         text.split_at(colon.unwrap_or(text.len())).1
     };
+
     if !port.is_empty() && !port.strip_prefix(':').is_some_and(is_port) {
         return Err(Reason::Port(port.to_owned()));
     }
+
     match text.bytes().find(|byte| byte.is_ascii() && *byte != b'%' && !is_allowed(*byte, HOST_PUNCTUATION)) {
         Some(byte) => Err(Reason::HostCharacter(byte.into())),
         None => Ok(percent_decode_str(text).collect()),

@@ -20,6 +20,7 @@ pub(super) fn validate(root: &Expr, checked: &Checked, positions: &[Position]) -
     let mut validator = Validator { checked, positions, issues: Vec::new() };
     let mut nodes = Vec::new();
     collect(root, false, &mut nodes);
+
     for function in ["duration", "timestamp", "matches"] {
         for (expr, _) in &nodes {
             validator.literal_argument(expr, function);
@@ -76,8 +77,12 @@ impl Validator<'_> {
 
     fn literal_argument(&mut self, expr: &Expr, name: &str) {
         let ExprKind::Call { function, args, .. } = &expr.kind else { return };
-        let Some(arg) = args.first().filter(|_| function == name) else { return };
+        if function != name {
+            return;
+        }
+        let Some(arg) = args.first() else { return };
         let ExprKind::Literal(literal) = &arg.kind else { return };
+
         let is_valid = match (name, literal) {
             ("matches", Literal::String(pattern)) => Regex::new(pattern).is_ok(),
             ("matches", _) => true,
@@ -124,13 +129,15 @@ impl Validator<'_> {
     fn format(&mut self, expr: &Expr) {
         let ExprKind::Call { target: Some(target), function, args } = &expr.kind else { return };
         let [list] = args.as_slice() else { return };
-        if let (ExprKind::Literal(Literal::String(pattern)), ExprKind::List(elements), "format") =
-            (&target.kind, &list.kind, function.as_str())
-        {
-            let args: Vec<&Expr> = elements.iter().map(|element| &element.value).collect();
-            if let Some((id, error)) = check_format(expr.id, pattern, &args, self.checked) {
-                self.report(id, error.to_string());
-            }
+        if function != "format" {
+            return;
+        }
+        let ExprKind::Literal(Literal::String(pattern)) = &target.kind else { return };
+        let ExprKind::List(elements) = &list.kind else { return };
+
+        let args: Vec<&Expr> = elements.iter().map(|element| &element.value).collect();
+        if let Some((id, error)) = check_format(expr.id, pattern, &args, self.checked) {
+            self.report(id, error.to_string());
         }
     }
 }

@@ -146,8 +146,8 @@ impl List {
         self.joined(added.clone())
     }
 
-    pub(super) fn get(&self, index: usize) -> Option<Value> {
-        let (mut list, mut index) = (self, index);
+    pub(super) fn get(&self, mut index: usize) -> Option<Value> {
+        let mut list = self;
         loop {
             match &list.parts {
                 Parts::Items(items) => return items.get(index).cloned(),
@@ -353,6 +353,7 @@ impl Value {
             }
             return self.compare_numbers(other).ok_or_else(Fault::no_overload);
         }
+
         match (self, other) {
             (Self::Bool(a), Self::Bool(b)) => Ok(a.cmp(b)),
             (Self::String(a), Self::String(b)) => Ok(a.cmp(b)),
@@ -423,8 +424,18 @@ fn equal_lists(a: &List, b: &List) -> Result<bool, Fault> {
     if a.len() != b.len() {
         return Ok(false);
     }
-    let mut faults = Vec::new();
-    let mut pairs = (0..a.len()).map_while(|index| a.get(index).zip(b.get(index)));
-    let is_equal = pairs.all(|(a, b)| a.equal(&b).map_err(|fault| faults.push(fault)).unwrap_or(true));
-    faults.into_iter().next().filter(|_| is_equal && a.is_joined()).map_or(Ok(is_equal), Err)
+
+    let mut first_fault = None;
+    for (left, right) in (0..a.len()).map_while(|index| a.get(index).zip(b.get(index))) {
+        match left.equal(&right) {
+            Ok(true) => {}
+            Ok(false) => return Ok(false),
+            Err(fault) => first_fault = first_fault.or(Some(fault)),
+        }
+    }
+
+    match first_fault {
+        Some(fault) if a.is_joined() => Err(fault),
+        _ => Ok(true),
+    }
 }

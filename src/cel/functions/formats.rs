@@ -74,9 +74,12 @@ const TIME: &str = "([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](.[0-9]+)?(z|[+-][0-
 /// Returns the validation errors of `text` in the named format.
 fn errors(format: &str, text: &str) -> Vec<String> {
     // A prefix is completed by a generated suffix, so a final dash, and the byte before it, count as one letter.
-    if let (Some(format), [start @ .., _, b'-']) = (format.strip_suffix("Prefix"), text.as_bytes()) {
+    if let Some(format) = format.strip_suffix("Prefix")
+        && let [start @ .., _, b'-'] = text.as_bytes()
+    {
         return errors(format, &format!("{}a", String::from_utf8_lossy(start)));
     }
+
     match format.trim_end_matches("Prefix") {
         "dns1123Label" => NameFormat::DNS_1123_LABEL.errors(text).collect(),
         "dns1123Subdomain" => NameFormat::DNS_1123_SUBDOMAIN.errors(text).collect(),

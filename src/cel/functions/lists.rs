@@ -142,6 +142,7 @@ fn slice(args: &[Value]) -> Outcome {
     let [Value::List(list), Value::Int(start), Value::Int(end)] = args else {
         return Err(Fault::no_overload());
     };
+
     let failed = |reason: String| Err(Fault::new(format!("cannot slice({start}, {end}), {reason}")));
     let (Ok(from), Ok(to)) = (usize::try_from(*start), usize::try_from(*end)) else {
         return failed("negative indexes not supported".to_owned());
@@ -152,6 +153,7 @@ fn slice(args: &[Value]) -> Outcome {
     if list.len() < to {
         return failed(format!("list is length {}", list.len()));
     }
+
     Ok(Value::list(list.iter().skip(from).take(to - from).collect()))
 }
 
@@ -161,14 +163,17 @@ fn flatten(args: &[Value]) -> Outcome {
         [Value::List(list), Value::Int(depth)] => (list, *depth),
         [first] => return Err(Fault::new(format!("no such overload: {}.flatten()", full_type(first)))),
         [first, second] => {
-            let (first, second) = (full_type(first), full_type(second));
+            let first = full_type(first);
+            let second = full_type(second);
             return Err(Fault::new(format!("no such overload: {first}.flatten({second})")));
         }
         _ => return Err(Fault::no_overload()),
     };
+
     if depth < 0 {
         return Err(Fault::new("level must be non-negative"));
     }
+
     let mut out = Vec::new();
     flatten_into(list, depth, &mut out)?;
     Ok(Value::list(out))
@@ -197,14 +202,17 @@ fn sort_by(list: &List, keys: &List) -> Outcome {
             keys.len()
         )));
     }
+
     let Some(first) = keys.get(0) else { return Ok(Value::List(list.clone())) };
     if !first.is_comparable() {
         return Err(Fault::new("list elements must be comparable"));
     }
+
     let mut pairs: Vec<(Value, Value)> = keys.iter().zip(list.iter()).collect();
     if pairs.len() > 1 && pairs.iter().any(|(key, _)| key.type_name() != first.type_name()) {
         return Err(Fault::new("list elements must have the same type"));
     }
+
     pairs.sort_by(|(a, _), (b, _)| a.compare(b).unwrap_or(Ordering::Equal));
     Ok(Value::list(pairs.into_iter().map(|(_, value)| value).collect()))
 }

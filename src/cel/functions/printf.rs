@@ -77,10 +77,12 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, FormatError> {
             literal.push('%');
             continue;
         }
+
         if used >= count {
             return Err(FormatError::MissingArgument(used));
         }
         used += 1;
+
         let mut kind = chars.next().ok_or(FormatError::UnexpectedEnd)?;
         let mut precision = DEFAULT_PRECISION;
         if kind == '.' {
@@ -91,6 +93,7 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, FormatError> {
             };
             precision = usize::try_from(number).unwrap_or(0).min(MAX_PRECISION);
         }
+
         let clause = match kind {
             's' => Clause::Text,
             'd' => Clause::Decimal,
@@ -102,9 +105,11 @@ fn pieces(pattern: &str, count: usize) -> Result<Vec<Piece>, FormatError> {
             'o' => Clause::Octal,
             other => return Err(FormatError::UnknownClause(other)),
         };
+
         out.push(Piece::Literal(std::mem::take(&mut literal)));
         out.push(Piece::Clause(clause));
     }
+
     out.push(Piece::Literal(literal));
     Ok(out)
 }
@@ -199,23 +204,23 @@ fn non_finite(value: f64) -> Option<String> {
 
 /// Formats in fixed-point notation with English thousands separators.
 fn fixed(value: f64, precision: usize) -> String {
-    non_finite(value).unwrap_or_else(|| {
-        let text = format!("{value:.precision$}");
-        let (sign, text) = text.strip_prefix('-').map_or(("", text.as_str()), |rest| ("-", rest));
-        let (whole, fraction) = text.split_once('.').map_or((text, None), |(w, f)| (w, Some(f)));
-        let mut out = sign.to_owned();
-        for (i, c) in whole.chars().enumerate() {
-            if i > 0 && (whole.len() - i) % 3 == 0 {
-                out.push(',');
-            }
-            out.push(c);
+    if let Some(text) = non_finite(value) {
+        return text;
+    }
+
+    let text = format!("{value:.precision$}");
+    let (sign, digits) = text.strip_prefix('-').map_or(("", text.as_str()), |rest| ("-", rest));
+    let (whole, point_and_fraction) = digits.split_at(digits.find('.').unwrap_or(digits.len()));
+
+    let mut out = sign.to_owned();
+    for (index, digit) in whole.chars().enumerate() {
+        if index > 0 && (whole.len() - index) % 3 == 0 {
+            out.push(',');
         }
-        if let Some(fraction) = fraction {
-            out.push('.');
-            out.push_str(fraction);
-        }
-        out
-    })
+        out.push(digit);
+    }
+    out.push_str(point_and_fraction);
+    out
 }
 
 /// Formats in scientific notation as the English locale does.
@@ -250,6 +255,7 @@ fn as_text(value: &Value) -> Result<String, FormatError> {
                 };
                 entries.push((key, nested(&value)?));
             }
+
             entries.sort();
             let entries: Vec<String> =
                 entries.into_iter().map(|(key, value)| format!("{key}:{value}")).collect();
@@ -317,47 +323,51 @@ pub(in super::super) fn check(
             return Some((rejected, wrong_type(*clause, &name)));
         }
     }
-    let (expected, actual) = (clauses.len(), args.len());
+    let expected = clauses.len();
+    let actual = args.len();
     (actual > expected).then_some((call, FormatError::ExtraArguments { expected, actual }))
 }
 
 /// Returns the node whose type a clause does not accept, if any.
 fn find_rejected_argument(clause: Clause, arg: &Expr, checked: &Checked) -> Option<Id> {
     let ty = checked.types.get(arg.id)?;
-    let fits = matches!(ty, Type::Dyn)
-        || match clause {
-            Clause::Text => {
-                if let ExprKind::List(elements) = &arg.kind {
-                    return elements
-                        .iter()
-                        .find_map(|element| find_rejected_argument(clause, &element.value, checked));
-                }
-                if let ExprKind::Map(entries) = &arg.kind {
-                    return entries.iter().find_map(|entry| {
-                        find_rejected_argument(clause, &entry.key, checked)
-                            .or_else(|| find_rejected_argument(clause, &entry.value, checked))
-                    });
-                }
-                matches!(
-                    ty,
-                    Type::List(_)
-                        | Type::Map(..)
-                        | Type::Int
-                        | Type::Uint
-                        | Type::Double
-                        | Type::Bool
-                        | Type::String
-                        | Type::Timestamp
-                        | Type::Bytes
-                        | Type::Duration
-                        | Type::Type(_)
-                        | Type::Null
-                )
-            }
-            Clause::Decimal | Clause::Octal => matches!(ty, Type::Int | Type::Uint),
-            Clause::Fixed(_) | Clause::Scientific(_) => matches!(ty, Type::Double | Type::String),
-            Clause::Binary => matches!(ty, Type::Int | Type::Uint | Type::Bool),
-            Clause::Hex(_) => matches!(ty, Type::Int | Type::Uint | Type::String | Type::Bytes),
-        };
-    (!fits).then_some(arg.id)
+    if matches!(ty, Type::Dyn) {
+        return None;
+    }
+
+    let find_in = |part: &Expr| find_rejected_argument(clause, part, checked);
+    match (clause, &arg.kind) {
+        (Clause::Text, ExprKind::List(elements)) => {
+            elements.iter().find_map(|element| find_in(&element.value))
+        }
+        (Clause::Text, ExprKind::Map(entries)) => {
+            entries.iter().find_map(|entry| find_in(&entry.key).or_else(|| find_in(&entry.value)))
+        }
+        _ if accepts_type(clause, ty) => None,
+        _ => Some(arg.id),
+    }
+}
+
+fn accepts_type(clause: Clause, ty: &Type) -> bool {
+    match clause {
+        Clause::Text => matches!(
+            ty,
+            Type::List(_)
+                | Type::Map(..)
+                | Type::Int
+                | Type::Uint
+                | Type::Double
+                | Type::Bool
+                | Type::String
+                | Type::Timestamp
+                | Type::Bytes
+                | Type::Duration
+                | Type::Type(_)
+                | Type::Null
+        ),
+        Clause::Decimal | Clause::Octal => matches!(ty, Type::Int | Type::Uint),
+        Clause::Fixed(_) | Clause::Scientific(_) => matches!(ty, Type::Double | Type::String),
+        Clause::Binary => matches!(ty, Type::Int | Type::Uint | Type::Bool),
+        Clause::Hex(_) => matches!(ty, Type::Int | Type::Uint | Type::String | Type::Bytes),
+    }
 }

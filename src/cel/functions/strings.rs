@@ -133,6 +133,8 @@ fn split(args: &[Value]) -> Outcome {
     if text.len() > MAX_ELEMENTS {
         return Err(Fault::Fatal(Fatal::CostLimit));
     }
+
+    // A negative limit means no limit.
     let limit = usize::try_from(limit).ok();
     let parts: Vec<Value> = match limit {
         Some(0) => Vec::new(),
@@ -214,6 +216,7 @@ fn join(args: &[Value]) -> Outcome {
         [Value::List(list), Value::String(separator)] => (list, separator.clone()),
         _ => return Err(Fault::no_overload()),
     };
+
     let mut out = String::new();
     for (index, element) in list.iter().enumerate() {
         if index > 0 {

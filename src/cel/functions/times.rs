@@ -59,13 +59,16 @@ fn offset(zone: &str) -> Result<i32, Fault> {
     let Some((hours, minutes)) = zone.split_once(':') else {
         return Err(Fault::new(format!("unknown time zone {zone}")));
     };
+
     let number = |text: &str| {
         text.parse::<i32>().map_err(|_| {
             let text = schedscope_api::go_quoted(text);
             Fault::new(format!("strconv.Atoi: parsing {text}: invalid syntax"))
         })
     };
-    let (hours, minutes) = (number(hours)?, number(minutes)?);
+    let hours = number(hours)?;
+    let minutes = number(minutes)?;
+
     let total = hours.saturating_mul(60);
     let total =
         if zone.starts_with('-') { total.saturating_sub(minutes) } else { total.saturating_add(minutes) };

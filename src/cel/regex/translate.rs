@@ -35,7 +35,9 @@ pub(super) fn translate(pattern: &str) -> Result<String> {
             output.alternative();
         } else if input.eat(r"\Q") {
             let (quoted, rest) = input.rest.split_once(r"\E").unwrap_or((input.rest, ""));
-            quoted.chars().for_each(|c| output.atom(&classes::character(c.into())));
+            for c in quoted.chars() {
+                output.atom(&classes::character(c.into()));
+            }
             input.rest = rest;
         } else {
             output.atom(&input.atom()?);
@@ -129,9 +131,11 @@ impl<'a> Input<'a> {
                 None => Err(Reason::GroupName.at(start.rest)),
             };
         }
+
         if !self.eat("?") {
             return Ok((flags, true));
         }
+
         flags.extend(self.flag_letters().chars());
         let cleared = self.eat("-").then(|| self.flag_letters());
         flags.retain(|flag| !cleared.is_some_and(|cleared| cleared.contains(*flag)));
@@ -224,11 +228,12 @@ impl<'a> Input<'a> {
 
     /// Consumes what follows a backslash.
     fn escape(&mut self) -> Option<u32> {
-        match self.digits(8, 3) {
-            "" => {}
+        let octal = self.digits(8, 3);
+        if !octal.is_empty() {
             // A single digit other than 0 would be a backreference.
-            octal => return u32::from_str_radix(octal, 8).ok().filter(|code| octal.len() > 1 || *code == 0),
+            return u32::from_str_radix(octal, 8).ok().filter(|code| octal.len() > 1 || *code == 0);
         }
+
         match self.next()? {
             'a' => Some(0x07),
             't' => Some(0x09),
@@ -242,7 +247,10 @@ impl<'a> Input<'a> {
             }
             'x' => {
                 let digits = self.digits(16, 2);
-                u32::from_str_radix(digits, 16).ok().filter(|_| digits.len() == 2)
+                if digits.len() != 2 {
+                    return None;
+                }
+                u32::from_str_radix(digits, 16).ok()
             }
             c => (c.is_ascii() && !c.is_ascii_alphanumeric()).then_some(c.into()),
         }

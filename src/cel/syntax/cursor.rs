@@ -83,7 +83,8 @@ impl<'a> Cursor<'a> {
 
     /// Returns the error for a next token that cannot follow the current one.
     pub(super) fn invalid_pair(&self) -> Issue {
-        let (first, second) = (self.current(), self.peek(1));
+        let first = self.current();
+        let second = self.peek(1);
         let text = quoted(&self.text(Token { end: second.end, ..first }));
         self.error(second, &format!("no viable alternative at input {text}"))
     }

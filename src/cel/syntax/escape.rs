@@ -21,6 +21,7 @@ pub(super) fn unescape(literal: &str, bytes: bool) -> Result<Vec<u8>, EscapeErro
         Some(rest) => (true, rest),
         None => (false, text.as_str()),
     };
+
     let quote = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')).ok_or(EscapeError::Invalid)?;
     let triple = quote.to_string().repeat(3);
     let content = if quoted.len() >= 6 && quoted.starts_with(&triple) {
@@ -28,9 +29,11 @@ pub(super) fn unescape(literal: &str, bytes: bool) -> Result<Vec<u8>, EscapeErro
     } else {
         quoted.get(1..).and_then(|rest| rest.strip_suffix(quote)).ok_or(EscapeError::Invalid)?
     };
+
     if raw {
         return Ok(content.as_bytes().to_vec());
     }
+
     let mut out = Vec::with_capacity(content.len());
     let mut rest = content;
     while let Some(c) = rest.chars().next() {
@@ -52,6 +55,7 @@ fn push(out: &mut Vec<u8>, c: char) {
 fn escape<'a>(text: &'a str, bytes: bool, out: &mut Vec<u8>) -> Result<&'a str, EscapeError> {
     let kind = text.chars().next().ok_or(EscapeError::TrailingBackslash)?;
     let rest = text.get(kind.len_utf8()..).unwrap_or_default();
+
     let simple = match kind {
         'a' => 7,
         'b' => 8,
@@ -87,6 +91,7 @@ fn numeric<'a>(
     if !number.chars().all(|c| c.is_digit(radix)) {
         return Err(invalid);
     }
+
     let value = u32::from_str_radix(number, radix).map_err(|_| invalid)?;
     if bytes {
         out.push(u8::try_from(value).map_err(|_| invalid)?);

@@ -116,6 +116,7 @@ pub(super) fn tokens(source: &Source) -> Vec<Token> {
             at = end;
             continue;
         }
+
         match scan.token() {
             Ok(token) => {
                 at = token.end;
@@ -161,6 +162,7 @@ impl Scan<'_> {
 
     /// Returns the longest token here, or the index of the first character that rules out every token.
     fn token(&self) -> Result<Token, usize> {
+        // The longest match wins. Without a match, the error is where a candidate got furthest.
         let mut failed = self.start;
         let mut best: Option<(Kind, usize)> = None;
         let mut consider = |kind, result: Result<usize, usize>| match result {
@@ -168,6 +170,7 @@ impl Scan<'_> {
             Ok(_) => {}
             Err(at) => failed = failed.max(at),
         };
+
         for (symbol, kind) in SYMBOLS {
             if self.starts(self.start, symbol) {
                 consider(kind, Ok(self.start + symbol.len()));
@@ -175,6 +178,7 @@ impl Scan<'_> {
                 consider(kind, Err(self.start + 1));
             }
         }
+
         consider(Kind::Ident, self.ident());
         for (word, kind) in
             [("in", Kind::In), ("true", Kind::True), ("false", Kind::False), ("null", Kind::Null)]
@@ -184,6 +188,7 @@ impl Scan<'_> {
                 return Ok(Token { kind, start: self.start, end: self.start + word.len() });
             }
         }
+
         for (kind, end) in self.numbers() {
             consider(kind, Ok(end));
         }
@@ -191,6 +196,7 @@ impl Scan<'_> {
         let (kind, from) = if bytes { (Kind::Bytes, self.start + 1) } else { (Kind::String, self.start) };
         consider(kind, self.string(from));
         consider(Kind::EscapedIdent, self.escaped_ident());
+
         match best {
             Some((kind, end)) => Ok(Token { kind, start: self.start, end }),
             None => Err(failed),
@@ -224,6 +230,7 @@ impl Scan<'_> {
                 found.push((Kind::Uint, end + 1));
             }
         };
+
         if whole > self.start {
             integer(whole);
         }
@@ -233,6 +240,7 @@ impl Scan<'_> {
                 integer(end);
             }
         }
+
         let fraction = match self.at(whole) {
             Some('.') => self.skip_while(whole + 1, |c| c.is_ascii_digit()),
             _ => whole,
@@ -241,16 +249,17 @@ impl Scan<'_> {
         if has_fraction {
             found.push((Kind::Float, fraction));
         }
-        if has_fraction || whole > self.start {
-            let mantissa = if has_fraction { fraction } else { whole };
-            if matches!(self.at(mantissa), Some('e' | 'E')) {
-                let digits = mantissa + if matches!(self.at(mantissa + 1), Some('+' | '-')) { 2 } else { 1 };
-                let end = self.skip_while(digits, |c| c.is_ascii_digit());
-                if end > digits {
-                    found.push((Kind::Float, end));
-                }
+
+        let mantissa = if has_fraction { fraction } else { whole };
+        if mantissa > self.start && matches!(self.at(mantissa), Some('e' | 'E')) {
+            let has_sign = matches!(self.at(mantissa + 1), Some('+' | '-'));
+            let digits = mantissa + 1 + usize::from(has_sign);
+            let end = self.skip_while(digits, |c| c.is_ascii_digit());
+            if end > digits {
+                found.push((Kind::Float, end));
             }
         }
+
         found
     }
 

@@ -201,24 +201,28 @@ impl Expander<'_> {
             _ => {
                 init = self.literal(Literal::Int(0));
                 condition = self.literal(Literal::Bool(true));
-                let (accumulated, one) = (self.accumulator(), self.literal(Literal::Int(1)));
+                let accumulated = self.accumulator();
+                let one = self.literal(Literal::Int(1));
                 let incremented = self.call(operator::ADD, vec![accumulated, one]);
                 let accumulated = self.accumulator();
                 step = self.call(operator::CONDITIONAL, vec![predicate, incremented, accumulated]);
-                let (accumulated, one) = (self.accumulator(), self.literal(Literal::Int(1)));
+                let accumulated = self.accumulator();
+                let one = self.literal(Literal::Int(1));
                 result = self.call(operator::EQUALS, vec![accumulated, one]);
             }
         }
+
         self.fold(range, variables, ACCUMULATOR, [init, condition, step, result])
     }
 
     fn map(&mut self, range: Expr, args: Vec<Expr>) -> Expanded {
         let mut args = args.into_iter();
-        let (Some(variable), Some(second), third) = (args.next(), args.next(), args.next()) else {
+        let Some((variable, second)) = args.next().zip(args.next()) else {
             return Err(self.issue(self.call, "argument is not an identifier"));
         };
+
         let variable = self.variable(&variable, "argument is not an identifier")?;
-        let (filter, value) = match third {
+        let (filter, value) = match args.next() {
             Some(value) => (Some(second), value),
             None => (None, second),
         };
@@ -234,7 +238,8 @@ impl Expander<'_> {
     /// Builds a fold that appends `value` to a list for each element that passes `filter`, if there is one.
     fn collect_list(&mut self, range: Expr, variables: Variables, value: Expr, filter: Option<Expr>) -> Expr {
         let init = self.list(None);
-        let (accumulated, element) = (self.accumulator(), self.list(Some(value)));
+        let accumulated = self.accumulator();
+        let element = self.list(Some(value));
         let step = self.call(operator::ADD, vec![accumulated, element]);
         self.filtered(range, variables, init, step, filter)
     }
@@ -262,25 +267,27 @@ impl Expander<'_> {
 
     fn transform(&mut self, function: &str, range: Expr, args: Vec<Expr>) -> Expanded {
         let mut args = args.into_iter();
-        let (Some(first), Some(second), Some(third), fourth) =
-            (args.next(), args.next(), args.next(), args.next())
-        else {
+        let [Some(first), Some(second), Some(third)] = [args.next(), args.next(), args.next()] else {
             return Err(self.issue(self.call, "argument must be a simple name"));
         };
+
         let (first, second) = self.two_variables(&first, &second)?;
-        let (filter, value) = match fourth {
+        let (filter, value) = match args.next() {
             Some(value) => (Some(third), value),
             None => (None, third),
         };
+
         if function == "transformList" {
             return Ok(self.collect_list(range, (first, Some(second)), value, filter));
         }
-        let accumulated = self.accumulator();
-        let key = (function == "transformMap").then(|| self.ident(&first));
-        let step = self.call(
-            operator::MAP_INSERT,
-            [Some(accumulated), key, Some(value)].into_iter().flatten().collect(),
-        );
+
+        let mut insert_args = vec![self.accumulator()];
+        if function == "transformMap" {
+            insert_args.push(self.ident(&first));
+        }
+        insert_args.push(value);
+        let step = self.call(operator::MAP_INSERT, insert_args);
+
         let init = self.make(ExprKind::Map(Vec::new()));
         Ok(self.filtered(range, (first, Some(second)), init, step, filter))
     }

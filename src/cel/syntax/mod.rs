@@ -16,7 +16,8 @@ pub(super) use parser::parse;
 /// invalid token ends with that token.
 pub fn without_comments(expression: &str) -> String {
     let source = source::Source::new(expression);
-    let (mut text, mut end) = (String::new(), 0);
+    let mut text = String::new();
+    let mut end = 0;
     for token in lexer::tokens(&source) {
         if !text.is_empty() && token.start > end {
             text.push(' ');

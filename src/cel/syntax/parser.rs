@@ -31,6 +31,7 @@ pub(crate) fn parse(source: &Source) -> Result<Parsed, Vec<Issue>> {
         );
         return Err(vec![Issue { position: None, message }]);
     }
+
     let mut parser = Parser {
         tokens: Cursor::new(source),
         positions: Vec::new(),
@@ -260,12 +261,14 @@ impl Parser<'_> {
         let mut depth = first.depth;
         let mut terms = vec![Some(first.expr)];
         let mut operators = Vec::new();
+
         while let Some(token) = self.tokens.take_if(kind) {
             let next = term(self)?;
             depth = depth.max(next.depth);
             terms.push(Some(next.expr));
             operators.push(self.new_id(Some(token.start)));
         }
+
         Ok(Node { expr: balanced(function, &mut terms, &operators), depth })
     }
 
@@ -282,6 +285,7 @@ impl Parser<'_> {
                 Kind::NotEquals => operator::NOT_EQUALS,
                 _ => operator::IN,
             };
+
             let id = self.new_id(Some(token.start));
             let right = self.nested(Rule::Relation, Self::sum)?;
             left = self.binary(id, function, left, right);
@@ -311,6 +315,7 @@ impl Parser<'_> {
                 Kind::Slash => operator::DIVIDE,
                 _ => operator::MODULO,
             };
+
             let id = self.new_id(Some(token.start));
             let is_sum = SUMS.contains(&token.kind);
             let right = self
@@ -329,6 +334,7 @@ impl Parser<'_> {
             Kind::Minus if !matches!(next, Kind::Int | Kind::Float) => operator::NEGATE,
             _ => return self.nested(Rule::Member, Self::member),
         };
+
         let mut operators = Vec::new();
         while self.tokens.kind(0) == kind {
             if kind == Kind::Minus && !FIRST_PRIMARY.contains(&self.tokens.kind(1)) {
@@ -339,7 +345,9 @@ impl Parser<'_> {
         if !FIRST.contains(&self.tokens.kind(0)) {
             return Err(self.tokens.extraneous(FIRST));
         }
+
         let operand = self.nested(Rule::Member, Self::member)?;
+        // An even number of operators cancels out.
         match operators.first() {
             Some(first) if operators.len() % 2 == 1 => {
                 let id = self.new_id(Some(first.start));
@@ -373,6 +381,7 @@ impl Parser<'_> {
         let optional = self.tokens.take_if(Kind::Question).is_some();
         let depth = operand.depth + 1;
         let (token, field) = self.field_name()?;
+
         if optional {
             let id = self.new_id(Some(dot.start));
             let field = self.leaf(token.start, ExprKind::Literal(Literal::String(field.into())));
@@ -383,6 +392,7 @@ impl Parser<'_> {
             };
             return Ok(Node { expr: Expr { id, kind }, depth });
         }
+
         let kind = ExprKind::Select { operand: Box::new(operand.expr), field, test_only: false };
         Ok(self.node(Some(dot.start), kind, depth))
     }
@@ -424,6 +434,7 @@ impl Parser<'_> {
     fn arguments(&mut self) -> ParseResult<(Vec<Expr>, u32)> {
         let close: &[Kind] = &[Kind::RightParen];
         self.tokens.require(&[FIRST, close].concat())?;
+
         let mut args = Vec::new();
         let mut depth = 0;
         if FIRST.contains(&self.tokens.kind(0)) {
@@ -436,6 +447,7 @@ impl Parser<'_> {
                 }
             }
         }
+
         self.close(Kind::RightParen)?;
         Ok((args, depth))
     }
@@ -484,6 +496,7 @@ impl Parser<'_> {
         let token = if negative { self.tokens.take() } else { first };
         let text = self.tokens.text(token);
         let sign = if negative { "-" } else { "" };
+
         if token.kind == Kind::Float {
             let value: Option<f64> = format!("{sign}{text}").parse().ok().filter(|v: &f64| v.is_finite());
             return match value {
@@ -491,6 +504,7 @@ impl Parser<'_> {
                 None => self.report(Some(first.start), "invalid double literal".to_owned()),
             };
         }
+
         let value = match text.strip_prefix("0x") {
             Some(digits) => i64::from_str_radix(&format!("{sign}{digits}"), 16),
             None => format!("{sign}{text}").parse(),
@@ -521,24 +535,28 @@ impl Parser<'_> {
     /// Parses a variable, a function call or a message, with an optional leading dot.
     fn named(&mut self) -> ParseResult<Node> {
         let first = self.tokens.current();
-        let n_dots = usize::from(first.kind == Kind::Dot);
-        if n_dots == 1 && self.tokens.kind(1) != Kind::Ident {
+        let has_leading_dot = first.kind == Kind::Dot;
+        if has_leading_dot && self.tokens.kind(1) != Kind::Ident {
             return Err(self.tokens.invalid_name());
         }
-        let mut last = n_dots;
+
+        // A dotted name before a brace is the type of a message.
+        let mut last = usize::from(has_leading_dot);
         while self.tokens.kind(last + 1) == Kind::Dot && self.tokens.kind(last + 2) == Kind::Ident {
             last += 2;
         }
         if self.tokens.kind(last + 1) == Kind::LeftBrace {
-            return self.message(n_dots == 1, last);
+            return self.message(has_leading_dot, last);
         }
-        if n_dots == 1 {
+
+        if has_leading_dot {
             self.tokens.take();
         }
         let token = self.tokens.take();
         let name = self.tokens.text(token);
         let reserved = RESERVED.contains(&name.as_str());
-        let full = if n_dots == 1 { format!(".{name}") } else { name.clone() };
+        let full = if has_leading_dot { format!(".{name}") } else { name.clone() };
+
         let Some(open) = self.tokens.take_if(Kind::LeftParen) else {
             return Ok(if reserved {
                 self.report(Some(first.start), format!("reserved identifier: {name}"))
@@ -546,6 +564,7 @@ impl Parser<'_> {
                 self.leaf(token.start, ExprKind::Ident(full))
             });
         };
+
         if reserved {
             self.report(Some(first.start), format!("reserved identifier: {name}"));
         }
@@ -565,6 +584,7 @@ impl Parser<'_> {
         let close: &[Kind] = &[Kind::Comma, bracket];
         let first = [first, QUESTION].concat();
         self.tokens.require(&[first.as_slice(), close].concat())?;
+
         let mut items = Vec::new();
         let mut depth = 0;
         while first.contains(&self.tokens.kind(0)) {
@@ -577,6 +597,7 @@ impl Parser<'_> {
             }
             self.tokens.take();
         }
+
         self.tokens.require(close)?;
         self.tokens.take_if(Kind::Comma);
         self.close(bracket)?;
@@ -612,6 +633,7 @@ impl Parser<'_> {
                 name.push_str(&self.tokens.text(token));
             }
         }
+
         let id = self.take_as_id();
         let (fields, depth) = self.items(NAMES, Kind::RightBrace, |parser, optional| {
             let (_, name) = parser.field_name()?;
