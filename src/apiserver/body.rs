@@ -59,6 +59,7 @@ pub(super) async fn read(body: RequestBody, content_type: &str) -> Result<Option
     if bytes.is_empty() {
         return Ok(None);
     }
+
     let value = match media_type(content_type) {
         "application/vnd.kubernetes.protobuf" => protobuf::decode(&bytes)?,
         "application/yaml" | "application/apply-patch+yaml" => {

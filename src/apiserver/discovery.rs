@@ -40,6 +40,7 @@ const REVIEWS: [(&str, &[(&str, &str)]); 2] = [
 pub(super) fn handle(path: &str, accept: &str) -> Option<ApiResponse> {
     let is_aggregated = accept.contains("as=APIGroupDiscoveryList") && accept.contains("v=v2");
     let ok = |value: &Value| Some(json_response(StatusCode::OK, value));
+
     match path {
         "/version" | "/version/" => return ok(&version()),
         "/openapi/v3" => return ok(&openapi_index()),
@@ -56,9 +57,11 @@ pub(super) fn handle(path: &str, accept: &str) -> Option<ApiResponse> {
         }
         _ => {}
     }
+
     if let Some(version) = path.strip_prefix("/openapi/v3/") {
         return openapi(version).map(|document| json_response(StatusCode::OK, &document));
     }
+
     match parse(path)? {
         Route::Core if is_aggregated => Some(aggregated(&[String::new()])),
         Route::Core => ok(&json!({
@@ -173,7 +176,12 @@ fn resource_list(group: &str, version: &str) -> Vec<Value> {
         json!({"name": plural, "singularName": kind.to_lowercase(), "namespaced": false, "kind": kind,
             "verbs": ["create"]})
     };
-    let mut list: Vec<Value> = reviews_in(group).iter().filter(|_| version == "v1").map(review).collect();
+
+    let mut list = Vec::new();
+    if version == "v1" {
+        list.extend(reviews_in(group).iter().map(review));
+    }
+
     for resource in resources_in(group, version) {
         let mut entry = json!({
             "name": resource.plural, "singularName": resource.kind.to_lowercase(),
@@ -181,6 +189,7 @@ fn resource_list(group: &str, version: &str) -> Vec<Value> {
         });
         add_aliases(&mut entry, resource);
         list.push(entry);
+
         for (name, api_version, kind, verbs) in subresources(resource) {
             let mut entry = json!({
                 "name": format!("{}/{name}", resource.plural), "singularName": "",
@@ -214,6 +223,7 @@ fn aggregated(groups: &[String]) -> ApiResponse {
         }
         json!({"metadata": metadata, "versions": versions})
     };
+
     let items: Vec<Value> = groups.iter().map(item).collect();
     let list = json!({
         "kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items,
@@ -231,6 +241,7 @@ fn aggregated_resources(group: &str, version: &str) -> Vec<Value> {
             "singularResource": kind.to_lowercase(), "verbs": ["create"],
         })
     };
+
     let mut list: Vec<Value> = reviews_in(group).iter().map(review).collect();
     for resource in resources_in(group, version) {
         let mut entry = json!({
@@ -241,6 +252,7 @@ fn aggregated_resources(group: &str, version: &str) -> Vec<Value> {
             "verbs": VERBS,
         });
         add_aliases(&mut entry, resource);
+
         let subresources: Vec<Value> = subresources(resource)
             .into_iter()
             .map(|(name, api_version, kind, verbs)| {
@@ -278,6 +290,7 @@ fn openapi_index() -> Value {
 fn openapi(path: &str) -> Option<Value> {
     let (_, group, version) = group_paths().into_iter().find(|(candidate, ..)| candidate == path)?;
     let query = |name: &str| json!({"name": name, "in": "query", "required": false, "schema": {"type": "string", "uniqueItems": true}});
+
     let mut paths = Map::new();
     for resource in resources_in(&group, version) {
         let kind = json!({"group": group, "version": version, "kind": resource.kind});
@@ -289,11 +302,13 @@ fn openapi(path: &str) -> Option<Value> {
                 "x-kubernetes-group-version-kind": kind,
             })
         };
+
         let namespaced = if resource.is_namespaced { "/namespaces/{namespace}" } else { "" };
         let collection = format!("/{path}{namespaced}/{}", resource.plural);
         paths.insert(format!("{collection}/{{name}}"), json!({"put": write("put"), "patch": write("patch")}));
         paths.insert(collection, json!({"post": write("post")}));
     }
+
     Some(json!({
         "openapi": "3.0.0", "info": {"title": "schedscope", "version": KUBERNETES_VERSION}, "paths": paths,
         "components": {"schemas": {}},

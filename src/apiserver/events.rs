@@ -37,8 +37,8 @@ impl EventWriter {
     pub(super) fn record(&mut self, event: &ObjectEvent, api: &SandboxApi, changes: &mut Changes<'_>) {
         let now = event.at;
         let pod = |key: &NamespacedName| api.objects().pods.get(key).map(AsRef::as_ref);
-        let (regarding, related): (Option<&Pod>, _) =
-            (pod(&event.regarding), event.related.as_ref().and_then(pod));
+        let regarding: Option<&Pod> = pod(&event.regarding);
+        let related = event.related.as_ref().and_then(pod);
         let profile = regarding.map(|pod| pod.spec.scheduler_name.clone()).unwrap_or_default();
         if let Some(write) = self.recorder.record(event, &profile, regarding, related, now) {
             self.write(write, now, changes);
@@ -55,6 +55,7 @@ impl EventWriter {
     fn write(&mut self, write: EventWrite, now: Time, changes: &mut Changes<'_>) {
         let Some(id) = resource() else { return };
         let key = key_of(&write.event);
+
         let mut event = match (changes.get(id, &key), &write.patch) {
             (Some(old), Some(patch)) => {
                 patched(&old.to_value(), PatchKind::Strategic, patch).unwrap_or_default()
@@ -64,6 +65,7 @@ impl EventWriter {
                 write.event
             }
         };
+
         if event["metadata"].get("uid").is_none() {
             event["metadata"]["uid"] = format!("event/{key}").into();
             event["metadata"]["creationTimestamp"] = now.truncate_to_second().to_rfc3339().into();

@@ -54,6 +54,7 @@ fn convert_event(id: ResourceId, event: &Value) -> Value {
         fields.insert(renamed.unwrap_or(field).to_owned(), value.clone());
     }
     fields.insert("apiVersion".to_owned(), id.get().api_version().into());
+
     if is_core {
         // kubectl takes an Event's count and age from the fields of the older API.
         if let Some(count) = fields.get("series").map(|series| series["count"].clone()) {
@@ -61,6 +62,7 @@ fn convert_event(id: ResourceId, event: &Value) -> Value {
         }
         fields.entry("eventTime").or_insert(Value::Null);
     }
+
     // Struct and time fields are written even if empty, so that queries on them find them.
     let empty_fields: &[(&str, Value)] = if is_core {
         &[
@@ -130,10 +132,12 @@ pub(super) fn write(
     request: &ClientRequest,
     now: Time,
 ) -> Result<Arc<CachedObject>, StatusError> {
-    let (id, key) = (request.resource, &request.key);
+    let id = request.resource;
+    let key = &request.key;
     cache.change(|changes| {
         let old = changes.get(id, key);
         let not_found = || StatusError::not_found(id, &key.name);
+
         let new = match (&request.verb, old) {
             (ClientVerb::Create(_), Some(_)) => {
                 let message = format!("{} {:?} already exists", id.get().qualified(), key.name);
@@ -153,6 +157,7 @@ pub(super) fn write(
                 object
             }
         };
+
         put(changes, id, &new);
         changes.get(id, key).ok_or_else(not_found)
     })

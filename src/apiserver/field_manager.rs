@@ -35,13 +35,12 @@ pub(super) fn manager_of(
             return Err(invalid_option("fieldManager", &reason));
         }
         name if name.contains(char::is_control) => {
-            return Err(invalid_option(
-                "fieldManager",
-                &format!("Invalid value: {name:?}: must be printable"),
-            ));
+            let reason = format!("Invalid value: {name:?}: must be printable");
+            return Err(invalid_option("fieldManager", &reason));
         }
         name => name.to_owned(),
     };
+
     Ok(FieldManager { name, subresource: target.subresource.clone().unwrap_or_default() })
 }
 

@@ -87,8 +87,16 @@ impl From<SelectorError> for StatusError {
 pub(super) struct Filter {
     namespace: Option<String>,
     labels: Selector,
-    /// Field requirements as tuples of field, whether it must be equal, and value.
-    fields: Vec<(String, bool, String)>,
+    fields: Vec<FieldRequirement>,
+}
+
+/// A term of a field selector.
+#[derive(Clone, Debug)]
+struct FieldRequirement {
+    field: String,
+    /// Whether the field must equal the value or differ from it.
+    is_equal: bool,
+    value: String,
 }
 
 impl Filter {
@@ -104,13 +112,14 @@ impl Filter {
     ) -> Result<Self, SelectorError> {
         let fields = parse_fields(fields)?;
         let supported = selectable(id.get().kind);
-        for (field, ..) in &fields {
+        for FieldRequirement { field, .. } in &fields {
             let is_supported = matches!(field.as_str(), "metadata.name" | "metadata.namespace")
                 || supported.iter().any(|(name, _)| name == field);
             if !is_supported {
                 return Err(SelectorError::UnsupportedField(field.clone()));
             }
         }
+
         let labels = Selector::parse(labels)?;
         Ok(Self { namespace: namespace.map(str::to_owned), labels, fields })
     }
@@ -118,7 +127,7 @@ impl Filter {
     pub(super) fn matches(&self, object: &CachedObject) -> bool {
         let NamespacedName { namespace, name } = &object.key;
         self.namespace.as_ref().is_none_or(|expected| **expected == **namespace)
-            && self.fields.iter().all(|(field, is_equal, expected)| {
+            && self.fields.iter().all(|FieldRequirement { field, is_equal, value: expected }| {
                 let actual = match field.as_str() {
                     "metadata.name" => name,
                     "metadata.namespace" => &**namespace,
@@ -134,7 +143,27 @@ impl Filter {
 }
 
 /// Parses a field selector such as `a=b,c!=d`. A backslash escapes a comma, an equals sign or a backslash.
-fn parse_fields(text: &str) -> Result<Vec<(String, bool, String)>, SelectorError> {
+fn parse_fields(text: &str) -> Result<Vec<FieldRequirement>, SelectorError> {
+    let mut fields = Vec::new();
+    for term in split_terms(text).iter().filter(|term| !term.trim().is_empty()) {
+        let (field, is_equal, value) = if let Some((field, value)) = term.split_once("!=") {
+            (field, false, value)
+        } else if let Some((field, value)) = term.split_once("==").or_else(|| term.split_once('=')) {
+            (field, true, value)
+        } else {
+            return Err(SelectorError::FieldSyntax(term.clone()));
+        };
+        fields.push(FieldRequirement {
+            field: field.trim().to_owned(),
+            is_equal,
+            value: unescape_value(value),
+        });
+    }
+    Ok(fields)
+}
+
+/// Splits a field selector at the commas that are not escaped.
+fn split_terms(text: &str) -> Vec<String> {
     let mut terms = vec![String::new()];
     let mut is_escaped = false;
     for c in text.chars() {
@@ -145,26 +174,16 @@ fn parse_fields(text: &str) -> Result<Vec<(String, bool, String)>, SelectorError
         }
         is_escaped = c == '\\' && !is_escaped;
     }
-    let unescaped = |text: &str| {
-        let mut unescaped = String::new();
-        let mut chars = text.chars();
-        while let Some(c) = chars.next() {
-            unescaped.push(if c == '\\' { chars.next().unwrap_or('\\') } else { c });
-        }
-        unescaped
-    };
-    let mut fields = Vec::new();
-    for term in terms.iter().filter(|term| !term.trim().is_empty()) {
-        let (field, is_equal, value) = if let Some((field, value)) = term.split_once("!=") {
-            (field, false, value)
-        } else if let Some((field, value)) = term.split_once("==").or_else(|| term.split_once('=')) {
-            (field, true, value)
-        } else {
-            return Err(SelectorError::FieldSyntax(term.clone()));
-        };
-        fields.push((field.trim().to_owned(), is_equal, unescaped(value)));
+    terms
+}
+
+fn unescape_value(text: &str) -> String {
+    let mut unescaped = String::new();
+    let mut chars = text.chars();
+    while let Some(c) = chars.next() {
+        unescaped.push(if c == '\\' { chars.next().unwrap_or('\\') } else { c });
     }
-    Ok(fields)
+    unescaped
 }
 
 #[cfg(test)]

@@ -40,16 +40,19 @@ pub(super) async fn handle(
     if matches!(path, "/healthz" | "/livez" | "/readyz") {
         return response(StatusCode::OK, "text/plain; charset=utf-8", Bytes::from_static(b"ok"));
     }
+
     let mut details = StatusDetails::default();
     if !is_authenticated(&request, &state.token) {
         return error_response(&StatusError::new(401, "Unauthorized", "Unauthorized"), &details);
     }
     context.mark_authorized();
+
     if is_read(&request)
         && let Some(response) = discovery::handle(path, header(&request, ACCEPT))
     {
         return response;
     }
+
     let result = match parse(path) {
         Some(Route::Objects(target)) => {
             details =
@@ -73,7 +76,8 @@ fn is_read(request: &Request<RequestBody>) -> bool {
 
 fn is_authenticated(request: &Request<RequestBody>, token: &str) -> bool {
     let Some((scheme, sent)) = header(request, AUTHORIZATION).split_once(' ') else { return false };
-    let (sent, token) = (sent.trim().as_bytes(), token.as_bytes());
+    let sent = sent.trim().as_bytes();
+    let token = token.as_bytes();
     // Compare every byte, so that timing does not leak the token.
     let differences = sent.iter().zip(token).fold(0, |differences, (a, b)| differences | (a ^ b));
     scheme.eq_ignore_ascii_case("bearer") && sent.len() == token.len() && differences == 0
@@ -85,14 +89,18 @@ async fn objects(state: &HandlerState, request: Request<RequestBody>, target: Ta
     if is_read(&request) {
         return read_objects(&state.cache, &target, query, representation);
     }
+
     if let Some(subresource) = target.subresource.as_deref()
         && !is_writable(target.id, subresource)
     {
         return Err(unsupported_subresource(target.id, subresource));
     }
-    let (method, content_type) = (request.method().clone(), header(&request, CONTENT_TYPE).to_owned());
+
+    let method = request.method().clone();
+    let content_type = header(&request, CONTENT_TYPE).to_owned();
     let manager = manager_of(&target, query, header(&request, USER_AGENT))?;
     let body = body::read(request.into_body(), &content_type).await?;
+
     let handler =
         WriteHandler { cache: &state.cache, writer: &state.writer, target, query, manager, representation };
     handler.handle(&method, &content_type, body).await
@@ -104,7 +112,9 @@ fn read_objects(
     query: &Query,
     representation: Representation,
 ) -> ApiResult {
-    let (id, namespace) = (target.id, target.namespace.as_deref());
+    let id = target.id;
+    let namespace = target.namespace.as_deref();
+
     match (&target.name, target.subresource.as_deref()) {
         (name, None) if name.is_none() || query.is_set("watch") => {
             // A watch on an object's path selects only that object.
@@ -151,6 +161,7 @@ async fn review(request: Request<RequestBody>, group: &str, resource: &str) -> A
     let content_type = header(&request, CONTENT_TYPE).to_owned();
     let is_post = request.method() == Method::POST;
     let body = body::read(request.into_body(), &content_type).await?.unwrap_or_default();
+
     let user = json!({"username": "sandbox-admin", "groups": ["system:masters", "system:authenticated"]});
     let (kind, status) = match resource {
         "selfsubjectaccessreviews" => ("SelfSubjectAccessReview", json!({"allowed": true})),
@@ -170,6 +181,7 @@ async fn review(request: Request<RequestBody>, group: &str, resource: &str) -> A
     if !is_post {
         return Err(method_not_allowed());
     }
+
     let review = json!({
         "kind": kind, "apiVersion": format!("{group}/v1"), "metadata": {"creationTimestamp": null},
         "spec": body.get("spec").unwrap_or(&json!({})), "status": status,

@@ -95,6 +95,7 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
     let fields = &Fields(object);
     let name = text("Name", fields.text("/metadata/name"));
     let created = text("Age", age(fields.get("/metadata/creationTimestamp"), now));
+
     let count = |title, pointer| number(title, fields.number(pointer));
     let n_ready = || fields.number("/status/readyReplicas");
     let ready = || text("Ready", format!("{}/{}", n_ready(), fields.number("/spec/replicas")));
@@ -103,6 +104,7 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
         cells.push(wide("Selector", selector(fields, &format!("{spec}/selector"))));
         cells
     };
+
     match id.get().kind {
         "Pod" => pod(fields, name, created),
         "Node" => node(fields, name, created),
@@ -113,8 +115,8 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
             with_template(vec![name, ready(), updated, available, created], "/spec")
         }
         "ReplicaSet" | "ReplicationController" => {
-            let (desired, current) =
-                (count("Desired", "/spec/replicas"), count("Current", "/status/replicas"));
+            let desired = count("Desired", "/spec/replicas");
+            let current = count("Current", "/status/replicas");
             with_template(vec![name, desired, current, number("Ready", n_ready()), created], "/spec")
         }
         "StatefulSet" => [vec![name, ready(), created], template(fields, "/spec")].concat(),
@@ -152,45 +154,9 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
             count("Allowed Disruptions", "/status/disruptionsAllowed"),
             created,
         ],
-        "PersistentVolume" => {
-            let claim = [fields.text("/spec/claimRef/namespace"), fields.text("/spec/claimRef/name")];
-            vec![
-                name,
-                text("Capacity", fields.text("/spec/capacity/storage")),
-                text("Access Modes", access_modes(fields.list("/spec/accessModes"))),
-                text("Reclaim Policy", fields.or("/spec/persistentVolumeReclaimPolicy", "Retain")),
-                text("Status", phase(fields, "Available")),
-                text("Claim", if claim[1].is_empty() { String::new() } else { claim.join("/") }),
-                text("StorageClass", fields.text("/spec/storageClassName")),
-                text("VolumeAttributesClass", fields.or("/spec/volumeAttributesClassName", "<unset>")),
-                text("Reason", fields.text("/status/reason")),
-                created,
-                wide("VolumeMode", fields.or("/spec/volumeMode", "Filesystem")),
-            ]
-        }
-        "PersistentVolumeClaim" => vec![
-            name,
-            text("Status", phase(fields, "Pending")),
-            text("Volume", fields.text("/spec/volumeName")),
-            text("Capacity", fields.text("/status/capacity/storage")),
-            text("Access Modes", access_modes(fields.list("/status/accessModes"))),
-            text("StorageClass", fields.text("/spec/storageClassName")),
-            text("VolumeAttributesClass", fields.or("/spec/volumeAttributesClassName", "<unset>")),
-            created,
-            wide("VolumeMode", fields.or("/spec/volumeMode", "Filesystem")),
-        ],
-        "StorageClass" => {
-            let is_default =
-                object["metadata"]["annotations"]["storageclass.kubernetes.io/is-default-class"] == "true";
-            vec![
-                text("Name", fields.text("/metadata/name") + if is_default { " (default)" } else { "" }),
-                text("Provisioner", fields.text("/provisioner")),
-                text("ReclaimPolicy", fields.or("/reclaimPolicy", "Delete")),
-                text("VolumeBindingMode", fields.or("/volumeBindingMode", "Immediate")),
-                boolean("AllowVolumeExpansion", fields.flag("/allowVolumeExpansion")),
-                created,
-            ]
-        }
+        "PersistentVolume" => volume(fields, name, created),
+        "PersistentVolumeClaim" => volume_claim(fields, name, created),
+        "StorageClass" => storage_class(fields, created),
         "Service" => service(fields, name, created),
         "Event" => event(fields, name, now),
         "ConfigMap" => {
@@ -240,6 +206,50 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
     }
 }
 
+fn volume(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
+    let claim = [fields.text("/spec/claimRef/namespace"), fields.text("/spec/claimRef/name")];
+    vec![
+        name,
+        text("Capacity", fields.text("/spec/capacity/storage")),
+        text("Access Modes", access_modes(fields.list("/spec/accessModes"))),
+        text("Reclaim Policy", fields.or("/spec/persistentVolumeReclaimPolicy", "Retain")),
+        text("Status", phase(fields, "Available")),
+        text("Claim", if claim[1].is_empty() { String::new() } else { claim.join("/") }),
+        text("StorageClass", fields.text("/spec/storageClassName")),
+        text("VolumeAttributesClass", fields.or("/spec/volumeAttributesClassName", "<unset>")),
+        text("Reason", fields.text("/status/reason")),
+        created,
+        wide("VolumeMode", fields.or("/spec/volumeMode", "Filesystem")),
+    ]
+}
+
+fn volume_claim(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
+    vec![
+        name,
+        text("Status", phase(fields, "Pending")),
+        text("Volume", fields.text("/spec/volumeName")),
+        text("Capacity", fields.text("/status/capacity/storage")),
+        text("Access Modes", access_modes(fields.list("/status/accessModes"))),
+        text("StorageClass", fields.text("/spec/storageClassName")),
+        text("VolumeAttributesClass", fields.or("/spec/volumeAttributesClassName", "<unset>")),
+        created,
+        wide("VolumeMode", fields.or("/spec/volumeMode", "Filesystem")),
+    ]
+}
+
+fn storage_class(fields: &Fields<'_>, created: Cell) -> Vec<Cell> {
+    let is_default =
+        fields.0["metadata"]["annotations"]["storageclass.kubernetes.io/is-default-class"] == "true";
+    vec![
+        text("Name", fields.text("/metadata/name") + if is_default { " (default)" } else { "" }),
+        text("Provisioner", fields.text("/provisioner")),
+        text("ReclaimPolicy", fields.or("/reclaimPolicy", "Delete")),
+        text("VolumeBindingMode", fields.or("/volumeBindingMode", "Immediate")),
+        boolean("AllowVolumeExpansion", fields.flag("/allowVolumeExpansion")),
+        created,
+    ]
+}
+
 fn pod(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
     let statuses = fields.list("/status/containerStatuses");
     let n_ready = if fields.has_condition("Ready", "status", "True") {
@@ -250,6 +260,7 @@ fn pod(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
     };
     let restarts: i64 = statuses.iter().filter_map(|status| status["restartCount"].as_i64()).sum();
     let n_gates = fields.list("/spec/readinessGates").len();
+
     vec![
         name,
         text("Ready", format!("{n_ready}/{}", fields.list("/spec/containers").len())),
@@ -287,6 +298,7 @@ fn node(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
     if fields.flag("/spec/unschedulable") {
         status.push_str(",SchedulingDisabled");
     }
+
     let labels = fields.get("/metadata/labels").and_then(Value::as_object).into_iter().flatten();
     let roles = labels.filter_map(|(label, value)| match label.as_str() {
         "kubernetes.io/role" => value.as_str(),
@@ -294,6 +306,7 @@ fn node(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
     });
     let mut roles: Vec<String> = roles.filter(|role| !role.is_empty()).map(str::to_owned).collect();
     roles.sort_unstable();
+
     let address = |type_: &str| {
         let addresses = fields.list("/status/addresses").iter();
         let found =
@@ -301,6 +314,7 @@ fn node(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
         found.unwrap_or("<none>").to_owned()
     };
     let info = |field: &str| fields.or(&format!("/status/nodeInfo/{field}"), "<unknown>");
+
     vec![
         name,
         text("Status", status),
@@ -323,17 +337,20 @@ fn job(fields: &Fields<'_>, name: Cell, created: Cell, now: Time) -> Vec<Cell> {
         .or_else(|| fields.is_terminating().then_some("Terminating"))
         .or_else(|| first_true(&["Suspended", "FailureTarget", "SuccessCriteriaMet"]))
         .unwrap_or("Running");
+
     let succeeded = fields.number("/status/succeeded");
     let completions = match (fields.get("/spec/completions"), fields.number("/spec/parallelism")) {
         (Some(completions), _) => format!("{succeeded}/{completions}"),
         (None, parallelism) if parallelism > 1 => format!("{succeeded}/1 of {parallelism}"),
         (None, _) => format!("{succeeded}/1"),
     };
+
     let time = |pointer: &str| fields.get(pointer).and_then(Value::as_str).and_then(Time::parse_rfc3339);
     let duration = time("/status/startTime").map_or_else(String::new, |start| {
         let end = time("/status/completionTime").unwrap_or(now);
         format_age(end.max(start) - start)
     });
+
     vec![name, text("Status", status), text("Completions", completions), text("Duration", duration), created]
 }
 
@@ -344,12 +361,14 @@ fn service(fields: &Fields<'_>, name: Cell, created: Cell) -> Vec<Cell> {
         format!("{}{node_port}/{}", port.text("/port"), port.or("/protocol", "TCP"))
     };
     let ports: Vec<String> = fields.list("/spec/ports").iter().map(port_text).collect();
+
     let type_ = fields.or("/spec/type", "ClusterIP");
     let external = match type_.as_str() {
         "LoadBalancer" => "<pending>".to_owned(),
         "ExternalName" => fields.or("/spec/externalName", "<none>"),
         _ => "<none>".to_owned(),
     };
+
     vec![
         name,
         text("Type", type_),
@@ -365,10 +384,12 @@ fn event(fields: &Fields<'_>, name: Cell, now: Time) -> Vec<Cell> {
     // Handles both core/v1 and events.k8s.io Events.
     let either = |core: &str, other: &str| fields.get(core).or_else(|| fields.get(other));
     let string = |core: &str, other: &str| scalar(either(core, other)).unwrap_or_default();
+
     let first = fields
         .get("/eventTime")
         .or_else(|| either("/firstTimestamp", "/deprecatedFirstTimestamp"))
         .or_else(|| fields.get("/metadata/creationTimestamp"));
+
     let count = fields.get("/series/count").or_else(|| either("/count", "/deprecatedCount"));
     let count = count.and_then(Value::as_i64).filter(|count| *count > 0).unwrap_or(1);
     let last = fields
@@ -380,11 +401,14 @@ fn event(fields: &Fields<'_>, name: Cell, now: Time) -> Vec<Cell> {
     } else {
         age(last, now)
     };
+
     let kind = string("/involvedObject/kind", "/regarding/kind").to_lowercase();
     let object = format!("{kind}/{}", string("/involvedObject/name", "/regarding/name"));
+
     let source = string("/reportingComponent", "/reportingController");
     let source =
         if source.is_empty() { string("/source/component", "/deprecatedSource/component") } else { source };
+
     vec![
         text("Last Seen", last),
         text("Type", fields.text("/type")),
@@ -412,7 +436,8 @@ fn quota_usage(fields: &Fields<'_>, is_limit: bool) -> String {
 }
 
 fn claim_state(fields: &Fields<'_>) -> String {
-    let (is_deleted, is_allocated) = (fields.is_terminating(), fields.get("/status/allocation").is_some());
+    let is_deleted = fields.is_terminating();
+    let is_allocated = fields.get("/status/allocation").is_some();
     let states = [
         ("deleted", is_deleted),
         ("pending", !is_deleted && !is_allocated),
@@ -438,7 +463,11 @@ fn selector(fields: &Fields<'_>, pointer: &str) -> String {
     if !has_parts {
         return pairs(Some(selector));
     }
-    let mut terms = Vec::from_iter(selector.get("matchLabels").map(|labels| pairs(Some(labels))));
+
+    let mut terms = Vec::new();
+    if let Some(labels) = selector.get("matchLabels") {
+        terms.push(pairs(Some(labels)));
+    }
     for expression in selector["matchExpressions"].as_array().into_iter().flatten() {
         let texts = |field: &str| {
             let values = expression[field].as_array().into_iter().flatten().filter_map(Value::as_str);

@@ -70,8 +70,9 @@ impl Schema {
         for line in text.lines().filter(|line| !line.starts_with('#')) {
             if let Some(kind) = line.strip_prefix("= ") {
                 let mut tokens = kind.split(' ');
-                if let (Some(version), Some(kind), Some(Ok(message))) =
-                    (tokens.next(), tokens.next(), tokens.next().map(str::parse))
+                if let Some(version) = tokens.next()
+                    && let Some(kind) = tokens.next()
+                    && let Some(Ok(message)) = tokens.next().map(str::parse)
                 {
                     schema.kinds.insert((version, kind), message);
                 }
@@ -90,7 +91,10 @@ impl Schema {
 
 fn parse_field(text: &'static str) -> Option<Field> {
     let mut tokens = text.trim().split(' ');
-    let (number, name, type_) = (tokens.next()?.parse().ok()?, tokens.next()?, tokens.next()?);
+    let number = tokens.next()?.parse().ok()?;
+    let name = tokens.next()?;
+    let type_ = tokens.next()?;
+
     let (cardinality, type_) = match type_.split_at_checked(1)? {
         ("?", rest) => (Cardinality::NonZero, rest),
         ("*", rest) => (Cardinality::List, rest),
@@ -98,6 +102,7 @@ fn parse_field(text: &'static str) -> Option<Field> {
         ("^", rest) => (Cardinality::Inline, rest),
         _ => (Cardinality::One, type_),
     };
+
     let type_ = match type_ {
         "s" => Type::Text,
         "i" => Type::Number,
@@ -120,7 +125,10 @@ fn parse_field(text: &'static str) -> Option<Field> {
 pub(super) fn decode(bytes: &[u8]) -> Result<Value, StatusError> {
     let malformed = || StatusError::bad_request("the protobuf in the request cannot be read");
     let envelope = bytes.strip_prefix(MAGIC).ok_or_else(malformed)?;
-    let (mut api_version, mut kind, mut raw) = (String::new(), String::new(), None);
+
+    let mut api_version = String::new();
+    let mut kind = String::new();
+    let mut raw = None;
     for entry in Entries(envelope) {
         match entry.ok_or_else(malformed)? {
             (1, Wire::Bytes(bytes)) => {
@@ -136,6 +144,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, StatusError> {
             _ => {}
         }
     }
+
     let schema = &*SCHEMA;
     let Some(number) = schema.message_of(&api_version, &kind) else {
         let message = format!(
@@ -144,6 +153,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, StatusError> {
         );
         return Err(StatusError::new(415, "UnsupportedMediaType", message));
     };
+
     let mut value = Map::new();
     value.insert("apiVersion".to_owned(), api_version.into());
     value.insert("kind".to_owned(), kind.into());
@@ -226,25 +236,19 @@ fn message(
     if depth > MAX_DEPTH {
         return None;
     }
+
     let fields = schema.messages.get(number)?;
     for entry in Entries(bytes) {
         let (number, wire) = entry?;
         let Some(field) = fields.iter().find(|field| field.number == number) else { continue };
+
         match (field.cardinality, field.type_, wire) {
             (Cardinality::NonZero, _, Wire::Number(0)) => {}
             (Cardinality::Inline, Type::Message(number), Wire::Bytes(bytes)) => {
                 message(schema, number, bytes, depth + 1, into)?;
             }
             (Cardinality::Map, type_, Wire::Bytes(bytes)) => {
-                let (mut key, mut entry_value) = (String::new(), None);
-                for entry in Entries(bytes) {
-                    match entry? {
-                        (1, Wire::Bytes(text)) => key = std::str::from_utf8(text).ok()?.to_owned(),
-                        (2, wire) => entry_value = Some(value(schema, type_, wire, depth)?),
-                        _ => {}
-                    }
-                }
-                let entry_value = entry_value.flatten().unwrap_or_else(|| "".into());
+                let (key, entry_value) = map_entry(schema, type_, bytes, depth)?;
                 into.entry(field.name).or_insert_with(|| json!({})).as_object_mut()?.insert(key, entry_value);
             }
             (Cardinality::List, type_, wire) => {
@@ -261,6 +265,20 @@ fn message(
     Some(())
 }
 
+/// Decodes the key and the value of a map entry. Returns `None` if it is malformed.
+fn map_entry(schema: &Schema, type_: Type, bytes: &[u8], depth: usize) -> Option<(String, Value)> {
+    let mut key = String::new();
+    let mut entry_value = None;
+    for entry in Entries(bytes) {
+        match entry? {
+            (1, Wire::Bytes(text)) => key = std::str::from_utf8(text).ok()?.to_owned(),
+            (2, wire) => entry_value = value(schema, type_, wire, depth)?,
+            _ => {}
+        }
+    }
+    Some((key, entry_value.unwrap_or_else(|| "".into())))
+}
+
 /// Converts a wire value to JSON. Returns `Some(None)` if it is unset, and `None` if it does not match the
 /// type.
 fn value(schema: &Schema, type_: Type, wire: Wire<'_>, depth: usize) -> Option<Option<Value>> {
@@ -273,27 +291,8 @@ fn value(schema: &Schema, type_: Type, wire: Wire<'_>, depth: usize) -> Option<O
             (!text.is_empty()).then(|| text.into())
         }
         (Type::Bytes, Wire::Bytes(bytes)) => Some(BASE64_STANDARD.encode(bytes).into()),
-        (Type::Quantity, Wire::Bytes(bytes)) => {
-            let mut text = "0";
-            for entry in Entries(bytes) {
-                if let (1, Wire::Bytes(bytes)) = entry? {
-                    text = std::str::from_utf8(bytes).ok()?;
-                }
-            }
-            Some(text.into())
-        }
-        (Type::IntOrString, Wire::Bytes(bytes)) => {
-            let (mut is_text, mut number, mut text) = (false, 0, "");
-            for entry in Entries(bytes) {
-                match entry? {
-                    (1, Wire::Number(type_)) => is_text = type_ == 1,
-                    (2, Wire::Number(found)) => number = found.cast_signed(),
-                    (3, Wire::Bytes(bytes)) => text = std::str::from_utf8(bytes).ok()?,
-                    _ => {}
-                }
-            }
-            Some(if is_text { text.into() } else { number.into() })
-        }
+        (Type::Quantity, Wire::Bytes(bytes)) => Some(quantity(bytes)?),
+        (Type::IntOrString, Wire::Bytes(bytes)) => Some(int_or_string(bytes)?),
         (Type::Time, Wire::Bytes(bytes)) => time(bytes)?.map(|at| at.to_rfc3339().into()),
         (Type::MicroTime, Wire::Bytes(bytes)) => time(bytes)?.map(|at| at.to_rfc3339_micros().into()),
         (Type::Message(number), Wire::Bytes(bytes)) => {
@@ -305,9 +304,35 @@ fn value(schema: &Schema, type_: Type, wire: Wire<'_>, depth: usize) -> Option<O
     })
 }
 
+fn quantity(bytes: &[u8]) -> Option<Value> {
+    let mut text = "0";
+    for entry in Entries(bytes) {
+        if let (1, Wire::Bytes(bytes)) = entry? {
+            text = std::str::from_utf8(bytes).ok()?;
+        }
+    }
+    Some(text.into())
+}
+
+fn int_or_string(bytes: &[u8]) -> Option<Value> {
+    let mut is_text = false;
+    let mut number = 0;
+    let mut text = "";
+    for entry in Entries(bytes) {
+        match entry? {
+            (1, Wire::Number(type_)) => is_text = type_ == 1,
+            (2, Wire::Number(found)) => number = found.cast_signed(),
+            (3, Wire::Bytes(bytes)) => text = std::str::from_utf8(bytes).ok()?,
+            _ => {}
+        }
+    }
+    Some(if is_text { text.into() } else { number.into() })
+}
+
 /// Decodes a timestamp of seconds and nanoseconds. Returns `Some(None)` for the zero time.
 fn time(bytes: &[u8]) -> Option<Option<Time>> {
-    let (mut seconds, mut nanos) = (0, 0);
+    let mut seconds = 0;
+    let mut nanos = 0;
     for entry in Entries(bytes) {
         match entry? {
             (1, Wire::Number(number)) => seconds = number.cast_signed(),

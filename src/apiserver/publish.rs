@@ -138,21 +138,24 @@ impl Publisher {
 
     /// Brings the watch cache up to date: applies `feed`, or reloads the sandbox if `n_restores` has changed.
     pub fn publish(&mut self, sandbox: &Sandbox, feed: Vec<FeedEntry>, n_restores: u64) {
-        let (api, now) = (sandbox.api(), sandbox.now());
+        let api = sandbox.api();
+        let now = sandbox.now();
         if n_restores == self.n_restores && feed.is_empty() && self.cache.now() == now {
             return;
         }
+
         let was_restored = std::mem::replace(&mut self.n_restores, n_restores) != n_restores;
         let Self { cache, events, .. } = self;
         cache.change(|changes| {
             changes.set_now(now);
             if was_restored {
+                // The filled cache already reflects the re-executed changes in the feed.
                 fill(changes, api);
                 events.remove_after(now, changes);
-            }
-            // After a restore, the cache already reflects the re-executed changes.
-            for entry in feed.into_iter().filter(|_| !was_restored) {
-                apply(entry, api, events, changes);
+            } else {
+                for entry in feed {
+                    apply(entry, api, events, changes);
+                }
             }
             events.refresh(now, changes);
         });

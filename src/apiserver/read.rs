@@ -1,5 +1,7 @@
 //! The LIST handler and content negotiation.
 
+use std::sync::Arc;
+
 use http::StatusCode;
 use hyper::body::Bytes;
 use serde_json::{Value, json};
@@ -85,13 +87,16 @@ pub(super) fn list(
     let ObjectList { objects, version, now } = cache.list(id, namespace);
     check_version(query, version)?;
     let mut objects: Vec<_> = objects.into_iter().filter(|object| filter.matches(object)).collect();
+
     let from = query.get("continue");
     if !from.is_empty() {
-        let from =
-            from.split_once('/').ok_or_else(|| StatusError::bad_request("continue key is not valid"))?;
-        let from = NamespacedName::new(from.0, from.1);
+        let Some((namespace, name)) = from.split_once('/') else {
+            return Err(StatusError::bad_request("continue key is not valid"));
+        };
+        let from = NamespacedName::new(namespace, name);
         objects.retain(|object| object.key > from);
     }
+
     let mut metadata = json!({"resourceVersion": version.to_string()});
     let limit = match query.get("limit") {
         "" => 0,
@@ -105,7 +110,7 @@ pub(super) fn list(
         let last = objects.last().map(|object| format!("{}/{}", object.key.namespace, object.key.name));
         metadata["continue"] = last.into();
     }
-    let api_version = id.get().api_version();
+
     Ok(match representation {
         Representation::Table(include) => {
             let objects = objects.iter().map(AsRef::as_ref);
@@ -119,24 +124,29 @@ pub(super) fn list(
             });
             json_response(StatusCode::OK, &list)
         }
-        Representation::Full => {
-            let head = format!(
-                "{{\"kind\":\"{}List\",\"apiVersion\":\"{api_version}\",\"metadata\":{metadata},\"items\":[",
-                id.get().kind
-            );
-            let length: usize = objects.iter().map(|object| object.json.len() + 1).sum();
-            let mut body = Vec::with_capacity(head.len() + length + 2);
-            body.extend_from_slice(head.as_bytes());
-            for (n, object) in objects.iter().enumerate() {
-                if n > 0 {
-                    body.push(b',');
-                }
-                body.extend_from_slice(&object.json);
-            }
-            body.extend_from_slice(b"]}");
-            raw_json(StatusCode::OK, Bytes::from(body))
-        }
+        Representation::Full => raw_json(StatusCode::OK, full_list(id, &objects, &metadata)),
     })
+}
+
+/// Serializes a list by joining the cached JSON of its objects.
+fn full_list(id: ResourceId, objects: &[Arc<CachedObject>], metadata: &Value) -> Bytes {
+    let kind = id.get().kind;
+    let api_version = id.get().api_version();
+    let head = format!(
+        "{{\"kind\":\"{kind}List\",\"apiVersion\":\"{api_version}\",\"metadata\":{metadata},\"items\":["
+    );
+
+    let length: usize = objects.iter().map(|object| object.json.len() + 1).sum();
+    let mut body = Vec::with_capacity(head.len() + length + 2);
+    body.extend_from_slice(head.as_bytes());
+    for (index, object) in objects.iter().enumerate() {
+        if index > 0 {
+            body.push(b',');
+        }
+        body.extend_from_slice(&object.json);
+    }
+    body.extend_from_slice(b"]}");
+    Bytes::from(body)
 }
 
 /// Checks that the current version satisfies the requested resourceVersion.

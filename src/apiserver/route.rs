@@ -46,6 +46,7 @@ pub(super) fn parse(path: &str) -> Option<Route> {
     let parts: Vec<String> =
         path.split('/').filter(|part| !part.is_empty()).map(|part| unescape(part, false)).collect();
     let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
+
     let (group, version, rest) = match parts.as_slice() {
         ["api"] => return Some(Route::Core),
         ["apis"] => return Some(Route::Groups),
@@ -54,12 +55,16 @@ pub(super) fn parse(path: &str) -> Option<Route> {
         ["apis", group, version, rest @ ..] => (*group, *version, rest),
         _ => return None,
     };
+
     if rest.is_empty() {
         return Some(Route::Version(group.to_owned(), version.to_owned()));
     }
-    if let (["authentication.k8s.io" | "authorization.k8s.io", "v1"], [resource]) = ([group, version], rest) {
+    if let ["authentication.k8s.io" | "authorization.k8s.io", "v1"] = [group, version]
+        && let [resource] = rest
+    {
         return Some(Route::Review(group.to_owned(), (*resource).to_owned()));
     }
+
     let find = |plural: &str| ResourceId::of(group, plural).filter(|id| id.get().version == version);
     let text = |part: &str| Some(part.to_owned());
     let (resource, namespace, rest) = match rest {
@@ -74,6 +79,7 @@ pub(super) fn parse(path: &str) -> Option<Route> {
     if namespace.is_some() && !resource.get().is_namespaced {
         return None;
     }
+
     let (name, subresource) = match rest {
         [] => (None, None),
         [name] => (text(name), None),
@@ -83,6 +89,7 @@ pub(super) fn parse(path: &str) -> Option<Route> {
     if name.is_some() && namespace.is_none() && resource.get().is_namespaced {
         return None;
     }
+
     Some(Route::Objects(Target { id: resource, namespace, name, subresource }))
 }
 

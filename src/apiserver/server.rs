@@ -89,18 +89,21 @@ impl BoundListener {
         if !address.ip().is_loopback() {
             return Err(ServeError::NotLoopback(address));
         }
+
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
             .thread_name("api")
             .enable_all()
             .build()
             .map_err(ServeError::Threads)?;
+
         let listen_error = |error| ServeError::Listen(address, error);
         let listener = {
             let _context = runtime.enter();
             listener::bind(address).map_err(listen_error)?
         };
         let address = listener.local_addr().map_err(listen_error)?;
+
         let (tls, cert) = self_signed(&address.ip().to_string())?;
         let token = credentials::token().ok_or(ServeError::NoToken)?;
         Ok(Self { listener, runtime, address, tls, cert, token })

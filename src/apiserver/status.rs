@@ -22,10 +22,11 @@ pub(super) fn failure(error: &StatusError, subject: &StatusDetails) -> Value {
     let name = if subject.name.is_empty() { &error.name } else { &subject.name };
     // kubectl prints the message of an Invalid error only if the details are empty.
     let is_bare = error.reason == "Invalid" && error.causes.is_empty();
+
     if !name.is_empty() && !is_bare {
         details["name"] = name.clone().into();
     }
-    if let Some(resource) = subject.resource.filter(|_| !is_bare) {
+    if !is_bare && let Some(resource) = subject.resource {
         if !resource.get().group.is_empty() {
             details["group"] = resource.get().group.into();
         }
@@ -36,6 +37,7 @@ pub(super) fn failure(error: &StatusError, subject: &StatusDetails) -> Value {
     if !error.causes.is_empty() {
         details["causes"] = error.causes.clone().into();
     }
+
     json!({
         "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "message": error.message,
         "reason": error.reason, "details": details, "code": error.code,

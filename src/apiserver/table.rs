@@ -41,6 +41,7 @@ pub(super) fn table<'a>(
         let format = if title == "Name" { "name" } else { "" };
         json!({"name": title, "type": type_, "format": format, "description": "", "priority": i32::from(is_wide)})
     };
+
     // The columns do not depend on the object.
     let columns: Vec<Value> = cells(id, &Value::Null, now).into_iter().map(column).collect();
     let rows: Vec<Value> = objects.into_iter().map(|object| row(id, object, include, now)).collect();

@@ -70,6 +70,7 @@ pub(super) fn watch(
              setting resourceVersionMatch to NotOlderThan",
         ));
     }
+
     let timeout = match query.get("timeoutSeconds").parse::<u64>() {
         Ok(seconds) if seconds > 0 => Duration::from_secs(seconds),
         _ => DEFAULT_TIMEOUT,
@@ -90,11 +91,13 @@ pub(super) fn watch(
         end: now + timeout.min(Duration::from_secs(24 * 3600)),
         has_ended: false,
     };
+
     if sends_initial_events || (version.is_none() && query.get("sendInitialEvents") != "false") {
         watch.queue_initial_events(sends_initial_events && has_bookmarks);
     } else if version.is_none() {
         watch.version = watch.cache.version();
     }
+
     let frames = futures::stream::unfold(watch, |mut watch| async move {
         let bytes = watch.next().await?;
         Some((Ok::<_, Infallible>(Frame::data(bytes)), watch))
@@ -130,6 +133,7 @@ impl Watch {
         if is_end_of_initial {
             metadata["annotations"] = json!({"k8s.io/initial-events-end": "true"});
         }
+
         let object = match self.representation {
             Representation::Full => json!({
                 "kind": self.id.get().kind, "apiVersion": self.id.get().api_version(), "metadata": metadata,
@@ -145,6 +149,7 @@ impl Watch {
                 }}],
             }),
         };
+
         Bytes::from(format!("{}\n", json!({"type": "BOOKMARK", "object": object})))
     }
 
@@ -157,12 +162,14 @@ impl Watch {
             if self.has_ended {
                 return None;
             }
+
             // Mark the current version as seen, so that any later change ends the wait below.
             self.version_updates.borrow_and_update();
             self.queue_changes();
             if !self.pending.is_empty() || self.has_ended {
                 continue;
             }
+
             let until = if self.has_bookmarks { self.next_bookmark.min(self.end) } else { self.end };
             tokio::select! {
                 changed = self.version_updates.changed() => if changed.is_err() {

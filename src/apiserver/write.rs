@@ -46,6 +46,7 @@ impl WriteHandler<'_> {
         let body = body.ok_or_else(|| StatusError::bad_request("the request has no body"));
         let subresource = self.target.subresource.as_deref();
         let scope = if subresource == Some("status") { UpdateScope::Status } else { UpdateScope::Main };
+
         match (method.as_str(), self.target.name.is_some(), subresource) {
             ("POST", false, None) => self.create(body?).await,
             ("POST", true, Some("binding")) => self.bind(&body?).await,
@@ -64,9 +65,11 @@ impl WriteHandler<'_> {
                 self.store(ClientVerb::Update(self.with_store_version(body?)?, scope)).await
             }
             ("PATCH", true, None | Some("status")) if is_apply(content_type) => {
-                let (config, resource) = (body?, self.target.id.get());
+                let config = body?;
+                let resource = self.target.id.get();
                 check_apply(self.query, &config, &resource.api_version(), resource.kind)?;
-                let (config, is_forced) = (self.with_store_version(config)?, self.query.is_set("force"));
+                let config = self.with_store_version(config)?;
+                let is_forced = self.query.is_set("force");
                 self.store(ClientVerb::Apply { config, scope, is_forced }).await
             }
             ("PATCH", true, None | Some("status")) => {
@@ -112,22 +115,27 @@ impl WriteHandler<'_> {
     }
 
     fn respond(&self, code: StatusCode, written: Written) -> ApiResponse {
-        match self.cached().filter(|_| self.representation != Representation::Full) {
-            Some(object) => self.representation.respond(code, self.target.id, &object, self.cache.now()),
-            None => raw_json(code, written.object.unwrap_or_default()),
+        if self.representation != Representation::Full
+            && let Some(object) = self.cached()
+        {
+            return self.representation.respond(code, self.target.id, &object, self.cache.now());
         }
+        raw_json(code, written.object.unwrap_or_default())
     }
 
     /// Translates the client's resourceVersion, if set, from the watch cache's version to the sandbox's.
     fn with_store_version(&self, mut value: Value) -> Result<Arc<Value>, StatusError> {
-        // A missing object is reported by the write itself.
-        let Some(cached) = self.cached().filter(|_| !is_ephemeral(self.target.id)) else {
+        if is_ephemeral(self.target.id) {
             return Ok(Arc::new(value));
-        };
+        }
+        // A missing object is reported by the write itself.
+        let Some(cached) = self.cached() else { return Ok(Arc::new(value)) };
+
         if !string_at(&value, VERSION).is_empty() {
             check_version(self.target.id, &cached, &value)?;
             set_metadata(&mut value, "resourceVersion", cached.store_version.as_str());
         }
+
         // In a JSON Patch, any other version fails in the sandbox.
         let current = cached.version.to_string();
         for operation in value.as_array_mut().into_iter().flatten() {
@@ -140,7 +148,8 @@ impl WriteHandler<'_> {
 
     async fn create(mut self, mut value: Value) -> ApiResult {
         let resource = self.target.id.get();
-        let (api_version, kind) = (string_at(&value, "/apiVersion"), string_at(&value, "/kind"));
+        let api_version = string_at(&value, "/apiVersion");
+        let kind = string_at(&value, "/kind");
         if kind == "Binding" && self.target.id == ResourceId::PODS {
             return Err(StatusError::bad_request("a Binding must be posted to pods/NAME/binding"));
         }
@@ -151,22 +160,11 @@ impl WriteHandler<'_> {
                 resource.kind
             )));
         }
+
         if resource.is_namespaced {
-            let namespace = string_at(&value, "/metadata/namespace");
-            match &self.target.namespace {
-                Some(in_path) if !namespace.is_empty() && namespace != in_path => {
-                    return Err(StatusError::bad_request(
-                        "the namespace of the provided object does not match the namespace sent on the request",
-                    ));
-                }
-                Some(_) => {}
-                None if namespace.is_empty() => {
-                    let message = "an empty namespace may not be set during creation";
-                    return Err(StatusError::bad_request(message));
-                }
-                None => self.target.namespace = Some(namespace.to_owned()),
-            }
+            self.resolve_namespace(string_at(&value, "/metadata/namespace"))?;
         }
+
         let name = match (string_at(&value, "/metadata/name"), string_at(&value, "/metadata/generateName")) {
             ("", prefix) if !prefix.is_empty() => self.generate_name(prefix),
             (name, _) => name.to_owned(),
@@ -175,10 +173,28 @@ impl WriteHandler<'_> {
         if let Some(fields) = value.get_mut("metadata").and_then(Value::as_object_mut) {
             fields.shift_remove("resourceVersion");
         }
+
         let mut response =
             self.store(ClientVerb::Create(Arc::new(value))).await.map_err(|error| error.named(&name))?;
         *response.status_mut() = StatusCode::CREATED;
         Ok(response)
+    }
+
+    /// Checks the namespace of a new object against the path, and uses it if the path has none.
+    fn resolve_namespace(&mut self, namespace: &str) -> Result<(), StatusError> {
+        match &self.target.namespace {
+            Some(in_path) if !namespace.is_empty() && namespace != in_path => Err(StatusError::bad_request(
+                "the namespace of the provided object does not match the namespace sent on the request",
+            )),
+            Some(_) => Ok(()),
+            None if namespace.is_empty() => {
+                Err(StatusError::bad_request("an empty namespace may not be set during creation"))
+            }
+            None => {
+                self.target.namespace = Some(namespace.to_owned());
+                Ok(())
+            }
+        }
     }
 
     /// Returns an unused name that starts with `prefix`.
@@ -194,14 +210,18 @@ impl WriteHandler<'_> {
 
     /// Applies a create, update or patch and responds with the resulting object.
     async fn store(&self, verb: ClientVerb) -> ApiResult {
-        let (id, key) = (self.target.id, self.target.key());
+        let id = self.target.id;
+        let key = self.target.key();
         let creates = matches!(verb, ClientVerb::Apply { .. }) && self.cached().is_none();
         let code = if creates { StatusCode::CREATED } else { StatusCode::OK };
+
         if is_ephemeral(id) {
             if key.name.is_empty() {
-                let (field, reason) = ("metadata.name", "Required value: name or generateName is required");
+                let field = "metadata.name";
+                let reason = "Required value: name or generateName is required";
                 return Err(StatusError::with_field(format!("{field}: {reason}"), field, reason));
             }
+
             let now = self.cache.now();
             let object = if self.query.is_dry_run() {
                 self.cache.require(id, &key)?
@@ -210,6 +230,7 @@ impl WriteHandler<'_> {
             };
             return Ok(self.representation.respond(code, id, &object, now));
         }
+
         let written = self.submit(verb, &Value::Null).await?;
         Ok(self.respond(code, written))
     }
@@ -217,10 +238,12 @@ impl WriteHandler<'_> {
     async fn bind(&self, binding: &Value) -> ApiResult {
         let text = |pointer: &str| Some(string_at(binding, pointer)).filter(|text| !text.is_empty());
         let kind = text("/target/kind").unwrap_or("Node");
-        let Some(node) = text("/target/name").filter(|_| kind == "Node") else {
+        let node = string_at(binding, "/target/name");
+        if kind != "Node" || node.is_empty() {
             let message = "Binding is invalid: target: a Node with a name is required";
             return Err(StatusError::new(422, "Invalid", message));
-        };
+        }
+
         let verb = ClientVerb::Bind { node: node.into(), uid: text("/metadata/uid").map(Str::from) };
         self.submit(verb, &Value::Null).await?;
         Ok(success(StatusCode::CREATED, &StatusDetails::default(), ""))
@@ -233,6 +256,7 @@ impl WriteHandler<'_> {
         let grace = options["gracePeriodSeconds"]
             .as_i64()
             .or_else(|| self.query.get("gracePeriodSeconds").parse().ok());
+
         let resource_version = match text("/preconditions/resourceVersion") {
             Some(version) if !is_ephemeral(self.target.id) => {
                 let cached = self.cached().filter(|cached| cached.version.to_string() == version);
@@ -241,6 +265,7 @@ impl WriteHandler<'_> {
             }
             _ => None,
         };
+
         Ok(DeleteOptions {
             grace_seconds: grace.map(|seconds| u64::try_from(seconds).unwrap_or(1)),
             is_orphaning: policy == "Orphan" || options["orphanDependents"] == true,
@@ -250,7 +275,8 @@ impl WriteHandler<'_> {
     }
 
     async fn delete(&self, options: &Value) -> ApiResult {
-        let (id, key) = (self.target.id, self.target.key());
+        let id = self.target.id;
+        let key = self.target.key();
         let verb = ClientVerb::Delete(self.delete_options(options)?);
         let uid = self.cached().map(|cached| cached.uid.clone()).unwrap_or_default();
         if !is_ephemeral(id) {
@@ -266,7 +292,8 @@ impl WriteHandler<'_> {
     }
 
     async fn delete_collection(&self, options: &Value) -> ApiResult {
-        let (id, namespace) = (self.target.id, self.target.namespace.as_deref());
+        let id = self.target.id;
+        let namespace = self.target.namespace.as_deref();
         let filter =
             Filter::new(id, namespace, self.query.get("labelSelector"), self.query.get("fieldSelector"))?;
         let objects = self.cache.list(id, namespace).objects;
@@ -353,6 +380,7 @@ pub(super) fn scale_of(object: &Value) -> Value {
     let labels = selector.get("matchLabels").unwrap_or(&selector).as_object().cloned().unwrap_or_default();
     let labels: Vec<String> =
         labels.iter().filter_map(|(key, value)| Some(format!("{key}={}", value.as_str()?))).collect();
+
     json!({
         "kind": "Scale", "apiVersion": "autoscaling/v1",
         "metadata": {
