@@ -202,10 +202,12 @@ impl<'a> ClusterHistory<'a> {
     ) -> Result<Vec<PodHistory>, LogError> {
         let mut histories = Histories::default();
         let first = self.segments.iter().rposition(|segment| segment.start < since).unwrap_or(0);
+
         // A pod without any event can change in a gap.
         if self.segments.iter().skip(first + 1).any(|segment| segment.follows_gap) {
             histories.existing = selected_pods(&self.log.initial_state(first)?, &is_selected);
         }
+
         for (index, segment) in self.segments.iter().enumerate().skip(first) {
             let inputs = self.log.events(index..=index, name)?;
             if index > first && segment.follows_gap {
@@ -222,10 +224,12 @@ impl<'a> ClusterHistory<'a> {
                 }
                 histories.record_gap(self.segments[index - 1].end, segment.start, after);
             }
+
             for (at, input) in &inputs {
                 histories.record(*at, input, &is_selected);
             }
         }
+
         Ok(histories.finish())
     }
 
@@ -253,7 +257,8 @@ impl<'a> ClusterHistory<'a> {
     pub fn preemptions(&mut self, pod: &PodHistory) -> Result<Vec<(Str, Reconstruction)>, LogError> {
         let is_nominated =
             |it: &&PodEvent| !it.pod.is_assigned() && !it.pod.status.nominated_node_name.is_empty();
-        let (mut found, mut searched) = (BTreeMap::new(), None);
+        let mut found = BTreeMap::new();
+        let mut searched = None;
         for event in pod.events.iter().filter(is_nominated) {
             self.period_around(event.at)?;
             if let Some((range, period)) = &mut self.loaded
@@ -278,6 +283,7 @@ impl<'a> ClusterHistory<'a> {
     fn period_around(&mut self, at: Time) -> Result<Option<&mut Period>, LogError> {
         let segments = &self.segments;
         let Some(own) = segments.iter().rposition(|segment| segment.start <= at) else { return Ok(None) };
+
         let is_continuous = |index: usize| {
             let Some(segment) = segments.get(index) else { return false };
             let distance = at.saturating_since(segment.start).max(segment.start.saturating_since(at));
@@ -285,6 +291,7 @@ impl<'a> ClusterHistory<'a> {
         };
         let first = (0..=own).rfind(|index| !is_continuous(*index)).unwrap_or(0);
         let last = (own..segments.len()).find(|index| !is_continuous(index + 1)).unwrap_or(own);
+
         if !self.loaded.as_ref().is_some_and(|(range, _)| range.contains(&first) && range.contains(&last)) {
             // The previous period must not add to the memory that this one may use.
             self.loaded = None;

@@ -63,6 +63,13 @@ impl Entry {
     }
 }
 
+/// A nomination and an eviction that may belong to the same preemption, as positions in a period's entries.
+#[derive(Clone, Copy)]
+struct Pairing {
+    nomination: usize,
+    victim: usize,
+}
+
 pub(crate) struct Period {
     timeline: EventTimeline,
     entries: Vec<Entry>,
@@ -80,31 +87,34 @@ impl Period {
         inputs.retain(|(_, input)| {
             matches!(input, Input::Added(_) | Input::Updated { .. } | Input::Deleted(_))
         });
-        let (mut timeline, mut entries) = (EventTimeline::complete(), Vec::new());
+
+        let mut timeline = EventTimeline::complete();
+        let mut entries = Vec::new();
         let mut record = |at: Time, input: &Input, delivery: Delivery| {
-            let (number, events) = (timeline.next_number(), PodEvent::of_input(at, input));
+            let number = timeline.next_number();
+            let events = PodEvent::of_input(at, input);
             let attempt_in =
                 |timeline: &EventTimeline| timeline.pending().get(events.last()?.pod.uid()).cloned();
             let before = attempt_in(&timeline);
             timeline.record(input, delivery, &initial, at);
             let attempt = before.or_else(|| attempt_in(&timeline));
-            entries.extend(events.into_iter().map(|event| Entry {
-                number,
-                event,
-                attempt: attempt.clone(),
-                nomination_end: None,
-            }));
+            for event in events {
+                entries.push(Entry { number, event, attempt: attempt.clone(), nomination_end: None });
+            }
         };
+
         let pending = initial.objects().pods.unassigned();
         for pod in pending.values() {
             record(start, &Input::Added(Object::Pod(Arc::clone(pod))), Delivery::List);
         }
+
         // A session starts without objects, and receives those of its lists at one time.
-        let list_time = inputs.first().map(|(at, _)| *at).filter(|_| initial.objects().is_empty());
+        let list_time = if initial.objects().is_empty() { inputs.first().map(|(at, _)| *at) } else { None };
         for (at, input) in &inputs {
             let is_listed = list_time == Some(*at) && matches!(input, Input::Added(_));
             record(*at, input, if is_listed { Delivery::List } else { Delivery::Watch });
         }
+
         set_nomination_ends(&mut entries);
         let first_number = pending.len() as u64;
         let states = BTreeMap::from([(0, initial)]);
@@ -122,17 +132,33 @@ impl Period {
 
     /// Reconstructs the nominations of a pod, and its later preemptions that only their victims reveal.
     pub fn preemptions_by(&mut self, uid: &Uid) -> Vec<(Str, Reconstruction)> {
-        let is_own = |it: &Entry| it.event.pod.uid() == uid && it.nominated_node().is_some();
-        let own: Vec<usize> = (0..self.entries.len()).filter(|it| is_own(&self.entries[*it])).collect();
-        let mut found: Vec<_> = own
-            .iter()
-            .filter_map(|it| self.entries[*it].nominated_node().cloned().zip(self.reconstruct_entry(*it)))
+        let is_own = |entry: &Entry| entry.event.pod.uid() == uid && entry.nominated_node().is_some();
+        let nominations: Vec<usize> =
+            (0..self.entries.len()).filter(|position| is_own(&self.entries[*position])).collect();
+
+        let mut found = Vec::new();
+        for &nomination in &nominations {
+            if let Some(node) = self.entries[nomination].nominated_node().cloned()
+                && let Some(preemption) = self.reconstruct_entry(nomination)
+            {
+                found.push((node, preemption));
+            }
+        }
+
+        let victims: Vec<PodEvent> = (0..self.entries.len())
+            .filter(|&victim| {
+                nominations
+                    .iter()
+                    .any(|&nomination| self.can_be_one_preemption(Pairing { nomination, victim }))
+            })
+            .map(|victim| self.entries[victim].event.clone())
             .collect();
-        let victims = (0..self.entries.len()).filter(|it| own.iter().any(|own| self.can_cause(*own, *it)));
-        let victims: Vec<PodEvent> = victims.map(|it| self.entries[it].event.clone()).collect();
         for victim in &victims {
-            if !found.iter().flat_map(|(_, it)| &it.victims).any(|it| it.pod.uid() == victim.pod.uid())
-                && let Preemptor::Known(preemption) = self.preemptor(victim)
+            let mut explained = found.iter().flat_map(|(_, preemption)| &preemption.victims);
+            if explained.any(|other| other.pod.uid() == victim.pod.uid()) {
+                continue;
+            }
+            if let Preemptor::Known(preemption) = self.preemptor(victim)
                 && preemption.pod().uid() == uid
             {
                 found.push((victim.pod.spec.node_name.clone(), *preemption));
@@ -151,6 +177,7 @@ impl Period {
             });
             return Preemptor::OneOf(candidates.map(|it| Arc::clone(&it.event.pod)).collect());
         };
+
         let nominations = self.nominations_for(victim);
         let has_victim =
             |it: &Reconstruction| it.victims.iter().any(|victim| victim.pod.uid() == event.pod.uid());
@@ -159,7 +186,7 @@ impl Period {
         for is_repeated in [false, true] {
             for &nomination in &nominations {
                 let found = if is_repeated {
-                    self.reconstruct_repeated(nomination, victim)
+                    self.reconstruct_repeated(Pairing { nomination, victim })
                 } else {
                     self.reconstruct_entry(nomination)
                 };
@@ -169,6 +196,7 @@ impl Period {
                 }
             }
         }
+
         let mut pods: Vec<_> =
             nominations.iter().map(|it| Arc::clone(&self.entries[*it].event.pod)).collect();
         pods.sort_by(|a, b| a.uid().cmp(b.uid()));
@@ -190,6 +218,7 @@ impl Period {
         if let Some(known) = self.nominations.get(&position) {
             return known.clone();
         }
+
         let entry = &self.entries[position];
         let competes = |other: &usize| {
             let other = &self.entries[*other];
@@ -197,12 +226,16 @@ impl Period {
                 && is_near(&other.event, &entry.event)
         };
         let earlier: Vec<usize> = (0..position).rev().filter(competes).take(MAX_COMPETING).collect();
+
         let mut claimed = BTreeSet::new();
         for other in earlier.into_iter().rev() {
-            let preemption = self.reconstruct_without(other, &claimed).filter(|it| it.verdict.is_possible());
-            claimed
-                .extend(preemption.iter().flat_map(|it| &it.victims).map(|victim| victim.pod.uid().clone()));
+            if let Some(preemption) = self.reconstruct_without(other, &claimed)
+                && preemption.verdict.is_possible()
+            {
+                claimed.extend(preemption.victims.iter().map(|victim| victim.pod.uid().clone()));
+            }
         }
+
         let found = self.reconstruct_without(position, &claimed);
         if self.entries[position].nominated_node().is_some() {
             self.nominations.insert(position, found.clone());
@@ -220,10 +253,16 @@ impl Period {
     }
 
     /// Reconstructs a later preemption by the pod of `nomination`, which the eviction of `victim` revealed.
-    fn reconstruct_repeated(&mut self, nomination: usize, victim: usize) -> Option<Reconstruction> {
-        let entry = self.entries.get(nomination).filter(|_| nomination < victim)?;
+    fn reconstruct_repeated(&mut self, Pairing { nomination, victim }: Pairing) -> Option<Reconstruction> {
+        if nomination >= victim {
+            return None;
+        }
+
+        let entry = self.entries.get(nomination)?;
         let mut attempt = entry.attempt.clone()?;
-        (attempt.after, attempt.nominated_node) = (entry.number, entry.nominated_node()?.clone());
+        attempt.after = entry.number;
+        attempt.nominated_node = entry.nominated_node()?.clone();
+
         let observed = Observed::Preemption(self.evictions(nomination, Some(victim))?);
         self.search(nomination, &attempt, victim, &observed)
     }
@@ -236,11 +275,14 @@ impl Period {
         revealed: usize,
         observed: &Observed,
     ) -> Option<Reconstruction> {
-        let (number, at) = (self.entries[revealed].number, self.entries[revealed].event.at);
+        let number = self.entries[revealed].number;
+        let at = self.entries[revealed].event.at;
         let state = self.state_before(number)?;
+
         let subject = &self.entries[subject].event.pod;
         let pending = state.objects().pods.unassigned().get(&subject.key());
         let pod = attempt.evaluated_pod(pending.filter(|pod| pod.uid() == subject.uid())?);
+
         let window = match observed {
             Observed::Decision(decision) => {
                 Window::new(&self.timeline, &pod, decision, attempt, number, state.objects())
@@ -268,18 +310,25 @@ impl Period {
 
     /// Returns the entries of the nominations that can have caused the eviction at the entry `victim`.
     fn nominations_for(&self, victim: usize) -> Vec<usize> {
-        (0..self.entries.len()).filter(|nomination| self.can_cause(*nomination, victim)).collect()
+        (0..self.entries.len())
+            .filter(|&nomination| self.can_be_one_preemption(Pairing { nomination, victim }))
+            .collect()
     }
 
-    fn can_cause(&self, nomination: usize, victim: usize) -> bool {
-        let (entry, eviction) = (&self.entries[nomination], &self.entries[victim]);
-        let (preemptor, evicted) = (&entry.event.pod, &eviction.event.pod);
+    /// Returns whether the nominated pod can have caused the eviction.
+    fn can_be_one_preemption(&self, Pairing { nomination, victim }: Pairing) -> bool {
+        let entry = &self.entries[nomination];
+        let eviction = &self.entries[victim];
+        let preemptor = &entry.event.pod;
+        let evicted = &eviction.event.pod;
+
         if eviction.event.kind != PodEventKind::Preempted
             || entry.nominated_node() != Some(&evicted.spec.node_name)
             || preemptor.priority() <= evicted.priority()
         {
             return false;
         }
+
         let is_near = is_near(&entry.event, &eviction.event);
         if victim < nomination {
             return is_near && entry.attempt.as_ref().is_none_or(|attempt| attempt.after < eviction.number);
@@ -295,19 +344,22 @@ impl Period {
         let entry = &self.entries[nomination];
         let node = entry.nominated_node()?;
         let revealed = first.unwrap_or(nomination);
+
         // The pod may preempt again after its next failure, or after another pod has taken its capacity.
         let may_repeat = |Entry { event, .. }: &Entry| match event.kind {
             PodEventKind::Bound => event.pod.spec.node_name == *node,
             _ => event.pod.uid() == entry.event.pod.uid(),
         };
         let n_until_repeat = self.entries[revealed + 1..].iter().take_while(|it| !may_repeat(it)).count();
+
         let message = entry.event.pod.condition("PodScheduled").map_or("", |it| it.message.as_str()).into();
         let mut evictions = Evictions { node: node.clone(), message, ..Evictions::default() };
+
         for (position, Entry { event, .. }) in self.entries.iter().enumerate().skip(first.unwrap_or(0)) {
             if event.pod.spec.node_name != *node || !is_near(event, &self.entries[revealed].event) {
                 continue;
             }
-            if self.can_cause(nomination, position) {
+            if self.can_be_one_preemption(Pairing { nomination, victim: position }) {
                 let is_exclusive =
                     position <= revealed + n_until_repeat && self.nominations_for(position).len() == 1;
                 if is_exclusive || first == Some(position) {
@@ -318,6 +370,7 @@ impl Period {
                 evictions.leaving.insert(event.pod.uid().clone());
             }
         }
+
         (!evictions.possible.is_empty()).then_some(evictions)
     }
 }

@@ -155,11 +155,13 @@ fn changes(old: &Pod, new: &Pod) -> Vec<PodEventKind> {
         }
         None => {}
     }
+
     match disruption(new).filter(|reason| disruption(old) != Some(*reason)) {
         Some(_) if new.is_preempted() => kinds.push(PodEventKind::Preempted),
         Some(reason) => kinds.push(PodEventKind::Disrupted(reason.into())),
         None => {}
     }
+
     if new.is_terminating() && !old.is_terminating() {
         kinds.push(PodEventKind::Terminating);
     }

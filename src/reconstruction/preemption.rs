@@ -55,6 +55,7 @@ impl Evictions {
         suspects.retain(|pod| self.can_be_victim(pod));
         suspects.sort_by_key(|pod| order(pod));
         move_to_end(scheduler, &suspects);
+
         let mut rng = Rng::new(0);
         let mut n_runs = 0;
         loop {
@@ -62,6 +63,7 @@ impl Evictions {
             scheduler.reseed(n_runs);
             let trace = scheduler.evaluate_with_post_filter(pod)?;
             let verdict = self.verdict(&trace, scheduler.now());
+
             let rivals = trace.preemption().map(|evidence| self.tied_rivals(evidence, scheduler.now()));
             let rivals = rivals.unwrap_or_default();
             let can_vary = match &verdict {
@@ -72,6 +74,7 @@ impl Evictions {
             if !can_vary || n_runs == MAX_VARIATIONS {
                 return Some((trace, verdict, usize::try_from(n_runs).ok()?));
             }
+
             for rival in rivals {
                 let mut pods = pods_on(scheduler, &rival);
                 pods.sort_by_cached_key(|_| rng.next_u64());
@@ -105,12 +108,14 @@ impl Evictions {
         let Some((evidence, own)) = trace.preemption().and_then(|it| Some((it, self.candidate(it)?))) else {
             return DecisionVerdict::Impossible(Contradiction::NoCandidate(self.node.clone()));
         };
+
         let victims = &own.victims.pods;
         if !victims.iter().all(|victim| self.can_be_victim(&victim.pod))
             || !self.certain.iter().all(|uid| victims.iter().any(|victim| victim.uid() == uid))
         {
             return DecisionVerdict::Impossible(Contradiction::OtherVictims(self.node.clone()));
         }
+
         let (best, _) = best_candidates(&evidence.candidates, now);
         let best: Vec<Str> = best.into_iter().map(|it| evidence.candidates[it].node_name.clone()).collect();
         match best.first() {
@@ -135,7 +140,7 @@ impl Evictions {
     /// preemption is not reproduced, removes the dry run's selection.
     pub fn apply(&self, trace: &mut CycleTrace, verdict: &DecisionVerdict, now: Time) -> Vec<PodEvent> {
         let mut victims = self.possible.clone();
-        let mut evidence = trace.preemption().filter(|_| verdict.is_possible()).cloned();
+        let mut evidence = if verdict.is_possible() { trace.preemption().cloned() } else { None };
         if let Some(evidence) = &mut evidence {
             evidence.selected = Some(self.node.clone());
             evidence.criterion = match verdict {
@@ -150,7 +155,10 @@ impl Evictions {
         } else {
             victims.retain(|event| self.certain.contains(event.pod.uid()));
         }
-        trace.post_filter = trace.post_filter.take().filter(|_| evidence.is_some());
+
+        if evidence.is_none() {
+            trace.post_filter = None;
+        }
         if let Some(post_filter) = &mut trace.post_filter {
             post_filter.nominated_node = Some(self.node.clone());
             post_filter.evidence = evidence.map(Arc::new);
@@ -159,6 +167,7 @@ impl Evictions {
                 verdict.status = Status::SUCCESS;
             }
         }
+
         victims
     }
 }

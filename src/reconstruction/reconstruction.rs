@@ -111,22 +111,29 @@ impl Trial {
                 (trace, verdict, 1)
             }
         };
-        let closeness = match (observed, &trace.outcome) {
-            (
-                Observed::Decision(Decision::Unschedulable(real)),
-                CycleOutcome::Unschedulable { message, .. },
-            ) if **real != **message => real.bytes().zip(message.bytes()).take_while(|(a, b)| a == b).count(),
-            (Observed::Preemption(evictions), _)
-                if verdict.is_possible() && !evictions.are_explained_by(&trace) =>
-            {
-                0
-            }
-            _ if verdict.is_possible() => usize::MAX,
-            // A state in which the pod fits nowhere shows at least why it preempted.
-            (Observed::Preemption(_), CycleOutcome::Unschedulable { .. }) => 1,
-            _ => 0,
-        };
+
+        let closeness = closeness_of(observed, &trace, &verdict);
         Some(Self { state, scheduler, trace, verdict, closeness, n_runs })
+    }
+}
+
+/// Returns [`Trial::closeness`] for the result of a dry run.
+fn closeness_of(observed: &Observed, trace: &CycleTrace, verdict: &DecisionVerdict) -> usize {
+    match (observed, &trace.outcome) {
+        (Observed::Decision(Decision::Unschedulable(real)), CycleOutcome::Unschedulable { message, .. })
+            if **real != **message =>
+        {
+            real.bytes().zip(message.bytes()).take_while(|(a, b)| a == b).count()
+        }
+        (Observed::Preemption(evictions), _)
+            if verdict.is_possible() && !evictions.are_explained_by(trace) =>
+        {
+            0
+        }
+        _ if verdict.is_possible() => usize::MAX,
+        // A state in which the pod fits nowhere shows at least why it preempted.
+        (Observed::Preemption(_), CycleOutcome::Unschedulable { .. }) => 1,
+        _ => 0,
     }
 }
 
@@ -163,6 +170,7 @@ impl Reconstruction {
     ) -> Option<Self> {
         let n_nodes = latest.objects().nodes.len().max(1);
         let mut n_left = (NODE_BUDGET / n_nodes).clamp(RUN_COUNT_RANGE.0, RUN_COUNT_RANGE.1);
+
         let mut best: Option<Trial> = None;
         for state in window.states(n_left) {
             let trial = Trial::new(state, window.scheduler_in(state, latest, at), pod, observed)?;
@@ -171,6 +179,7 @@ impl Reconstruction {
                 (_, true) => n_left.min(MAX_REFINEMENTS).saturating_sub(trial.n_runs),
                 (_, false) => n_left.saturating_sub(trial.n_runs),
             };
+
             let rank = |trial: &Trial| (trial.verdict.is_possible(), trial.closeness);
             if best.as_ref().is_none_or(|best| rank(&trial) > rank(best)) {
                 best = Some(trial);
@@ -179,6 +188,7 @@ impl Reconstruction {
                 break;
             }
         }
+
         let best = best?;
         let deviations = window.describe(best.state);
         Some(Self::with_real_outcome(best, deviations, observed, at))
@@ -186,13 +196,21 @@ impl Reconstruction {
 
     fn with_real_outcome(trial: Trial, deviations: Deviations, observed: &Observed, at: Time) -> Self {
         let Trial { scheduler: mut before, mut trace, verdict, closeness, .. } = trial;
-        let (mut victims, mut has_other_counts) = (Vec::new(), false);
+        trace.number = RECONSTRUCTED_CYCLE;
+        trace.started = at;
         let selection = trace.selection.take();
-        (trace.number, trace.started) = (RECONSTRUCTED_CYCLE, at);
+
+        let mut victims = Vec::new();
+        let mut has_other_counts = false;
+
         match observed {
             Observed::Decision(Decision::Node(node)) => {
-                trace.selection = selection.filter(|selection| selection.ties.contains(node));
-                trace.selection.iter_mut().for_each(|selection| selection.host = node.clone());
+                if let Some(mut selection) = selection
+                    && selection.ties.contains(node)
+                {
+                    selection.host = node.clone();
+                    trace.selection = Some(selection);
+                }
                 trace.outcome = CycleOutcome::Bound { node: node.clone() };
             }
             Observed::Decision(Decision::Unschedulable(message)) => {
@@ -212,12 +230,14 @@ impl Reconstruction {
                     CycleOutcome::Unschedulable { message, nominated_node: Some(evictions.node.clone()) };
             }
         }
+
         // Later evaluations look the pod up, and must not find the nomination of its binding cycle.
         let pod = &trace.pod_info.pod;
         if let Some(stored) = before.objects().pods.get(&pod.key()).filter(|it| *it != pod).cloned() {
             before.handle(at, Input::Deleted(Object::Pod(stored)));
             before.handle(at, Input::Added(Object::Pod(Arc::clone(pod))));
         }
+
         Self { at, before, trace, verdict, deviations, victims, has_other_counts }
     }
 }

@@ -102,12 +102,16 @@ impl<'a> Window<'a> {
         observed: u64,
         objects: &ObjectStore,
     ) -> Self {
-        let (mut changes, mut bindings, mut end) = (Vec::new(), Vec::new(), observed);
+        let mut changes = Vec::new();
+        let mut bindings = Vec::new();
+        let mut end = observed;
+
         for event in timeline.events_around(observed) {
             let is_after = event.number > attempt.after;
             if is_after && is_write_of_binding_cycle(event, pod, objects) {
                 end = end.min(event.number);
             }
+
             if event.object.kind() == Kind::Pod && event.object.metadata().uid == *pod.uid() {
                 continue;
             }
@@ -118,6 +122,7 @@ impl<'a> Window<'a> {
             {
                 continue;
             }
+
             match &event.binding {
                 Some(other) if is_after => {
                     // A pod that was created or failed after the decision was also attempted after it.
@@ -133,6 +138,7 @@ impl<'a> Window<'a> {
                 _ => {}
             }
         }
+
         let dropped = changes.drain(..changes.len().saturating_sub(MAX_CHANGES)).next_back();
         let start = dropped.map_or(attempt.after, |event| event.number.max(attempt.after));
         Self { attempt, outcome, observed, end, start, changes, bindings }
@@ -154,7 +160,8 @@ impl<'a> Window<'a> {
     /// Returns how many changes the scheduler may have received, most likely first.
     fn change_counts(&self, limit: usize) -> Vec<usize> {
         let count_before = |number| self.changes.partition_point(|event| event.number < number);
-        let (first, last) = (count_before(self.attempt.after), count_before(self.end));
+        let first = count_before(self.attempt.after);
+        let last = count_before(self.end);
         if !self.attempt.is_first || self.outcome == Outcome::Preemption {
             // A retry follows the change that caused it. An early state would still have the victims of other pods.
             return (0..=last).rev().take(limit).collect();
@@ -172,13 +179,19 @@ impl<'a> Window<'a> {
         let numbers = unknown.map(|binding| binding.event.number);
         let (mut before, after): (Vec<u64>, Vec<u64>) = numbers.partition(|number| *number < self.observed);
         before.reverse();
+
         let mut orders = vec![(self.observed, None)];
         for distance in 0..MAX_REORDERED {
-            let (earlier, later) = (before.get(distance).copied(), after.get(distance).copied());
+            let earlier = before.get(distance).copied();
+            let later = after.get(distance).copied();
             let boundaries = earlier.into_iter().chain(later.map(|number| number + 1));
             orders.extend(boundaries.map(|boundary| (boundary, None)));
-            let exceptions = earlier.into_iter().chain(later).filter(|_| distance > 0);
-            orders.extend(exceptions.map(|number| (self.observed, Some(number))));
+
+            // For the nearest bindings, an exception is the same as a boundary.
+            if distance > 0 {
+                let exceptions = earlier.into_iter().chain(later);
+                orders.extend(exceptions.map(|number| (self.observed, Some(number))));
+            }
         }
         orders
     }
@@ -191,7 +204,9 @@ impl<'a> Window<'a> {
         let from = received.last().map_or(self.start, |event| event.number.max(self.start));
         let to = unreceived.iter().map(|event| event.number).find(|number| *number > self.start);
         let to = to.map_or(self.end, |number| number.min(self.end));
-        let (mut lacking, mut added) = (unreceived.to_vec(), Vec::new());
+
+        let mut lacking = unreceived.to_vec();
+        let mut added = Vec::new();
         for Binding { event, created, order } in &self.bindings {
             let is_assumed = match order {
                 Order::Earlier => true,
@@ -207,6 +222,7 @@ impl<'a> Window<'a> {
                 (true, true) | (false, false) => {}
             }
         }
+
         lacking.sort_by_key(|event| event.number);
         (lacking, added)
     }
@@ -215,6 +231,7 @@ impl<'a> Window<'a> {
     pub fn scheduler_in(&self, state: State, observed: &Scheduler, now: Time) -> Scheduler {
         let mut scheduler = observed.clone();
         let (lacking, added) = self.deviations(state);
+
         for event in lacking.into_iter().rev() {
             let current = scheduler.objects().get(event.object.kind(), &event.object.key());
             // An assumed pod stays on its node, even if its nomination had not been received.
@@ -226,10 +243,12 @@ impl<'a> Window<'a> {
                 replace(&mut scheduler, current, event.old.clone(), now);
             }
         }
+
         for event in added {
             let current = scheduler.objects().get(Kind::Pod, &event.object.key());
             replace(&mut scheduler, current, Some(event.object.clone()), now);
         }
+
         scheduler.update_snapshot();
         scheduler
     }
@@ -273,6 +292,7 @@ fn is_write_of_binding_cycle(event: &Event, pod: &Pod, objects: &ObjectStore) ->
         let class = objects.get(Kind::StorageClass, &NamespacedName::cluster(class.clone()));
         matches!(class, Some(Object::StorageClass(it)) if it.volume_binding_mode.as_deref() == Some("WaitForFirstConsumer"))
     };
+
     let is_reserved = |object: &Object| match object {
         Object::Pod(it) => it.uid() == pod.uid() && !it.status.nominated_node_name.is_empty(),
         Object::ResourceClaim(it) => it.status.reserved_for.iter().any(|user| user.uid == *pod.uid()),
@@ -287,6 +307,7 @@ fn is_write_of_binding_cycle(event: &Event, pod: &Pod, objects: &ObjectStore) ->
         }
         _ => false,
     };
+
     is_reserved(&event.object) && event.old.as_ref().is_some_and(|old| !is_reserved(old))
 }
 
@@ -327,10 +348,14 @@ impl Deviations {
 impl fmt::Display for Deviations {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |pods: &[(NamespacedName, Str)]| {
-            let named = pods.iter().take(MAX_NAMED).map(|(pod, node)| format!("{pod} on {node}"));
-            let more = (pods.len() > MAX_NAMED).then(|| format!("{} more", pods.len() - MAX_NAMED));
-            named.chain(more).collect::<Vec<_>>().join(", ")
+            let mut parts: Vec<String> =
+                pods.iter().take(MAX_NAMED).map(|(pod, node)| format!("{pod} on {node}")).collect();
+            if pods.len() > MAX_NAMED {
+                parts.push(format!("{} more", pods.len() - MAX_NAMED));
+            }
+            parts.join(", ")
         };
+
         let mut parts = Vec::new();
         if !self.assumed.is_empty() {
             parts.push(format!("with {} (assumed, bound later)", list(&self.assumed)));
@@ -338,6 +363,7 @@ impl fmt::Display for Deviations {
         if !self.unbound.is_empty() {
             parts.push(format!("without {} (decided later, bound first)", list(&self.unbound)));
         }
+
         if let Some(Event { object, old, is_deletion, .. }) = &self.first_change {
             let starts_deletion = |old: &Object| {
                 old.metadata().deletion_timestamp.is_none() && object.metadata().deletion_timestamp.is_some()
@@ -353,6 +379,7 @@ impl fmt::Display for Deviations {
             }
             parts.push(part);
         }
+
         if parts.is_empty() {
             f.write_str("on the observed state")
         } else {

@@ -132,24 +132,26 @@ impl EventTimeline {
             Input::Deleted(old) => (Some(old), old, true),
             _ => return,
         };
-        let (number, object, old) = (self.next_number, object.clone(), old.cloned());
+
         let is_rejection = matches!(input, Input::Updated { old: Object::Pod(old), new: Object::Pod(new) }
             if matches!(Decision::between(old, new), Some(Decision::Unschedulable(_))));
         let mut event = Event {
-            number,
+            number: self.next_number,
             received: now,
-            object,
-            old,
+            object: object.clone(),
+            old: old.cloned(),
             is_deletion,
             binding: None,
             is_rejection,
             is_for_preemption: false,
         };
         self.next_number += 1;
+
         event.binding = self.update_pending(&event, delivery, scheduler);
         if delivery == Delivery::List {
             return;
         }
+
         event.is_for_preemption = !can_affect_decisions(&event, scheduler);
         if !event.is_for_preemption || (self.is_complete && can_affect_victims(&event)) {
             if self.events.len() == MAX_EVENTS && !self.is_complete {
@@ -171,13 +173,18 @@ impl EventTimeline {
             Some(Object::Pod(old)) => Some(old),
             _ => None,
         };
-        let previous = old.and_then(|old| self.pending.remove(old.uid()).filter(|_| old.uid() == pod.uid()));
+        let removed = old.and_then(|old| self.pending.remove(old.uid()));
+        // An update may also replace a pod by another one with its name.
+        let is_same_pod = old.is_some_and(|old| old.uid() == pod.uid());
+        let previous = if is_same_pod { removed } else { None };
+
         if event.is_deletion || pod.is_terminal() {
             return None;
         }
         if pod.is_assigned() {
             return previous;
         }
+
         let profile = scheduler.profiles().find(|profile| profile.profile_name == pod.spec.scheduler_name)?;
         let next = |created, is_first| Attempt {
             created,
@@ -188,6 +195,7 @@ impl EventTimeline {
             priority: pod.priority(),
             scheduler_name: pod.spec.scheduler_name.clone(),
         };
+
         let attempt = match previous {
             Some(mut previous)
                 if !event.is_rejection && old.is_some_and(|old| failure(old) == failure(pod)) =>
@@ -208,6 +216,7 @@ impl EventTimeline {
                 next(event.number, delivery == Delivery::Watch && is_sorted && !can_be_gated)
             }
         };
+
         self.pending.insert(pod.uid().clone(), attempt);
         None
     }
@@ -229,7 +238,8 @@ fn can_affect_victims(event: &Event) -> bool {
 fn can_affect_decisions(event: &Event, scheduler: &Scheduler) -> bool {
     let occupies_node =
         |pod: &Pod| !pod.is_terminal() && (pod.is_assigned() || !pod.status.nominated_node_name.is_empty());
-    let old = event.old.as_ref().filter(|_| !event.is_deletion);
+    let old = if event.is_deletion { None } else { event.old.as_ref() };
+
     match (old, &event.object) {
         (None, Object::Pod(pod)) => occupies_node(pod),
         (None, _) => true,

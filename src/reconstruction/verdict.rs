@@ -104,7 +104,9 @@ impl DecisionVerdict {
         host: &Str,
         node: &Str,
     ) -> Self {
-        if let Some(selection) = trace.selection.as_ref().filter(|it| it.ties.contains(node)) {
+        if let Some(selection) = &trace.selection
+            && selection.ties.contains(node)
+        {
             return Self::Best(selection.ties.clone());
         }
         if trace.snapshot.position(node).is_none() {
@@ -113,6 +115,7 @@ impl DecisionVerdict {
         if let Some(message) = rejection(trace, node) {
             return Self::Impossible(Contradiction::Rejected { node: node.clone(), message });
         }
+
         if let Some(margin) = Margin::between(trace, host, node) {
             let verdicts = trace.filter.iter().flat_map(|filter| &filter.verdicts);
             let n_candidates = verdicts.filter(|verdict| !matches!(verdict, NodeVerdict::Excluded)).count();
@@ -123,9 +126,11 @@ impl DecisionVerdict {
                 Self::Impossible(Contradiction::Outscored(margin))
             };
         }
+
         if trace.pod_info.pod.status.nominated_node_name == *host {
             return Self::Impossible(Contradiction::Nominated(host.clone()));
         }
+
         // Without Score plugins, the search ends at the first feasible node. A nomination makes it start at `node`.
         let mut nominated = Pod::clone(&trace.pod_info.pod);
         nominated.status.nominated_node_name = node.clone();
@@ -202,7 +207,8 @@ impl Margin {
     fn between(trace: &CycleTrace, leader: &Str, other: &Str) -> Option<Self> {
         let score = trace.score.as_ref()?;
         let position = |name: &Str| score.nodes.iter().position(|node| node == name);
-        let (a, b) = (position(leader)?, position(other)?);
+        let a = position(leader)?;
+        let b = position(other)?;
         let at = |scores: &[i64], position: usize| scores.get(position).copied();
         let other_total = at(&score.scores.totals, b)?;
         let total = at(&score.scores.totals, a)? - other_total;
