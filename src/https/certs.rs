@@ -221,7 +221,8 @@ type Pair = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
 fn read_pair(cert_file: &Path, key_file: &Path) -> Result<Pair, CertError> {
     let read = |path: &Path| files::read(path).map_err(|error| file_error(path, &error));
-    let (cert, key) = (read(cert_file)?, read(key_file)?);
+    let cert = read(cert_file)?;
+    let key = read(key_file)?;
     let certs = parse_certs(&cert).map_err(|error| file_error(cert_file, &error))?;
     let key = PrivateKeyDer::from_pem_slice(&key).map_err(|_| {
         // Omit the parser's error, so that the file's contents are not leaked.

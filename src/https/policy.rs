@@ -103,15 +103,19 @@ impl TlsPolicy {
         if self.min_version == TlsVersion::Legacy {
             not_offered("--tls-min-version", &"versions before TLS 1.2");
         }
+
         let mut allowed = Vec::new();
         for name in &self.cipher_suites {
-            let known = CIPHER_SUITES.iter().find(|(known, _)| known == name);
-            let id = CipherSuite::from(known.ok_or_else(|| PolicyError::UnknownCipherSuite(name.clone()))?.1);
+            let Some((_, id)) = CIPHER_SUITES.iter().find(|(known, _)| known == name) else {
+                return Err(PolicyError::UnknownCipherSuite(name.clone()));
+            };
+            let id = CipherSuite::from(*id);
             match provider.cipher_suites.iter().find(|suite| suite.suite() == id) {
                 Some(suite) => allowed.push(*suite),
                 None => not_offered("--tls-cipher-suites", name),
             }
         }
+
         let is_tls13 = |suite: &SupportedCipherSuite| suite.version().version == ProtocolVersion::TLSv1_3;
         // DIVERGES: kube-scheduler offers all TLS 1.3 cipher suites regardless of `--tls-cipher-suites`; here a list
         // that names some of them excludes the others.
@@ -122,6 +126,7 @@ impl TlsPolicy {
             }
             self.min_version < TlsVersion::Tls13 && (self.cipher_suites.is_empty() || allowed.contains(suite))
         });
+
         for curve in &self.curves {
             if provider.kx_groups.iter().all(|group| group.name() != NamedGroup::from(*curve)) {
                 not_offered("--tls-curve-preferences", curve);

@@ -66,7 +66,8 @@ impl ServingCerts {
     /// Returns an error if a certificate cannot be read, generated or used.
     pub fn new(default: &CertOptions, named: &[NamedCertKey]) -> Result<Self, CertError> {
         let load = |it: &NamedCertKey| {
-            let (cert_file, key_file) = (Some(it.cert_file.clone()), Some(it.key_file.clone()));
+            let cert_file = Some(it.cert_file.clone());
+            let key_file = Some(it.key_file.clone());
             Ok((
                 it.names.clone(),
                 Arc::new(ServingCert::new(&CertOptions { cert_file, key_file, dir: None })?),

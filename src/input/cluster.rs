@@ -144,10 +144,12 @@ impl Decoding {
         if file.findings.has_forged_marker {
             return Err(InputError::Unusable { name: file.source.name, reason: SkipReason::ForgedLogMarker });
         }
+
         file.findings.errors.extend(failure_status(&file.source));
         let role = self.layout.role(&file);
         let outcome = self.decode(&file, role.as_ref());
         self.layout.observe(&file, role.as_ref(), outcome == Ok(true));
+
         let TextFile { source, is_named, findings, .. } = file;
         let name = source.name.clone();
         if findings.is_truncated {
@@ -157,6 +159,7 @@ impl Decoding {
             }
             self.report.warnings.push(InputWarning::Truncated(name.clone()));
         }
+
         match (outcome, findings.errors.first()) {
             (Ok(_), _) => self.sources.push(source),
             (Err(SkipReason::NotManifest), Some(error)) if is_named => {
@@ -169,8 +172,10 @@ impl Decoding {
             }
             (Err(reason), _) => self.report.skipped.push(SkippedFile { name: name.clone(), reason }),
         }
-        let errors = findings.errors.into_iter();
-        self.report.warnings.extend(errors.map(|error| InputWarning::Kubectl { file: name.clone(), error }));
+
+        for error in findings.errors {
+            self.report.warnings.push(InputWarning::Kubectl { file: name.clone(), error });
+        }
         Ok(())
     }
 
@@ -187,6 +192,7 @@ impl Decoding {
             }
             _ => {}
         }
+
         let options = role.map(Role::file_options).unwrap_or_default();
         let ignores_settings = !file.is_named && !content::has_manifest_extension(&file.path);
         let options = FileOptions { is_discovered: !file.is_named, ignores_settings, ..options };
@@ -217,9 +223,10 @@ impl Decoding {
         let Self { loader, layout, sources, mut report } = self;
         report.skipped.sort_by(|a, b| a.name.cmp(&b.name));
         let mut damaged = report.skipped.iter().filter(|file| file.reason.is_damage()).peekable();
-        if let Some(SkippedFile { name, reason }) = damaged.peek().filter(|_| is_strict) {
+        if is_strict && let Some(SkippedFile { name, reason }) = damaged.peek() {
             return Err(InputError::Unusable { name: name.clone(), reason: reason.clone() }.into());
         }
+
         let mut loaded = loader.finish()?;
         let truncated = report.warnings.iter().filter_map(|warning| match warning {
             InputWarning::Truncated(name) => Some(name),
@@ -229,10 +236,11 @@ impl Decoding {
         let lost = lost.map(|name| SkippedObject { kind: Str::default(), key: None, file: name.clone() });
         let inventory = &mut loaded.inventory;
         inventory.skipped_objects.extend(lost);
+
         for SkippedObject { file, .. } in inventory.skipped_objects.iter().filter(|it| it.kind.is_empty()) {
-            inventory
-                .truncated_kinds
-                .extend(kind_of_manifest(file).map(|kind| (Str::from(kind), file.clone())));
+            if let Some(kind) = kind_of_manifest(file) {
+                inventory.truncated_kinds.insert(Str::from(kind), file.clone());
+            }
         }
         for warning in &report.warnings {
             // `kubectl cluster-info dump` prints the pods of the next namespace after the logs.
@@ -240,6 +248,7 @@ impl Decoding {
                 inventory.truncated_kinds.insert(Kind::Pod.as_str().into(), file.clone());
             }
         }
+
         loaded.inventory.unapplied_files = unapplied_files(&loaded, &report, paths);
         if layout.has_insights_archive() {
             report.warnings.push(InputWarning::InsightsPods);
@@ -248,6 +257,7 @@ impl Decoding {
         if loaded.objects.iter().any(is_redacted) {
             report.warnings.push(InputWarning::RedactedNodes);
         }
+
         layout.apply_to(&mut loaded, &report.skipped);
         Ok(LoadedInput { loaded, sources, released: None, files: Some(report) })
     }

@@ -90,6 +90,7 @@ pub(super) fn skip_reason(path: &str, head: &[u8]) -> Option<SkipReason> {
     if matches!(file_name(path), "kustomization.yaml" | "kustomization.yml" | "Kustomization") {
         return Some(SkipReason::Kustomization);
     }
+
     let text = match utf16_units(head) {
         Some(units) => String::from_utf16_lossy(&units).into(),
         None => String::from_utf8_lossy(head),
@@ -97,6 +98,7 @@ pub(super) fn skip_reason(path: &str, head: &[u8]) -> Option<SkipReason> {
     let text = text.trim_start_matches('\u{feff}');
     let start = skip_preamble(text);
     let first_line = start.lines().next().unwrap_or_default();
+
     if first_line.starts_with("Name:  ") {
         return Some(SkipReason::Description);
     }
@@ -107,27 +109,34 @@ pub(super) fn skip_reason(path: &str, head: &[u8]) -> Option<SkipReason> {
     if first_line.starts_with("NAME  ") || first_line.starts_with("NAMESPACE  ") {
         return Some(SkipReason::Table);
     }
+
+    if may_be_manifest(path, head, text, start) { None } else { Some(SkipReason::NotManifest) }
+}
+
+/// Returns whether a file may be a manifest. `text` is its decoded `head`, and `start` follows the preamble.
+fn may_be_manifest(path: &str, head: &[u8], text: &str, start: &str) -> bool {
+    let first_line = start.lines().next().unwrap_or_default();
     // An audit log consists of API objects, one on each line.
     let is_audit_log = first_line.starts_with(r#"{"kind":"Event","apiVersion":"audit.k8s.io/"#);
-    let may_be_manifest = if is_audit_log || text.contains('\0') {
-        false
-    } else if is_yaml(path) {
-        true
-    } else if has_extension(path, "json") {
-        head.len() < HEAD_SIZE
+    if is_audit_log || text.contains('\0') {
+        return false;
+    }
+
+    if is_yaml(path) {
+        return true;
+    }
+    if has_extension(path, "json") {
+        return head.len() < HEAD_SIZE
             || text.contains("\"queryobj\"")
             || path.ends_with("/meta/config.json")
-            || JSON_KEYS.iter().any(|key| text.contains(key))
-    } else if start.is_empty() {
-        !has_log_name(path)
-            && ["Error from server", "Unable to connect to ", "The connection to "]
-                .iter()
-                .any(|error| text.starts_with(error))
-    } else {
-        starts_like_manifest(start)
-            || (first_line.starts_with("NAME: ") && text.contains("\nLAST DEPLOYED: "))
-    };
-    (!may_be_manifest).then_some(SkipReason::NotManifest)
+            || JSON_KEYS.iter().any(|key| text.contains(key));
+    }
+
+    if start.is_empty() {
+        let errors = ["Error from server", "Unable to connect to ", "The connection to "];
+        return !has_log_name(path) && errors.iter().any(|error| text.starts_with(error));
+    }
+    starts_like_manifest(start) || (first_line.starts_with("NAME: ") && text.contains("\nLAST DEPLOYED: "))
 }
 
 /// Returns why a file that starts with `head` has lost its objects, given that it is named for `kind`.

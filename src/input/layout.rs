@@ -88,7 +88,10 @@ impl Resource {
 /// Returns the kind that a JSON or YAML file, which may be compressed, is named for.
 pub(super) fn kind_of_manifest(path: &str) -> Option<&'static str> {
     let is_manifest = has_manifest_extension(path) || has_manifest_extension(stem(file_name(path)));
-    Resource::of_file(path).filter(|_| is_manifest).map(|resource| resource.kind)
+    if !is_manifest {
+        return None;
+    }
+    Resource::of_file(path).map(|resource| resource.kind)
 }
 
 fn has_node(file: &TextFile) -> bool {
@@ -199,18 +202,26 @@ impl Layout {
 
     /// Returns the role of a file, if its path belongs to a known layout.
     pub fn role(&self, file: &TextFile) -> Option<Role> {
-        if let Some(role) = Role::of_metadata(&file.path).filter(|_| !file.is_named) {
+        if !file.is_named
+            && let Some(role) = Role::of_metadata(&file.path)
+        {
             return Some(role);
         }
+
         let text = &file.source.text;
         let name = stem(file_name(&file.path));
         let directories: Vec<&str> = file.path.split('/').collect();
         let (_, directories) = directories.split_last()?;
+
         let list = |resource: &str, namespace: Option<&str>| {
             Some(Role::List { resource: Resource::find(resource)?, namespace: namespace.map(Str::from) })
         };
-        let typed_list = |namespace| list(name, namespace).filter(|_| is_typed_list_of(name, text));
+        let typed_list = |namespace| {
+            let role = list(name, namespace)?;
+            is_typed_list_of(name, text).then_some(role)
+        };
         let is_root = |directories: &[&str]| self.cluster_info_roots.contains(&directories.join("/"));
+
         match *directories {
             // troubleshoot.sh.
             [.., "cluster-resources"] => list(name, None),
@@ -243,6 +254,7 @@ impl Layout {
         self.failed.extend(file.findings.errors.iter().filter_map(|error| failed_list(error, &file.path)));
         self.has_must_gather |= matches!(role, Some(Role::List { namespace: Some(_), .. }))
             && file.path.rsplit('/').nth(3) == Some("namespaces");
+
         let text = &file.source.text;
         match role {
             Some(Role::Errors(resource)) => {
@@ -380,7 +392,8 @@ fn failure(text: &str) -> Option<Coverage> {
 /// Parses the last line of must-gather's `timestamp` file: `2026-01-02 15:04:05.123 +0100 CET m=+9.5`.
 fn last_timestamp(text: &str) -> Option<Time> {
     let mut words = text.trim_end().lines().last()?.split(' ');
-    let (date, time) = (words.next()?, words.next()?);
+    let date = words.next()?;
+    let time = words.next()?;
     let (hours, minutes) = words.next()?.split_at_checked(3)?;
     Time::parse_rfc3339(&format!("{date}T{time}{hours}:{minutes}"))
 }

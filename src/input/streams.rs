@@ -76,8 +76,12 @@ impl<R: BufRead> Read for Gunzip<R> {
             if length > 0 || buffer.is_empty() {
                 return Ok(length);
             }
+
             let has_more = member.get_mut().fill_buf()?.first().is_some_and(|byte| *byte != 0);
-            self.0 = self.0.take().filter(|_| has_more).map(|member| GzDecoder::new(member.into_inner()));
+            self.0 = match self.0.take() {
+                Some(finished) if has_more => Some(GzDecoder::new(finished.into_inner())),
+                _ => None,
+            };
         }
         Ok(0)
     }

@@ -169,9 +169,11 @@ pub(super) fn walk(
     start_progress: StartProgress,
 ) -> Result<Files, InputError> {
     check_stdin_once(paths)?;
+
     let expansion = ExpansionBudget::new(budget.limit_mib());
     let mut walker =
         Walker { budget, expansion: &expansion, start_progress, entries: 0, files: Files::default() };
+
     for path in paths {
         let first = walker.files.texts.len();
         let at = Location::named(path);
@@ -186,6 +188,7 @@ pub(super) fn walk(
                 walker.file(&at, file, &*progress)
             }
         })?;
+
         // A tree and every archive of it load in the same order.
         walker.files.texts.split_at_mut(first).1.sort_by(|a, b| a.path.cmp(&b.path));
     }
@@ -217,6 +220,7 @@ impl Walker<'_> {
             Err(Failure::Io(error)) => SkipReason::Damaged(error.to_string()),
             Err(Failure::Skip(reason)) => reason,
         };
+
         if at.is_named {
             return Err(InputError::Unusable { name: at.name.clone(), reason });
         }
@@ -238,11 +242,13 @@ impl Walker<'_> {
         let mut directories = vec![(at.clone(), root.clone())];
         let mut files = Vec::new();
         let mut size = 0u64;
+
         while let Some((parent, directory)) = directories.pop() {
             self.visit(&parent, |walker| {
                 for entry in fs::read_dir(&directory)? {
                     let entry = entry?;
-                    let (at, path) = (parent.child(&entry.file_name().to_string_lossy()), entry.path());
+                    let at = parent.child(&entry.file_name().to_string_lossy());
+                    let path = entry.path();
                     walker.count(&at)?;
                     walker.visit(&at, |_| {
                         // This is the metadata of a link itself, not of its target.
@@ -265,6 +271,7 @@ impl Walker<'_> {
                 Ok(())
             })?;
         }
+
         files.sort_by(|(a, _), (b, _)| a.path.cmp(&b.path));
         let progress = (self.start_progress)(&format!("Reading {}", at.name), size);
         for (at, path) in &files {
@@ -303,12 +310,16 @@ impl Walker<'_> {
         rest: &mut dyn Read,
         size: u64,
     ) -> Result<(), Failure> {
-        let kind = kind_of_manifest(&at.path).filter(|_| !at.is_named);
-        if let Some(reason) = kind.and_then(|kind| content::damage(kind, head)) {
+        if !at.is_named
+            && let Some(kind) = kind_of_manifest(&at.path)
+            && let Some(reason) = content::damage(kind, head)
+        {
             return Err(Failure::Skip(reason));
         }
+
         let mut whole = head.chain(rest);
-        let (inner, expansion) = (at.unpacked(), self.expansion);
+        let inner = at.unpacked();
+        let expansion = self.expansion;
         match Format::of(head) {
             Format::Plain => self.text(at, head, &mut whole, size),
             Format::Unsupported(_) if at.is_log() => Err(Failure::Skip(SkipReason::NotManifest)),
@@ -354,11 +365,13 @@ impl Walker<'_> {
             let kind = entry.header().entry_type();
             let size = if kind.is_gnu_sparse() { entry.header().entry_size()? } else { entry.size() };
             file_end.set(entry.raw_file_position().saturating_add(size));
+
             let at = at.child(&String::from_utf8_lossy(&entry.path_bytes()));
             self.count(&at)?;
             if kind.is_dir() || kind.is_pax_global_extensions() {
                 continue;
             }
+
             self.visit(&at, |walker| {
                 if kind.is_file() {
                     walker.stream(&at, &mut entry)
@@ -381,14 +394,17 @@ impl Walker<'_> {
         quota.check()?;
         quota.max.set(max);
         let mut archive = archive.map_err(io::Error::other)?;
+
         let expansion = self.expansion;
         for index in 0..archive.len() {
             let name = archive.name_for_index(index).unwrap_or_default();
-            let (at, is_directory) = (at.child(name), name.ends_with(['/', '\\']));
+            let at = at.child(name);
+            let is_directory = name.ends_with(['/', '\\']);
             self.count(&at)?;
             if is_directory {
                 continue;
             }
+
             self.visit(&at, |walker| {
                 let entry = archive.by_index(index).map_err(io::Error::other)?;
                 if entry.is_symlink() {

@@ -95,7 +95,9 @@ impl Latencies {
     pub fn view(&self) -> LatencyView {
         let samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
         let mut view = samples.view.clone();
-        if let (Some(first), Some(last)) = (samples.attempts.front(), samples.attempts.back()) {
+        if let Some(first) = samples.attempts.front()
+            && let Some(last) = samples.attempts.back()
+        {
             let span = Duration::from_nanos(last.saturating_sub(*first));
             let n = u32::try_from(samples.attempts.len() - 1).unwrap_or(u32::MAX);
             view.attempts_per_second = (n > 0 && !span.is_zero()).then(|| f64::from(n) / span.as_secs_f64());

@@ -113,6 +113,7 @@ where
 {
     let acceptor = TlsAcceptor::from(Arc::new(tls));
     let mut table = ConnectionTable::new(limits.connections);
+
     loop {
         let (stream, peer) = table.accept(|| listener.accept()).await;
         let slot = table.admit(Peer::Address(peer.ip())).await;

@@ -99,6 +99,7 @@ impl ConnectionTable {
         F: Future<Output = io::Result<T>>,
     {
         use io::ErrorKind::{ConnectionAborted, ConnectionReset};
+
         loop {
             match accept().await {
                 Ok(accepted) => return accepted,
@@ -127,10 +128,12 @@ impl ConnectionTable {
                 self.shed(id).await;
             }
         }
+
         let id = self.next_id;
         self.next_id += 1;
         let (sender, shed) = watch::channel(());
         lock(&self.connections).entries.insert(id, OpenConnection { peer, idle_since: None, shed: sender });
+
         let entry = EntryRef { connections: Arc::clone(&self.connections), id, admitted_at: Instant::now() };
         entry.set_idle_since(Some(entry.admitted_at));
         Slot { entry, shed }
