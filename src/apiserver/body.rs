@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderValue, Response, StatusCode};
 use http_body_util::combinators::UnsyncBoxBody;
-use http_body_util::{BodyExt as _, Full, Limited};
+use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::Bytes;
 use serde_json::Value;
 
@@ -53,7 +53,12 @@ pub(super) fn media_type(content_type: &str) -> &str {
 /// Returns an error if the body is too large, cannot be read or decoded, or has an unsupported content type.
 pub(super) async fn read(body: RequestBody, content_type: &str) -> Result<Option<Value>, StatusError> {
     let collected = Limited::new(body, MAX_BODY_BYTES).collect().await.map_err(|error| {
-        StatusError::new(413, "RequestEntityTooLarge", format!("the request cannot be read: {error}"))
+        let message = format!("the request cannot be read: {error}");
+        if error.is::<LengthLimitError>() {
+            StatusError::new(413, "RequestEntityTooLarge", message)
+        } else {
+            StatusError::bad_request(message)
+        }
     })?;
     let bytes = collected.to_bytes();
     if bytes.is_empty() {

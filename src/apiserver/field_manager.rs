@@ -28,7 +28,9 @@ pub(super) fn manager_of(
     let name = match query.get("fieldManager") {
         "" => {
             let program = user_agent.split('/').next().filter(|name| !name.is_empty()).unwrap_or("unknown");
-            program.chars().filter(|it| !it.is_control()).take(MAX_NAME_BYTES).collect()
+            let mut name: String = program.chars().filter(|it| !it.is_control()).collect();
+            name.truncate(name.floor_char_boundary(MAX_NAME_BYTES));
+            name
         }
         name if name.len() > MAX_NAME_BYTES => {
             let reason = format!("Too long: may not be more than {MAX_NAME_BYTES} bytes");
