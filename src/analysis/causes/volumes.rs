@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::node_selector::ParsedNodeSelector;
-use schedscope_api::objects::NO_PROVISIONER;
-use schedscope_api::objects::{Node, PersistentVolume, PersistentVolumeClaim};
+use schedscope_api::objects::{NO_PROVISIONER, Node, NodeSelector, PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::plugins::helper::csi_translation::InTreePlugin;
@@ -92,34 +91,46 @@ fn no_volume(
         return ClaimProblem::NoVolume { class, closest: None };
     };
 
-    let mismatch = |volume: &PersistentVolume| {
-        let is_in_class = *volume.class() == class;
-        Some(match requirements.check(volume) {
-            Err(Mismatch::OtherClaim(_)) if is_in_class => {
-                let other = volume.spec.claim_ref.as_ref()?.key();
-                if volume.status.phase == "Released" {
-                    VolumeMismatch::Released(other)
-                } else {
-                    VolumeMismatch::Bound(other)
-                }
-            }
-            Err(Mismatch::Class(_)) => VolumeMismatch::Class(volume.class().clone()),
-            _ if !is_in_class => return None,
-            Ok(_) => if_matching?.clone(),
-            Err(Mismatch::TooSmall { size, requested }) => {
-                VolumeMismatch::TooSmall { capacity: size.to_string(), requested: requested.to_string() }
-            }
-            Err(Mismatch::AccessModes(modes)) => VolumeMismatch::AccessMode(modes.into_iter().next()?),
-            Err(Mismatch::VolumeMode { volume, .. }) => VolumeMismatch::VolumeMode(volume),
-            Err(Mismatch::Selector(_)) => VolumeMismatch::Selector,
-            Err(_) => return None,
-        })
-    };
-
     let named = &claim.spec.volume_name;
-    let volumes = objects.persistent_volumes.values().filter(|it| named.is_empty() || it.name() == named);
-    let closest = volumes.filter_map(|volume| Some((mismatch(volume)?, volume.name()))).min();
+    let closest = objects
+        .persistent_volumes
+        .values()
+        .filter(|volume| named.is_empty() || volume.name() == named)
+        .filter_map(|volume| Some((mismatch(&requirements, &class, volume, if_matching)?, volume.name())))
+        .min();
+
     ClaimProblem::NoVolume { closest: closest.map(|(mismatch, name)| (name.clone(), mismatch)), class }
+}
+
+/// Returns what keeps a volume from matching a claim, or `None` if the volume is not worth mentioning.
+fn mismatch(
+    requirements: &ClaimRequirements<'_>,
+    class: &Str,
+    volume: &PersistentVolume,
+    if_matching: Option<&VolumeMismatch>,
+) -> Option<VolumeMismatch> {
+    let is_in_class = volume.class() == class;
+
+    Some(match requirements.check(volume) {
+        Err(Mismatch::OtherClaim(_)) if is_in_class => {
+            let other = volume.spec.claim_ref.as_ref()?.key();
+            if volume.status.phase == "Released" {
+                VolumeMismatch::Released(other)
+            } else {
+                VolumeMismatch::Bound(other)
+            }
+        }
+        Err(Mismatch::Class(_)) => VolumeMismatch::Class(volume.class().clone()),
+        _ if !is_in_class => return None,
+        Ok(_) => if_matching?.clone(),
+        Err(Mismatch::TooSmall { size, requested }) => {
+            VolumeMismatch::TooSmall { capacity: size.to_string(), requested: requested.to_string() }
+        }
+        Err(Mismatch::AccessModes(modes)) => VolumeMismatch::AccessMode(modes.into_iter().next()?),
+        Err(Mismatch::VolumeMode { volume, .. }) => VolumeMismatch::VolumeMode(volume),
+        Err(Mismatch::Selector(_)) => VolumeMismatch::Selector,
+        Err(_) => return None,
+    })
 }
 
 /// Describes the claim that waits for its first consumer and gets no volume on a node.
@@ -160,21 +171,12 @@ pub(super) fn in_use(assessment: &Assessment<'_>) -> Option<Cause> {
 /// drivers have a limit there, because an evaluation does not record which one is exceeded.
 pub(super) fn attach_limit(assessment: &Assessment<'_>, nodes: &Nodes<'_>, set: NodeSet) -> Option<Cause> {
     let objects = assessment.cluster.objects();
-    let driver_of = |key: NamespacedName| -> Option<Str> {
-        let claim = objects.persistent_volume_claims.get(&key)?;
-        let Some(volume) = volume_of(objects, claim) else {
-            let class = objects.storage_classes.get(&NamespacedName::cluster(claim.class()))?;
-            let migrated = InTreePlugin::by_name(&class.provisioner).map(|plugin| Str::from(plugin.driver()));
-            return Some(migrated.unwrap_or_else(|| class.provisioner.clone()));
-        };
-        let migrated = InTreePlugin::of_persistent(volume).map(|plugin| Str::from(plugin.driver()));
-        volume.spec.csi.as_ref().map(|csi| csi.driver.clone()).or(migrated)
-    };
+    let used: Vec<Str> = claim_keys(assessment.pod).filter_map(|claim| driver_of(objects, &claim)).collect();
 
-    let used: Vec<Str> = claim_keys(assessment.pod).filter_map(driver_of).collect();
     let csi_node = objects.csi_nodes.get(&NamespacedName::cluster(nodes.first()?.info.name().clone()))?;
     let drivers = csi_node.spec.drivers.iter().filter(|driver| used.contains(&driver.name));
     let mut limits = drivers.filter_map(|driver| Some((&driver.name, driver.allocatable.as_ref()?.count?)));
+
     let (driver, limit) = limits.next()?;
     if limits.next().is_some() {
         return None;
@@ -182,49 +184,68 @@ pub(super) fn attach_limit(assessment: &Assessment<'_>, nodes: &Nodes<'_>, set: 
     Some(Cause::AttachLimit { nodes: set, driver: driver.clone(), limit: limit.into() })
 }
 
-/// Returns the pod's bound volumes that some node has no access to, each with the names of the nodes that have.
-pub(super) fn locations(assessment: &Assessment<'_>) -> Vec<(VolumeLocation, Vec<Str>)> {
-    let objects = assessment.cluster.objects();
-    let zones =
-        |node: &Node| explain_zones(&assessment.evaluation.trace.filter_state, node).unwrap_or_default();
-
-    let locate = |claim: NamespacedName| {
-        let volume = volume_of(objects, objects.persistent_volume_claims.get(&claim)?)?;
-        let required = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
-        let selector = required.map(|required| ParsedNodeSelector::lenient(required, ""));
-        let wrong_zone =
-            |node: &Node| zones(node).into_iter().find(|it| it.claim == claim && !it.is_admitted);
-        let is_selected = |node: &Node| selector.as_ref().is_none_or(|it| it.matches(node));
-        let all = || assessment.nodes.iter().map(|it| it.node);
-
-        let (key, values) = match required {
-            Some(required) if !all().all(is_selected) => {
-                let expressions =
-                    || required.node_selector_terms.iter().flat_map(|term| &term.match_expressions);
-                let accepting = || expressions().filter(|it| it.operator == "In");
-                // A zonal volume often requires its region too.
-                let key = &accepting().min_by_key(|it| it.key.ends_with("region"))?.key;
-                let values = accepting().filter(|it| it.key == *key).flat_map(|it| it.values.clone());
-                (Str::from(key.as_str()), values.collect::<Vec<String>>())
-            }
-            _ => all().find_map(wrong_zone).map(|zone| (Str::from(zone.key), zone.wanted))?,
-        };
-
-        let accessible = all().filter(|node| is_selected(node) && wrong_zone(node).is_none());
-        let accessible: Vec<Str> = accessible.map(|node| node.name().clone()).collect();
-        let values: Vec<Str> = values.into_iter().map(Str::from).collect();
-
-        let is_key_unused = all().all(|node| node.label(&key).is_none());
-        let unlabeled = all().filter(|node| {
-            node.label(&key).is_none()
-                && (is_key_unused || node.metadata.labels.values().any(|value| values.contains(value)))
-        });
-        let unlabeled_nodes = unlabeled.map(|node| node.name().clone()).collect();
-        Some((
-            VolumeLocation { claim, volume: volume.name().clone(), key, values, unlabeled_nodes },
-            accessible,
-        ))
+/// Returns the CSI driver of a claim's volume, or that of its class if it has none yet.
+fn driver_of(objects: &ObjectStore, claim: &NamespacedName) -> Option<Str> {
+    let claim = objects.persistent_volume_claims.get(claim)?;
+    let Some(volume) = volume_of(objects, claim) else {
+        let class = objects.storage_classes.get(&NamespacedName::cluster(claim.class()))?;
+        let migrated = InTreePlugin::by_name(&class.provisioner).map(|plugin| Str::from(plugin.driver()));
+        return Some(migrated.unwrap_or_else(|| class.provisioner.clone()));
     };
 
-    claim_keys(assessment.pod).filter_map(locate).collect()
+    let migrated = InTreePlugin::of_persistent(volume).map(|plugin| Str::from(plugin.driver()));
+    volume.spec.csi.as_ref().map(|csi| csi.driver.clone()).or(migrated)
+}
+
+/// Returns the pod's bound volumes that some node has no access to, each with the names of the nodes that have.
+pub(super) fn locations(assessment: &Assessment<'_>) -> Vec<(VolumeLocation, Vec<Str>)> {
+    claim_keys(assessment.pod).filter_map(|claim| locate(assessment, claim)).collect()
+}
+
+fn locate(assessment: &Assessment<'_>, claim: NamespacedName) -> Option<(VolumeLocation, Vec<Str>)> {
+    let objects = assessment.cluster.objects();
+    let volume = volume_of(objects, objects.persistent_volume_claims.get(&claim)?)?;
+    let nodes = || assessment.nodes.iter().map(|it| it.node);
+
+    // A volume is restricted by its node affinity, or by its zone labels.
+    let required = volume.spec.node_affinity.as_ref().and_then(|affinity| affinity.required.as_ref());
+    let selector = required.map(|required| ParsedNodeSelector::lenient(required, ""));
+    let is_selected = |node: &Node| selector.as_ref().is_none_or(|selector| selector.matches(node));
+    let wrong_zone = |node: &Node| {
+        let zones = explain_zones(&assessment.evaluation.trace.filter_state, node)?;
+        zones.into_iter().find(|zone| zone.claim == claim && !zone.is_admitted)
+    };
+
+    let (key, values) = match required {
+        Some(required) if !nodes().all(is_selected) => required_label(required)?,
+        _ => nodes().find_map(wrong_zone).map(|zone| (Str::from(zone.key), zone.wanted))?,
+    };
+    let values: Vec<Str> = values.into_iter().map(Str::from).collect();
+
+    let accessible = nodes()
+        .filter(|node| is_selected(node) && wrong_zone(node).is_none())
+        .map(|node| node.name().clone())
+        .collect();
+
+    // A node that has a wanted value under another key probably only lacks the label.
+    let is_key_unused = nodes().all(|node| node.label(&key).is_none());
+    let unlabeled_nodes = nodes()
+        .filter(|node| node.label(&key).is_none())
+        .filter(|node| is_key_unused || node.metadata.labels.values().any(|value| values.contains(value)))
+        .map(|node| node.name().clone())
+        .collect();
+
+    let location = VolumeLocation { claim, volume: volume.name().clone(), key, values, unlabeled_nodes };
+    Some((location, accessible))
+}
+
+/// Returns the most specific label key that a volume's node affinity requires, and the values that it accepts.
+fn required_label(required: &NodeSelector) -> Option<(Str, Vec<String>)> {
+    let expressions = required.node_selector_terms.iter().flat_map(|term| &term.match_expressions);
+    let accepting = expressions.filter(|expression| expression.operator == "In");
+
+    // A zonal volume often requires its region too.
+    let key = &accepting.clone().min_by_key(|expression| expression.key.ends_with("region"))?.key;
+    let values = accepting.filter(|expression| expression.key == *key).flat_map(|it| it.values.clone());
+    Some((Str::from(key.as_str()), values.collect()))
 }
