@@ -47,3 +47,17 @@ jobs:
       - name: Update the package lists, from which promtool is downloaded
         run: sudo apt-get update
       - run: .ci/run
+
+  # Not part of .ci/run, because it needs the network and its result changes without a commit.
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: micromamba create -y -q -p "$RUNNER_TEMP/cargo-deny" -c conda-forge cargo-deny=0.19
+      - run: PATH=$PATH:$RUNNER_TEMP/cargo-deny/bin cargo deny --locked check --config .ci/deny.toml advisories

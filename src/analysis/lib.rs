@@ -1,8 +1,38 @@
 //! Analyses of a cluster: why a pod is Pending, how to fix it, how many replicas fit, and the effect of a change.
 //!
-//! [`causes`] and [`explain`] only read a scheduler's state. The other modules implement [`Analysis`]: they run the scheduler
-//! on copies of a sandbox. The caller chooses the thread and the time limit. [`warnings`] reports why
-//! an answer may be wrong. Every report is worded as a [`document`].
+//! This example finds out why a pod is Pending, and searches for fixes:
+//!
+//! ```
+//! use schedscope_analysis::Analysis as _;
+//! use schedscope_analysis::causes::Cause;
+//! use schedscope_analysis::fix::FixQuery;
+//! use schedscope_api::NamespacedName;
+//! use schedscope_sandbox::job::JobHandle;
+//! use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+//!
+//! let manifest = node("node-1", "2") + &pod("web", "1", "", ", nodeSelector: {disk: ssd}");
+//! let cluster = sandbox(&manifest);
+//!
+//! let query = FixQuery::new(NamespacedName::new("default", "web"));
+//! let report = query.run(&cluster, &JobHandle::default())?;
+//!
+//! assert_eq!(report.cause().map(Cause::code), Some("node-selector"));
+//! assert!(!report.fixes.is_empty());
+//! # Ok::<(), schedscope_analysis::AnalysisError>(())
+//! ```
+//!
+//! [`causes`] and [`explain`] only read a scheduler's state. [`pending`], [`fix`], [`capacity`], [`whatif`] and [`audit`]
+//! implement the subcommands of the same names. Such an [`Analysis`] runs the scheduler on copies of a sandbox, and its
+//! caller chooses the thread and the time limit.
+//!
+//! Four modules decide what every answer says:
+//!
+//! - [`causes`] defines the closed list of reasons why a pod is Pending, and [`autoscaling`] adds each node pool's answer.
+//! - [`findings`] holds the rule that a simulation must reproduce the present. A pod that is stuck in the input but
+//!   proceeds in the unchanged simulation keeps its observed cause, and gets advice instead of fixes.
+//! - [`warnings`] lists the assumptions of an answer, the evidence against them and the gaps in the input. A verdict that
+//!   depends on one of these is unknown.
+//! - A [`document`] is the wording of a report. The command line writes it as text or Markdown, and the console draws it.
 
 mod analysis;
 pub mod audit;

@@ -1,7 +1,43 @@
 //! Kubernetes API objects and the basic value types used throughout the program.
 //!
-//! Objects are projections that keep only the fields a scheduler reads. Quantities and times are parsed once
-//! during decoding, and decoded objects are immutable behind an `Arc`. This crate does no I/O.
+//! This example decodes a manifest and reads a request:
+//!
+//! ```
+//! use schedscope_api::manifest::{Source, load};
+//! use schedscope_api::{Object, Quantity};
+//!
+//! let text = "
+//! apiVersion: v1
+//! kind: Pod
+//! metadata: {name: web}
+//! spec:
+//!   containers:
+//!   - {name: web, image: nginx, resources: {requests: {cpu: 500m}}}
+//! ";
+//! let loaded = load(&[Source { name: "web.yaml".to_owned(), text: text.to_owned() }])?;
+//!
+//! let [Object::Pod(pod)] = loaded.objects.as_slice() else { panic!("the manifest has one pod") };
+//! let requests = &pod.spec.containers[0].resources.requests;
+//! assert_eq!(pod.key().to_string(), "default/web");
+//! assert_eq!(requests.get("cpu"), Some(&"0.5".parse::<Quantity>()?));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! The [`objects`] are projections that keep only the fields a scheduler reads. Quantities and times are parsed once,
+//! during decoding, and decoded objects are immutable behind an `Arc`.
+//!
+//! # Large clusters
+//!
+//! An [`ObjectStore`] contains the objects of a cluster, and a clone of it takes constant time. Its [`PodTable`] indexes
+//! the pods by node and by state, and lists the pods that differ between two clones. Use it instead of a scan of all pods.
+//!
+//! The pods of one template share their labels, containers, tolerations and affinity through [`Shared`]. Mutable access
+//! copies a shared value, so code that runs for every pod first checks that it has something to change.
+//!
+//! # Incomplete input
+//!
+//! The [`inventory`] records which kinds an input lists, which were forbidden and which are absent. [`reported`] is the
+//! part of it with the Events, failing conditions and owners of objects of any kind.
 
 pub mod autoscaling;
 pub mod backup;

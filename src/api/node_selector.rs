@@ -351,7 +351,6 @@ pub fn required_terms(pod: &Pod) -> &[NodeSelectorTerm] {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
 

@@ -333,7 +333,6 @@ impl fmt::Display for Selector {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::objects::LabelSelectorRequirement;

@@ -75,7 +75,6 @@ impl fmt::Display for LoadSummary {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use crate::{ClusterVersion, VersionSource};

@@ -184,7 +184,6 @@ fn set_server_fields(object: &mut Value, id: ResourceId, key: &NamespacedName, u
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use schedscope_sandbox::store::field_manager::FieldManager;
     use schedscope_sandbox::store::requests::DeleteOptions;

@@ -349,7 +349,6 @@ fn time(bytes: &[u8]) -> Option<Option<Time>> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 

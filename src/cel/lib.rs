@@ -1,9 +1,21 @@
 //! CEL device selectors, which determine the devices that match a request or a DeviceClass.
 //!
-//! Follows `k8s.io/dynamic-resource-allocation/cel` v0.36.3 with cel-go v0.26.0. Type checking, results,
-//! errors and costs are the same, and so are error messages except where marked `DIVERGES`. An expression is
-//! compiled once into a [`DeviceSelector`]. [`DeviceSelector::matches`] then evaluates it against a prepared
-//! [`Device`].
+//! An expression is compiled once into a [`DeviceSelector`], and then evaluated for each [`Device`]:
+//!
+//! ```
+//! use schedscope_cel::{Attribute, Device, DeviceSelector, Features};
+//!
+//! let expression = "device.attributes['gpu.example.com'].cores >= 64";
+//! let selector = DeviceSelector::compile(expression, Features::default())?;
+//!
+//! let gpu = |cores| Device::new("gpu.example.com", [("cores", Attribute::Int(cores))], [], None);
+//! assert!(selector.matches(&gpu(80))?);
+//! assert!(!selector.matches(&gpu(40))?);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! The crate follows `k8s.io/dynamic-resource-allocation/cel` v0.36.3 with cel-go v0.26.0. Type checking, results,
+//! errors and costs are the same, and so are error messages except where marked `DIVERGES`.
 //!
 //! An [`Expression`] is written in the same language, over variables that the caller declares.
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use schedscope_api::Time;
-use schedscope_recording::secret_file;
+use schedscope_files::secret_file;
 
 use crate::line_queue::{DropCause, DroppedLines, LineQueue};
 use crate::mutation::{Mutation, MutationOutcome};
@@ -247,7 +247,6 @@ fn common_fields(common: &AuditContext, now: Time, verb: &str) -> Value {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use std::fs::Permissions;
     use std::os::unix::fs::PermissionsExt as _;

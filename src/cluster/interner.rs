@@ -111,7 +111,6 @@ impl Interner {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use schedscope_api::Kind;

@@ -359,7 +359,6 @@ fn bind_error(response: &ExtenderResponse) -> Option<String> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use schedscope_api::objects::Pod;

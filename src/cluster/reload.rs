@@ -22,7 +22,7 @@ const FILE_REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) fn fingerprint(files: &[PathBuf]) -> Option<u64> {
     let mut hasher = DefaultHasher::new();
     for file in files {
-        schedscope_recording::files::read(file).ok()?.hash(&mut hasher);
+        schedscope_files::read(file).ok()?.hash(&mut hasher);
     }
     Some(hasher.finish())
 }

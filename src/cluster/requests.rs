@@ -294,7 +294,6 @@ fn apply_field_diff(target: &mut Map<String, Value>, old: &Map<String, Value>, n
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use schedscope_api::objects::{ObjectReference, PersistentVolume};

@@ -90,7 +90,6 @@ fn retain(pod: &mut Map<String, Value>, section: &str, list: &str, predicate: im
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use serde_json::json;

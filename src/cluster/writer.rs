@@ -546,7 +546,6 @@ fn parse(kind: schedscope_api::Kind, value: &Value) -> Result<Object, RequestErr
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use crate::heartbeat::Heartbeat;

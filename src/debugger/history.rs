@@ -903,5 +903,4 @@ impl<M: Machine> History<M> {
 }
 
 #[cfg(test)]
-#[expect(clippy::expect_used, reason = "tests")]
 mod tests;

@@ -8,8 +8,8 @@ use std::rc::Rc;
 
 use schedscope_api::Time;
 use schedscope_api::inventory::Inventory;
+use schedscope_files::InputBudget;
 use schedscope_reconstruction::{LogError, Segment, WatchLog};
-use schedscope_recording::files::InputBudget;
 use schedscope_recording::input_group::InputGroup;
 use schedscope_recording::{Damage, IndexedSegment, ReadError, RecordingIndex};
 use schedscope_scheduler::Scheduler;

@@ -19,8 +19,6 @@ use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme};
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
-use schedscope_recording::files;
-
 use crate::policy::{PolicyError, TlsPolicy};
 
 /// Base name of the files in `--cert-dir`.
@@ -169,7 +167,7 @@ fn load_or_generate(dir: &Path) -> Result<[PathBuf; 2], CertError> {
         let (cert, key) = generate_pair("127.0.0.1")?;
         fs::create_dir_all(dir).map_err(|error| file_error(dir, &error))?;
         write(&cert_file, &cert, fs::OpenOptions::new())?;
-        write(&key_file, &key, schedscope_recording::secret_file::options())?;
+        write(&key_file, &key, schedscope_files::secret_file::options())?;
     }
     Ok([cert_file, key_file])
 }
@@ -220,7 +218,7 @@ fn write(path: &Path, text: &str, mut options: fs::OpenOptions) -> Result<(), Ce
 type Pair = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
 fn read_pair(cert_file: &Path, key_file: &Path) -> Result<Pair, CertError> {
-    let read = |path: &Path| files::read(path).map_err(|error| file_error(path, &error));
+    let read = |path: &Path| schedscope_files::read(path).map_err(|error| file_error(path, &error));
     let cert = read(cert_file)?;
     let key = read(key_file)?;
     let certs = parse_certs(&cert).map_err(|error| file_error(cert_file, &error))?;

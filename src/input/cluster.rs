@@ -11,7 +11,7 @@ use schedscope_api::manifest::{
 use schedscope_api::transcript::RequestError;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, Object, Str};
-use schedscope_recording::files::InputBudget;
+use schedscope_files::InputBudget;
 
 use super::content::{self, HEAD_SIZE};
 use super::error::{InputError, SkipReason};

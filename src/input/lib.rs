@@ -1,9 +1,25 @@
 //! Reads the files that the user names.
 //!
-//! [`LoadedInput::read`] loads a cluster from the paths of `-f`: `walk` finds the files in directories and
-//! archives, `content` selects those that may be manifests, and `layout` derives what only their paths show.
-//! The other functions read single files. `-` is standard input. Text must be UTF-8, or UTF-16 with a byte
-//! order mark as written by PowerShell redirection.
+//! This example loads a file that PowerShell's redirection wrote as UTF-16:
+//!
+//! ```
+//! use schedscope_input::{LoadedInput, read_file};
+//!
+//! let manifest = "\u{feff}{apiVersion: v1, kind: Node, metadata: {name: node-1}}";
+//! let bytes: Vec<u8> = manifest.encode_utf16().flat_map(u16::to_le_bytes).collect();
+//! let file = tempfile::NamedTempFile::new()?;
+//! std::fs::write(&file, bytes)?;
+//!
+//! let input = LoadedInput::from_sources(vec![read_file(file.path())?])?;
+//! assert_eq!(input.loaded.objects.len(), 1);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! [`LoadedInput::read`] loads a cluster from the paths of `-f`: `walk` finds the files in directories and archives,
+//! `content` selects those that may be manifests, and `layout` derives what only their paths show. The text of the files
+//! is freed after decoding, and read again only to locate an object that admission rejects ([`ReleasedSources`]).
+//!
+//! The path `-` is standard input. Text must be UTF-8, or UTF-16 with a byte order mark.
 
 mod cluster;
 mod collectors;
@@ -27,7 +43,7 @@ use std::io;
 use std::path::Path;
 
 use schedscope_api::manifest::Source;
-use schedscope_recording::files::{BaseDirectory, InputBudget};
+use schedscope_files::{BaseDirectory, InputBudget};
 
 pub use cluster::{LoadError, LoadedInput};
 pub use error::InputError;

@@ -8,7 +8,7 @@ use std::io;
 use std::path::PathBuf;
 
 use schedscope_api::manifest::Source;
-use schedscope_recording::files::InputBudget;
+use schedscope_files::InputBudget;
 
 use super::progress::StartProgress;
 use super::walk::{is_stdin, walk};

@@ -1,7 +1,5 @@
 //! Tests loading trees, archives and the layouts of collectors, and fuzzes the readers.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::fs;
 use std::io::{Cursor, Write as _};
 use std::path::PathBuf;
@@ -11,7 +9,7 @@ use proptest::test_runner::{Config, TestRunner};
 use schedscope_api::inventory::Coverage;
 use schedscope_api::manifest::LoadOptions;
 use schedscope_api::{Str, Time};
-use schedscope_recording::files::InputBudget;
+use schedscope_files::InputBudget;
 use zip::write::SimpleFileOptions;
 
 use super::{LoadedInput, Progress, TrackedFile};

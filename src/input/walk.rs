@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use schedscope_api::manifest::Source;
 use schedscope_api::transcript::{Findings, Transcript};
-use schedscope_recording::files::InputBudget;
+use schedscope_files::InputBudget;
 use zip::ZipArchive;
 
 use super::content::{self, Format, HEAD_SIZE};

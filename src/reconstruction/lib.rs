@@ -1,8 +1,33 @@
 //! Derives what a cluster's scheduler did, and why, from watch events.
 //!
-//! A scheduler's cache is not visible. A [`EventTimeline`] orders the events, a [`Window`] lists the states on which a
-//! decision can have been made, and a [`DecisionVerdict`] compares the decision with a dry run on one of them. A live session
-//! uses these as events arrive. [`ClusterHistory`] uses them on a [`WatchLog`], such as a recording.
+//! A scheduler's cache is not visible, but its decisions are. In this example, an update of a pod reveals one:
+//!
+//! ```
+//! use schedscope_api::{Kind, Object, Time};
+//! use schedscope_reconstruction::{Decision, PodEvent};
+//! use schedscope_scheduler::input::Input;
+//! use serde_json::json;
+//!
+//! let pod_on = |node| {
+//!     let pod = json!({"metadata": {"name": "web", "uid": "1"}, "spec": {"nodeName": node}});
+//!     Object::from_json(Kind::Pod, &pod)
+//! };
+//! let update = Input::Updated { old: pod_on("")?, new: pod_on("node-1")? };
+//!
+//! let events = PodEvent::of_input(Time::ZERO, &update);
+//! assert_eq!(events[0].decision(), Some(Decision::Node("node-1".into())));
+//! # Ok::<(), serde_json::Error>(())
+//! ```
+//!
+//! To find out why the scheduler selected `node-1`:
+//!
+//! 1. An [`EventTimeline`] orders the events around the binding.
+//! 2. A [`Window`] lists the states on which the decision can have been made. There are several, because an update of a
+//!    node that arrives just before the binding may have reached the scheduler after it.
+//! 3. A dry run on one of these states gives a [`DecisionVerdict`]: whether it leads to `node-1`.
+//!
+//! A live session takes these steps as events arrive. [`ClusterHistory`] takes them on a [`WatchLog`], such as a
+//! recording, and returns a [`Reconstruction`]: the state, a trace with the real outcome, and a [`Certainty`].
 
 mod history;
 mod period;

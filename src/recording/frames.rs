@@ -8,11 +8,11 @@
 use std::io::{self, BufRead, Read, Write};
 
 use crc32fast::Hasher;
+use schedscope_files::InputBudget;
 use zstd::stream::read::Decoder;
 use zstd::stream::write::Encoder;
 
 use super::checksum::flipped_byte;
-use super::files::InputBudget;
 
 pub(super) const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// The header of the skippable frame that holds the checksum: magic number and length.

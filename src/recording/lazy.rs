@@ -7,9 +7,9 @@ use std::io::BufRead;
 use std::sync::{Arc, LazyLock};
 
 use schedscope_api::{ObjectStore, Time};
+use schedscope_files::InputBudget;
 
 use super::decode;
-use super::files::InputBudget;
 use super::reader::{Entry, ReadError, RecordingReader};
 use super::record::{InputGroupKind, Record};
 use super::snapshot::InvalidRecord;

@@ -1,13 +1,39 @@
 //! Recordings: files that store the inputs of a session, so that it replays identically on any machine.
 //!
-//! The scheduler is deterministic, so its configuration and its timestamped inputs reproduce every decision. A
-//! recording is JSON Lines, plain or zstd-compressed: a header, one line per input, periodic digests of the
-//! scheduler's components, markers, notes and an end record. Snapshots of the scheduler divide it into segments,
-//! each of which can be replayed alone. Every line has a checksum that is chained to the previous one.
+//! This example replays a bundled recording, and checks that the scheduler reaches each recorded state:
+//!
+//! ```
+//! use schedscope_recording::{CheckReport, check};
+//! use schedscope_scheduler::plugins::registry::in_tree_registry;
+//!
+//! let recording: &[u8] = include_bytes!("../../recordings/preemption-pdb.rec.zst");
+//! let mut report = CheckReport::default();
+//! check(&mut || Ok(recording), &in_tree_registry(), &mut report)?;
+//!
+//! assert!(report.compares_digests && report.digests > 0);
+//! # Ok::<(), schedscope_recording::ReplayError>(())
+//! ```
+//!
+//! The scheduler is deterministic, so its configuration and its timestamped inputs reproduce every decision. A recording
+//! is JSON Lines, plain or compressed with zstd: a header, one line for each input, periodic digests of the scheduler's
+//! components, markers, notes and an end record. Every line has a checksum that is chained to the previous one.
 //! `docs/recording.md` describes the format field by field.
 //!
-//! The format itself uses no files, threads or clocks; those are confined to `files`, `index`, `secret_file` and
-//! `recorder`. The writer takes any [`std::io::Write`], the reader any [`std::io::BufRead`].
+//! # Segments
+//!
+//! A *segment* is a snapshot of the scheduler and the inputs up to the next one. It can be replayed alone, and a
+//! [`RecordingIndex`] finds it by time or by name without reading the others. An *input group* is the inputs of one step
+//! of a replay.
+//!
+//! # Writing
+//!
+//! An [`InputSink`] receives the inputs and effects of a running scheduler, and hands them to an [`Encoder`] on another
+//! thread. The [`recorder`] has a bounded queue and blocks, so it loses nothing. The flight recorder of a live session has
+//! a ring and never blocks.
+//!
+//! # Comparing
+//!
+//! [`comparison`] is the one model for comparing runs: recordings, branches and simulations.
 
 mod branch;
 mod checksum;
@@ -16,7 +42,6 @@ mod decisions;
 mod decode;
 mod encode;
 mod encoder;
-pub mod files;
 mod frames;
 mod header;
 mod index;
@@ -31,7 +56,6 @@ mod record;
 pub mod recorder;
 mod redact;
 mod replay;
-pub mod secret_file;
 mod sink;
 mod snapshot;
 mod writer;

@@ -178,7 +178,6 @@ impl<S: SerializeMap> SerializeMap for Lossless<S> {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
     use std::collections::BTreeMap;
 

@@ -10,10 +10,10 @@ use std::sync::Arc;
 
 use schedscope_api::manifest::limits::DecodeBudget;
 use schedscope_api::{ObjectStore, Time};
+use schedscope_files::InputBudget;
 
 use super::checksum::{Chain, Mismatch};
 use super::decode::{self, DecodeError, Line};
-use super::files::InputBudget;
 use super::frames::{FrameError, FrameReader, ZSTD_MAGIC};
 use super::header::{FORMAT_VERSION, Header, MAGIC, OLDEST_FORMAT_VERSION};
 use super::record::{InputGroupKind, Record};

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use schedscope_api::{ObjectStore, Time};
+use schedscope_files::InputBudget;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::state::StateSnapshot;
 
 use super::decode;
-use super::files::InputBudget;
 
 /// Upper bound of the memory for parsed JSON, as a multiple of the length of its text.
 const PARSED_SIZE_FACTOR: u64 = 32;

@@ -168,7 +168,8 @@ impl JobHandle {
         let state = &mut *self.state();
         state.done = done;
         if let Some(job) = state.current.as_mut().filter(|job| Instant::now() >= job.next_report) {
-            (job.next_report, job.is_reported) = (Instant::now() + REPORT_INTERVAL, true);
+            job.next_report = Instant::now() + REPORT_INTERVAL;
+            job.is_reported = true;
             let done = done as u64;
             let total = total as u64;
             let progress = JobProgress { number: job.number, label: job.label.clone(), done, total };
@@ -203,7 +204,6 @@ impl Drop for JobGuard {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 

@@ -1,8 +1,34 @@
 //! The sandbox: an in-memory cluster for the scheduler to run against.
 //!
-//! Start at [`Sandbox`]. It simulates the API server with its defaults and responses ([`store`]), enough of the
-//! kubelet to remove an evicted pod after its grace period, and the [`controllers`]. An [`edit`] changes the
-//! cluster, a [`scenario`] scripts changes over time, and [`faults`] disturb the scheduler's calls.
+//! In this example, a pod is Pending until a node is added that has room for it:
+//!
+//! ```
+//! use schedscope_sandbox::edit::Edit;
+//! use schedscope_sandbox::run::run_until_idle;
+//! use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
+//!
+//! let manifest = node("small", "1") + &pod("web", "2", "", "");
+//! let mut sandbox = sandbox(&manifest);
+//! run_until_idle(&mut sandbox);
+//! assert_eq!(node_of(&sandbox, "web"), "");
+//!
+//! sandbox.edit(&Edit::Apply { source: "large.yaml".to_owned(), text: node("large", "4") })?;
+//! run_until_idle(&mut sandbox);
+//! assert_eq!(node_of(&sandbox, "web"), "large");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! A [`Sandbox`] connects the scheduler core with simulated time and these parts:
+//!
+//! - The [`store`] has the write semantics, defaults and admission of kube-apiserver.
+//! - The [`controllers`] provision volumes, drain nodes and, optionally, stand in for the kubelets, the workload
+//!   controllers and an autoscaler. [`workloads`] provides the owners of pods, whether or not their controllers run.
+//! - [`faults`] sit between the core and the store. They fail or hold back effects, and delay watch events.
+//!
+//! An [`edit`] is the one type for changes, whether they come from the console, a [`scenario`] or an analysis.
+//!
+//! Every analysis reads a sandbox. For a live session or a replay, which have none, a [`ClusterSnapshot`] builds one from
+//! the scheduler's objects and a [`Supplement`] of the kinds that are not watched.
 
 pub mod backlog;
 pub mod change_feed;

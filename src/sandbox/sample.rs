@@ -41,7 +41,6 @@ pub fn source() -> Source {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use std::collections::BTreeSet;
     use std::sync::Arc;

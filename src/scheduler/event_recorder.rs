@@ -171,7 +171,6 @@ fn reference(key: &NamespacedName, pod: Option<&Pod>) -> Value {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 

@@ -211,7 +211,8 @@ mod tests {
 
     fn pod(key: &NamespacedName, is_assigned: bool) -> Pod {
         let mut pod = Pod::default();
-        (pod.metadata.namespace, pod.metadata.name) = (key.namespace.clone(), key.name.clone());
+        pod.metadata.namespace = key.namespace.clone();
+        pod.metadata.name = key.name.clone();
         pod.spec.node_name = if is_assigned { "node" } else { "" }.into();
         pod
     }

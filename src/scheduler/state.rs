@@ -142,7 +142,8 @@ impl Scheduler {
         let log = std::mem::take(&mut self.log);
         let mut origin = CycleOrigin { scheduler: Box::new(self.clone()), inputs: SharedMap::new() };
         origin.push(self.shared.now, Input::Command(command));
-        (self.log, self.cycle_origin) = (log, Some(origin));
+        self.log = log;
+        self.cycle_origin = Some(origin);
     }
 
     /// Returns whether a cycle that has not run PreFilter may have to wait for an extender or the API server.

@@ -1,10 +1,32 @@
 //! Sessions, which run a scheduler on a dedicated thread, receive commands and publish views.
 //!
-//! The console and the command line use only a [`SessionHandle`]. Each [`SessionCommand`] results in a new
-//! [`SessionView`]. The session never blocks on the UI, and the UI never blocks on the scheduler.
+//! This example steps one scheduling cycle, and waits for the view that shows its result:
 //!
-//! Every session thread runs the same loop over a [`Backend`]: a [`SandboxBackend`] for a sandbox or a replay,
-//! and in [`live`], one backend for the cluster and one for its history.
+//! ```
+//! use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+//! use schedscope_session::{RunCommand, spawn_sandbox};
+//!
+//! let manifest = node("node-1", "2") + &pod("web", "1", "", "");
+//! let mut session = spawn_sandbox(sandbox(&manifest), "example".into(), None, None)?;
+//! session.send(RunCommand::StepCycle);
+//!
+//! let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+//! while session.view().n_processed < session.n_sent() {
+//!     assert!(runtime.block_on(session.changed()), "the session has ended");
+//! }
+//! assert_eq!(session.view().scheduler.counts.bound, 1);
+//! # Ok::<(), std::io::Error>(())
+//! ```
+//!
+//! The console and the command line use only a [`SessionHandle`]. Each [`SessionCommand`] results in a new
+//! [`SessionView`], and its [`Reply`] or [`CommandError`] becomes the view's notice. Neither thread blocks on the other.
+//!
+//! Every session thread runs the same loop over a [`Backend`]: a [`SandboxBackend`] for a sandbox or a replay, and in
+//! [`live`], one backend for the cluster and one for its history. [`serving`] has the HTTPS endpoints of `serve`.
+//!
+//! The [`flight`] recorder owns the one copy of a live scheduler's recent inputs: a ring of segments, each of which starts
+//! with a clone of the scheduler. The console's history, `--record` and every save read it on other threads. The scheduler
+//! never waits for a reader, and one that falls behind the ring has a counted gap.
 
 #![expect(clippy::disallowed_methods, reason = "a session owns its clock")]
 

@@ -71,7 +71,8 @@ impl RecordingControl {
         let path = self.path(to)?;
         let (recorder, started) = self.create(&path, start)?;
         log.attach(started);
-        (self.recorder, self.file) = (Some(recorder), file_name(&path));
+        self.recorder = Some(recorder);
+        self.file = file_name(&path);
         Ok(Reply::Recording { file: self.file.clone() })
     }
 

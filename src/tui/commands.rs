@@ -28,7 +28,6 @@ mod parsed;
 mod requirement;
 mod rule;
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
 mod tests;
 
 pub(crate) use complete::{

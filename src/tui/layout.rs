@@ -496,5 +496,4 @@ fn split_columns(area: Rect, left_percent: u32) -> (Rect, Rect) {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a pane without a place is a failure of the test")]
 mod tests;

@@ -1,14 +1,37 @@
 //! The console: panes, overlays, keys, themes and the loop that draws them.
 //!
-//! The console reads scheduler state from [`SessionView`](schedscope_session::SessionView)s and sends
-//! commands through a [`SessionHandle`]. It makes no scheduling decisions and has no access to the queue,
-//! cache or plugins. ratatui is confined to this crate, and crossterm to `terminal`, `event_loop` and
-//! `keymap::key`.
+//! The [`shell`] does no I/O, so this example needs no terminal. It draws a frame, and turns a key into a command for the
+//! session:
 //!
-//! [`event_loop`] owns the clock, terminal and files and feeds the [`shell`], which does no I/O. The shell
-//! maps keys through the [`keymap`] to [`action`]s, dispatches actions to [`overlays`] and [`panes`], and
-//! draws them according to the [`layout`] and [`theme`]. Work that scales with the cluster size is
-//! [`prepared`] outside of rendering.
+//! ```
+//! use ratatui::buffer::Buffer;
+//! use ratatui::layout::Rect;
+//! use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+//! use schedscope_tui::keymap::Key;
+//! use schedscope_tui::settings::Appearance;
+//! use schedscope_tui::shell::{Shell, ShellEffect};
+//! use schedscope_tui::theme::ColorDepth;
+//!
+//! let manifest = node("node-1", "2") + &pod("web", "1", "", "");
+//! let session = schedscope_session::spawn_sandbox(sandbox(&manifest), "example".into(), None, None)?;
+//! let mut shell = Shell::new(session.view(), Appearance::new(ColorDepth::TrueColor));
+//!
+//! let mut frame = Buffer::empty(Rect::new(0, 0, 120, 36));
+//! shell.draw(&mut frame);
+//! let text: String = frame.content().iter().map(|cell| cell.symbol()).collect();
+//! assert!(text.contains("web"));
+//!
+//! let effects = shell.on_key(Key::parse("n")?);
+//! assert!(effects.iter().any(|effect| matches!(effect, ShellEffect::Session(_))));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! In the program, [`run`] starts the [`event_loop`], which owns the clock, the terminal and files. It feeds the shell,
+//! and passes the shell's commands to a [`SessionHandle`].
+//!
+//! The shell maps keys through the [`keymap`] to [`action`]s, dispatches them to [`overlays`] and [`panes`], and draws
+//! these according to the [`layout`] and the [`theme`]. Work that grows with the size of the cluster is [`prepared`]
+//! outside of rendering. [`lessons`] has the courses, and [`export`] the asciicast, SVG and Markdown exports.
 
 use std::io;
 use std::io::IsTerminal as _;

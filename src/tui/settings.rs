@@ -144,7 +144,6 @@ pub trait SettingsSource: fmt::Debug + Send + Sync {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
 mod tests {
     use super::*;
 

@@ -1041,5 +1041,5 @@ pub(crate) fn pane_named(name: &str) -> Option<PaneId> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, clippy::panic, reason = "a test may fail loudly")]
+#[expect(clippy::panic, reason = "a test may fail loudly")]
 mod tests;

@@ -520,7 +520,6 @@ impl Bench {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use crate::CaseSources;
     use schedscope_api::manifest::Source;

@@ -17,7 +17,7 @@ use clap::{Args, Parser, Subcommand};
 use schedscope_api::manifest::Source;
 use schedscope_api::manifest::limits::{DEFAULT_MAX_INPUT_MIB, set_max_input_mib};
 use schedscope_api::{KubernetesVersion, NamespacedName};
-use schedscope_recording::files::{BaseDirectory, InputBudget, read_regular_text};
+use schedscope_files::{BaseDirectory, InputBudget, read_regular_text};
 use schedscope_recording::recorder::{Recorder, RecorderOptions};
 use schedscope_recording::{Compression, Header};
 use schedscope_scheduler::config::{ConfigLoadOptions, Release, SchedulerConfig};
@@ -274,7 +274,6 @@ fn files_in(directory: &Path, names: &[&str]) -> Vec<PathBuf> {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
 

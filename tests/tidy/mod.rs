@@ -31,12 +31,11 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "cli",
             "cluster/audit",
             "cluster/metrics",
+            "files",
             "https/certs",
             "input",
-            "recording/files",
             "recording/index",
             "recording/recorder",
-            "recording/secret_file",
             "runner/bench",
             "session/flight/directory",
             "tui/event_loop",
@@ -200,8 +199,18 @@ fn dependencies(name: &str) -> toml::Table {
     manifest.parse::<toml::Table>().unwrap()["dependencies"].as_table().unwrap().clone()
 }
 
-const CRATES_WITHOUT_IO: &[&str] =
-    &["api", "cel", "scheduler", "metrics", "reconstruction", "recording", "sandbox", "debugger", "analysis"];
+const CRATES_WITHOUT_IO: &[&str] = &[
+    "api",
+    "files",
+    "cel",
+    "scheduler",
+    "metrics",
+    "reconstruction",
+    "recording",
+    "sandbox",
+    "debugger",
+    "analysis",
+];
 
 #[test]
 fn crates_without_io_do_not_depend_on_a_runtime_a_client_or_a_terminal() {

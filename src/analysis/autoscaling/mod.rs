@@ -3,6 +3,12 @@
 //! Each pool gives a [`PoolAnswer`]. That no node can come follows from the pool's rules and status, whatever instance
 //! types exist. That one can come requires a node of the cluster whose copy the pool allows and the scheduler accepts.
 //! What the autoscaler has reported takes precedence over both. No instance type, price or time is predicted.
+//!
+//! For example, a pod selects the zone `b`, and a Karpenter NodePool allows `a` and `b`. `requirements` turns the selector
+//! into terms, and `launch_options` finds the labels that satisfy both. The `Estimator` then copies a node of the pool
+//! into `b`, adds its DaemonSet pods and runs the scheduler's filters. If the pod passes them, the answer is
+//! [`Arrival::CanCome`]. If no existing node is large enough, it is [`Arrival::Unknown`], because a larger instance type
+//! may exist. If the NodePool allowed only `a`, it would be [`Arrival::CannotCome`], with a [`LabelConflict`].
 
 mod answer;
 mod estimator;

@@ -81,7 +81,6 @@ fn list_patch(list: &str, key: &str, old: &[Value], new: &[Value]) -> Result<Vec
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 

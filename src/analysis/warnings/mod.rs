@@ -11,6 +11,10 @@
 //!
 //! An answer is inconclusive only if there is evidence against something that its verdict depends on, or if that was
 //! not read. Its [`Checked`] verdict is then unknown.
+//!
+//! For example, a simulated drain starts a replacement pod on `node-2`. That is an `Action::UsesKubelet`, which requires
+//! `Assumption::KubeletRuns`. If the input shows that `node-2` is not ready, there is a [`Doubt`] about that assumption.
+//! The doubt becomes a [`Warning`] with [`Severity::Inconclusive`], and the drain is reported as unknown instead of safe.
 
 mod answer;
 mod assumption;

@@ -3,8 +3,8 @@
 use std::io::BufRead;
 
 use schedscope_api::{Duration, Object};
+use schedscope_files::InputBudget;
 use schedscope_recording::comparison::RunOutcome;
-use schedscope_recording::files::InputBudget;
 use schedscope_recording::{BranchReader, Open, ReadError, Record, ReplayError, Replayer};
 use schedscope_sandbox::controllers::pod_replacement::recreated_pod;
 use schedscope_scheduler::framework::runtime::Registry;

@@ -1,7 +1,5 @@
 //! Tests of the conversions, through the manifest loader.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::Object;
 use crate::manifest::{Loaded, ManifestErrors, Source, load};
 use crate::workloads::ControllerObject;

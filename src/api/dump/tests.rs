@@ -1,7 +1,5 @@
 //! Tests of the allow list and of the object that describes a dump.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::{Value, json};
 
 use super::*;

@@ -423,7 +423,6 @@ impl<'a> Events<'a> for Json<'a> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 

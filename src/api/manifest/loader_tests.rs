@@ -1,5 +1,4 @@
 //! Tests of loading dumps: leniency, duplicates, the inventory, generated names and unknown fields.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use proptest::prelude::*;
 

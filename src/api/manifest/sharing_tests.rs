@@ -1,7 +1,5 @@
 //! Tests that sharing fields between pods and decoding in chunks do not change what is loaded.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 

@@ -1,5 +1,4 @@
 //! Tests of manifest loading and its error messages.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use proptest::prelude::*;
 

@@ -1,5 +1,4 @@
 //! Compares selectors with the recorded results of `k8s.io/dynamic-resource-allocation/cel` v0.36.3.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod devices;
 mod libraries;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_api::text::clean;
+use schedscope_files::BaseDirectory;
 use schedscope_input::ConfinedReader;
-use schedscope_recording::files::{self, BaseDirectory};
 use schedscope_session::spawn_sandbox;
 use schedscope_tui::lesson_check::check;
 use schedscope_tui::lessons::{Course, CourseProgress, Lesson, LessonError, ProgressStore, bundled};
@@ -272,7 +272,9 @@ impl ProgressFile {
     }
 
     fn read(&self) -> CourseProgress {
-        files::read_regular_text(&self.path).map(|text| CourseProgress::read(&text)).unwrap_or_default()
+        schedscope_files::read_regular_text(&self.path)
+            .map(|text| CourseProgress::read(&text))
+            .unwrap_or_default()
     }
 
     fn write(&self, text: &str) -> anyhow::Result<()> {

@@ -27,7 +27,7 @@ use schedscope_cluster::metrics::families::Metric;
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_cluster::read_only::ReadOnly;
-use schedscope_recording::secret_file;
+use schedscope_files::secret_file;
 use schedscope_scheduler::config::view::yaml_documents;
 use schedscope_scheduler::config::{FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::RequestOptions;

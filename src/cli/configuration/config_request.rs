@@ -6,8 +6,8 @@ use anyhow::anyhow;
 use schedscope_api::inventory::{Inventory, UnusedSetting};
 use schedscope_api::manifest::Source;
 use schedscope_api::{ClusterVersion, SelectedVersion, VersionSource};
+use schedscope_files::BaseDirectory;
 use schedscope_input::InputError;
-use schedscope_recording::files::BaseDirectory;
 use schedscope_sandbox::sample;
 use schedscope_scheduler::config::{FeatureGates, PortedGates, Release, UnknownPlugins};
 

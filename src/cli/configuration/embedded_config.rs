@@ -6,7 +6,7 @@
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use schedscope_recording::files::BaseDirectory;
+use schedscope_files::BaseDirectory;
 use schedscope_scheduler::config::SchedulerConfig;
 
 /// The flag that allows the extenders of an embedded configuration.

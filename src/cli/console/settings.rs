@@ -8,7 +8,7 @@ use std::fs;
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-use schedscope_recording::secret_file;
+use schedscope_files::secret_file;
 use schedscope_tui::file_error::{self, FileError};
 use schedscope_tui::keymap::load::KeymapSource;
 use schedscope_tui::settings::{Appearance, SettingError, Settings, SettingsSource, SourceError};

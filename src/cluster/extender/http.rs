@@ -17,7 +17,7 @@ use ureq::{Agent, Error};
 
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, Url, go_quoted};
-use schedscope_recording::files::{InputBudget, InputTooLarge};
+use schedscope_files::{InputBudget, InputTooLarge};
 use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse, is_complete};
 use schedscope_scheduler::transport::ExtenderTransport;
 

@@ -1,8 +1,6 @@
 //! Tests of the HTTP client against a real local server. The expected errors are those of Go's `net/http` for
 //! the same server.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;

@@ -12,7 +12,6 @@ use rustls::pki_types::pem::PemObject;
 use rustls::sign::CertifiedKey;
 use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, parse_pem};
 
-use schedscope_recording::files;
 use schedscope_scheduler::framework::extender::{Extender, ExtenderTls};
 
 /// An invalid TLS configuration of an extender.
@@ -92,7 +91,7 @@ fn pem(data: &[u8], file: &str) -> Result<Vec<u8>, TlsProblem> {
     if !data.is_empty() {
         return Ok(data.to_vec());
     }
-    files::read(file.as_ref()).map_err(|error| TlsProblem::File { path: file.to_owned(), error })
+    schedscope_files::read(file.as_ref()).map_err(|error| TlsProblem::File { path: file.to_owned(), error })
 }
 
 fn certificates(pem: &[u8]) -> Vec<Certificate<'static>> {

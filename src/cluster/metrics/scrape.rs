@@ -187,7 +187,6 @@ fn pod_limits(pod: &Pod, options: RequestOptions) -> ResourceList {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use serde_json::json;

@@ -42,7 +42,6 @@ fn inflate(compressed: &[u8], max_size: usize) -> io::Result<Vec<u8>> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use crate::transport::tests::gzipped;

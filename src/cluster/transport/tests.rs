@@ -1,5 +1,4 @@
 //! Tests the transport against a server that scripts HTTP/2 behavior, and against an HTTP/1.1 server.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::convert::Infallible;
 use std::future::pending;

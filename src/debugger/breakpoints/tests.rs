@@ -1,7 +1,5 @@
 //! Tests of the condition language, including that no input makes the parser panic.
 
-#![expect(clippy::unwrap_used, reason = "a condition that cannot be read is a failure of the test")]
-
 use proptest::prelude::*;
 
 use super::Relation;

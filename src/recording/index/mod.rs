@@ -13,11 +13,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use schedscope_api::Time;
+use schedscope_files::InputBudget;
 
 pub use self::segment::Segment;
 
 use self::summary::{Summary, read_frames};
-use crate::files::{self, InputBudget};
 use crate::header::Header;
 use crate::join::Damage;
 use crate::lazy::{LazyRecord, read_lazily};
@@ -164,7 +164,7 @@ impl RecordingIndex {
         if path.metadata()?.is_file() {
             Self::of_content(name, Content::File(path.to_owned()))
         } else {
-            Self::of_bytes(&name, files::read(path)?.into())
+            Self::of_bytes(&name, schedscope_files::read(path)?.into())
         }
     }
 

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use memchr::memmem::Finder;
 
 use schedscope_api::{ObjectStore, Time};
+use schedscope_files::InputBudget;
 use schedscope_scheduler::input::Input;
 
 use super::summary::metadata_names;
 use crate::decode;
-use crate::files::InputBudget;
 use crate::input_group::changed_object;
 use crate::reader::{Entry, ReadError, RecordingReader};
 use crate::record::Record;

@@ -9,9 +9,9 @@ use memchr::memmem;
 use serde::{Deserialize, Serialize};
 
 use schedscope_api::Time;
+use schedscope_files::InputBudget;
 
 use crate::decode;
-use crate::files::InputBudget;
 use crate::frames::read_skippable;
 use crate::snapshot::Gap;
 

@@ -251,7 +251,7 @@ impl Recorder {
 /// # Errors
 /// Returns an error if the file already exists or cannot be created.
 pub fn new_file(path: &Path) -> io::Result<File> {
-    crate::secret_file::options().append(true).create_new(true).open(path)
+    schedscope_files::secret_file::options().append(true).create_new(true).open(path)
 }
 
 /// Like [`new_file`], with an error that names the path.

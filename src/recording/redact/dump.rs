@@ -269,7 +269,6 @@ fn redact_message(names: &mut Names, message: &str) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use schedscope_api::dump::ObjectList;
     use serde_json::json;

@@ -143,7 +143,6 @@ fn check_value(value: &str) -> Result<(), EditError> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use std::sync::Arc;
 

@@ -92,7 +92,8 @@ fn copy_static_pod(pod: &Pod, node: &Str) -> Pod {
     let mut copy = recreated_pod(pod, format!("{base}-{node}").into());
     copy.spec.node_name = node.clone();
     for owner in &mut copy.metadata.owner_references {
-        (owner.name, owner.uid) = (node.to_string(), String::new());
+        owner.name = node.to_string();
+        owner.uid = String::new();
     }
     copy
 }

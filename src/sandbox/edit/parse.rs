@@ -434,7 +434,6 @@ pub fn kind_named(word: &str) -> Option<Kind> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 

@@ -303,7 +303,6 @@ fn share_at(hours: &[u32; HOURS], time_of_day: u64) -> u32 {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use crate::testkit::sandboxes::START;

@@ -1,5 +1,4 @@
 //! Tests for the sandbox API's responses and watch events.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::{AllocationResult, PersistentVolumeClaim, Pod, PodCondition, ResourceClaim};

@@ -55,7 +55,6 @@ fn lower_camel(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use schedscope_api::manifest::value::Document;

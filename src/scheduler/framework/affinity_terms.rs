@@ -181,7 +181,6 @@ fn or_record_error<T>(parsed: Result<Vec<T>, SelectorError>, list: &str, errors:
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use schedscope_api::objects::Namespace;

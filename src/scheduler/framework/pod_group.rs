@@ -219,7 +219,6 @@ saved_struct!(PodGroupStates { groups, n_arrived });
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use schedscope_api::objects::PodSchedulingGroup;

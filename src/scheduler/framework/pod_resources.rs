@@ -465,7 +465,6 @@ impl<'a> RequestSources<'a> {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use schedscope_api::objects::{PodCondition, ResourceRequirements};

@@ -158,7 +158,6 @@ impl fmt::Debug for DomainCounts {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use schedscope_api::objects::Node;

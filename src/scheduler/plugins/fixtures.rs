@@ -1,7 +1,5 @@
 //! Plugin test helpers: build objects from YAML and run a plugin's extension points.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -260,7 +260,6 @@ impl SignPlugin for NodeAffinity {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use serde_json::json;
 

@@ -72,7 +72,6 @@ impl ExplainPlugin for PodGroupPodsCount {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use std::sync::Arc;
 

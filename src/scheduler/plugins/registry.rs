@@ -34,7 +34,6 @@ pub fn in_tree_explainers() -> &'static Explainers {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::plugins::fixtures::default_framework;

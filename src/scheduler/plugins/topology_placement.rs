@@ -101,7 +101,6 @@ impl ExplainPlugin for TopologyPlacement {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::plugins::fixtures::{cluster, group_info, group_member, parse, pod};

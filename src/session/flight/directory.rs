@@ -298,7 +298,6 @@ pub(super) fn prune_autosaves(directory: &Path, cause: &SaveCause, n_kept: usize
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use std::io::Write as _;
 

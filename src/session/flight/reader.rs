@@ -54,7 +54,8 @@ impl Cursor {
         self.loss.inputs += n_lost;
         self.n_lost += n_lost;
         self.position = Position { segment: segment.number, n_entries: 0 };
-        (self.has_started, self.n_inputs) = (false, segment.start.n_inputs);
+        self.has_started = false;
+        self.n_inputs = segment.start.n_inputs;
     }
 
     fn skip_evicted(&mut self, segments: &Segments) {

@@ -268,7 +268,8 @@ impl LiveBackend {
         let breakpoints = self.stepping.breakpoints.clone();
         self.history =
             Some(HistoryHandle::start(flight, source, breakpoints, self.fetcher.clone(), &self.job)?);
-        (self.last_history_notice, self.n_history_replies) = (0, 0);
+        self.last_history_notice = 0;
+        self.n_history_replies = 0;
         Ok(())
     }
 

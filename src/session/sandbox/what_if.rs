@@ -7,7 +7,6 @@ use schedscope_analysis::audit::AuditQuery;
 use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
-use schedscope_recording::files;
 use schedscope_sandbox::edit::DrainMode;
 use schedscope_sandbox::edit::parse::{ReadFileError, parse_command};
 use schedscope_sandbox::job::JobHandle;
@@ -113,5 +112,5 @@ impl Drop for WhatIf {
 }
 
 fn read_file(name: &str) -> Result<String, ReadFileError> {
-    files::read_regular_text(name.as_ref()).map_err(|error| format!("{name}: {error}").into())
+    schedscope_files::read_regular_text(name.as_ref()).map_err(|error| format!("{name}: {error}").into())
 }

@@ -26,8 +26,6 @@ use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::metrics::work_queue::WorkQueue;
 use schedscope_cluster::reload::watch_files;
 use schedscope_https::certs::{PemError, client_verifier};
-use schedscope_recording::files;
-
 /// Name of the ConfigMap that the API server maintains.
 const CONFIG_MAP: &str = "extension-apiserver-authentication";
 /// Interval at which the ConfigMap is reprocessed even if it has not changed.
@@ -143,7 +141,8 @@ impl<T: PartialEq> CurrentBundle<T> {
 
     /// Replaces the bundle with the content of a file. Returns whether it changed.
     fn load(&self, path: &Path, settings: T) -> Result<bool, AuthorityError> {
-        let pem = files::read(path).map_err(|error| AuthorityError::Read(path.to_owned(), error))?;
+        let pem =
+            schedscope_files::read(path).map_err(|error| AuthorityError::Read(path.to_owned(), error))?;
         self.set(pem, settings).map_err(|error| AuthorityError::InvalidFile(path.to_owned(), error))
     }
 }
@@ -425,7 +424,6 @@ fn unescaped(key: &str) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use http::{HeaderName, HeaderValue};

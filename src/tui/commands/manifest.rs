@@ -143,7 +143,6 @@ fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, ManifestEr
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
 mod tests {
     use super::*;
 

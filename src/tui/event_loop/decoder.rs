@@ -121,13 +121,15 @@ impl Decoder {
 
     fn paste(&mut self) -> Option<Event> {
         let text = String::from_utf8_lossy(self.pending.strip_suffix(PASTE_END)?).into_owned();
-        (self.expect, self.pending) = (Expect::Text, Vec::new());
+        self.expect = Expect::Text;
+        self.pending = Vec::new();
         Some(Event::Paste(text))
     }
 
     fn mouse_bytes(&mut self) -> Option<Event> {
         let report = *self.pending.first_chunk::<3>()?;
-        (self.expect, self.pending) = (Expect::Text, Vec::new());
+        self.expect = Expect::Text;
+        self.pending = Vec::new();
         mouse(&report.map(|byte| u16::from(byte.saturating_sub(b' '))))
     }
 

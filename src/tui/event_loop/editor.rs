@@ -10,7 +10,7 @@ use tempfile::TempPath;
 use thiserror::Error;
 
 use schedscope_api::NamespacedName;
-use schedscope_recording::files::read_regular_text;
+use schedscope_files::read_regular_text;
 use schedscope_sandbox::edit::{EditTarget, EditableManifest};
 use schedscope_session::{CommandError, EditorCommand, Responder, SessionHandle};
 

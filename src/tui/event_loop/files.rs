@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-use schedscope_recording::files::read_regular_text;
+use schedscope_files::read_regular_text;
 use schedscope_sandbox::edit::Edit;
 
 use crate::commands::FileKind;

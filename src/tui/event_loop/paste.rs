@@ -64,7 +64,6 @@ fn character(event: &io::Result<Event>) -> Option<char> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests")]
 mod tests {
     use futures::channel::mpsc::unbounded;
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-use schedscope_recording::secret_file;
+use schedscope_files::secret_file;
 
 use super::files::expand_home;
 use crate::export::offscreen::RenderOptions;

@@ -245,7 +245,6 @@ pub fn parse_keys(text: &str) -> Result<Vec<Key>, KeyError> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a failure to read a key is a failure of the test")]
 mod tests {
     use proptest::prelude::*;
 

@@ -214,7 +214,6 @@ fn can_be_bound(contexts: &[Context], context: Context) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a keymap that cannot be read is a failure of the test")]
 mod tests {
     use super::*;
 

@@ -127,7 +127,6 @@ impl Keymap {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a key that cannot be read is a failure of the test")]
 mod tests {
     use super::*;
 

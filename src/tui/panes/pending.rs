@@ -319,7 +319,8 @@ impl PendingPane {
     }
 
     fn set_unfolded(&mut self, is_unfolded: bool, cx: &Cx<'_>) -> Outcome {
-        (self.is_unfolded, self.shown) = (is_unfolded, None);
+        self.is_unfolded = is_unfolded;
+        self.shown = None;
         self.sync(cx);
         Outcome::Changed
     }

@@ -596,7 +596,6 @@ impl<'a> Console<'a> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
 mod tests {
     use super::*;
     use std::os::unix::net::UnixListener;

@@ -196,7 +196,8 @@ impl Model {
             is_read && self.job_progress.is_none()
         });
         if let Some(notice) = &mut self.notice {
-            (notice.is_protected, notice.is_dismissed) = (false, true);
+            notice.is_protected = false;
+            notice.is_dismissed = true;
         }
     }
 

@@ -40,7 +40,6 @@ impl Themes {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a theme that is missing is a failure of the test")]
 mod tests {
     use super::super::Role;
     use super::*;

@@ -358,7 +358,6 @@ fn parse_color(text: &str) -> Option<ThemeColor> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a built-in theme that is not there is a failure of the test")]
 mod tests {
     use std::collections::BTreeSet;
 

@@ -1,8 +1,6 @@
 //! Tests of the extender simulator. The expected summaries are those of the golden decisions for the same
 //! rules.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

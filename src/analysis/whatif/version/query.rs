@@ -8,7 +8,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::Source;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, SelectedVersion};
-use schedscope_recording::files::InputBudget;
+use schedscope_files::InputBudget;
 use schedscope_recording::{BranchReader, ReadError, Record, Replayer};
 use schedscope_sandbox::run::run_with_observer;
 use schedscope_sandbox::{ClusterSnapshot, Sandbox};

@@ -239,7 +239,6 @@ fn merged(node: Node) -> Option<Vec<Entry>> {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use serde_json::json;

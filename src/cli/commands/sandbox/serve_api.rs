@@ -12,7 +12,7 @@ use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{Object, Str, Time, manifest};
 use schedscope_apiserver::server::{BoundListener, Server};
 use schedscope_apiserver::watch_cache::WatchCache;
-use schedscope_recording::{files, secret_file};
+use schedscope_files::secret_file;
 use schedscope_sandbox::store::{SandboxApi, unstructured};
 use schedscope_scheduler::config::SchedulerConfig;
 use schedscope_session::{SessionHandle, Speed, spawn_served};
@@ -109,7 +109,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     };
 
     // The kubeconfig is now stale. Remove it, unless it was replaced in the meantime.
-    if files::read_regular_text(&file).is_ok_and(|text| text == server.kubeconfig) {
+    if schedscope_files::read_regular_text(&file).is_ok_and(|text| text == server.kubeconfig) {
         let _ = fs::remove_file(&file);
     }
     drop(server);
@@ -157,7 +157,7 @@ fn state_file() -> Option<PathBuf> {
 /// Fails rather than overwrite a file that a sandbox did not write.
 fn write_kubeconfig(file: &Path, text: &str) -> anyhow::Result<()> {
     let exists = file.symlink_metadata().is_ok();
-    if exists && !files::read_regular_text(file).is_ok_and(|text| is_sandbox_kubeconfig(&text)) {
+    if exists && !schedscope_files::read_regular_text(file).is_ok_and(|text| is_sandbox_kubeconfig(&text)) {
         bail!(
             "--kubeconfig-out: {} already exists and was not created by schedscope: specify another file",
             file.display()

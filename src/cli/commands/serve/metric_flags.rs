@@ -6,8 +6,6 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_cluster::metrics::filter::MetricFilter;
-use schedscope_recording::files;
-
 /// Metrics flags.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Metrics")]
@@ -40,7 +38,7 @@ impl MetricArgs {
             && let Some(path) = &self.allow_metric_labels_manifest
         {
             let context = || format!("--allow-metric-labels-manifest: {}", path.display());
-            let text = files::read_regular_text(path).with_context(context)?;
+            let text = schedscope_files::read_regular_text(path).with_context(context)?;
             mapping = serde_saphyr::from_str(&text).with_context(context)?;
         }
 

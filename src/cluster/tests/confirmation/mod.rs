@@ -1,6 +1,6 @@
 //! Tests of an armed engine that asks before it writes. The API server is played by hand.
 
-#![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "tests")]
+#![expect(clippy::panic, reason = "tests")]
 
 mod holding;
 mod stepping;

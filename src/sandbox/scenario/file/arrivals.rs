@@ -2,7 +2,7 @@
 
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::{Duration, GoDuration};
-use schedscope_recording::files::InputBudget;
+use schedscope_files::InputBudget;
 
 use super::fields::{Field, Table};
 use super::{ExternalSources, manifest, read_file};

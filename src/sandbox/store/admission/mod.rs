@@ -360,7 +360,6 @@ fn default_status(pod: &mut Pod, now: Time) {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
     use crate::store::tests::{objects, pod_text};

@@ -120,7 +120,6 @@ impl ResourceAmounts {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use schedscope_api::{Object, Shared};
     use serde_json::{Value, json};

@@ -114,7 +114,6 @@ fn set_if_empty(field: &mut String, default: &str) {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::store::tests::objects;

@@ -400,5 +400,4 @@ fn delete_namespace(
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests;

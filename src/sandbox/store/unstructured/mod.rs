@@ -379,5 +379,4 @@ fn decode_projection(id: ResourceId, kind: Kind, value: &Value) -> Result<Object
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests;

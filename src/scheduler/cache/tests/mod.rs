@@ -1,7 +1,5 @@
 //! Tests of the cache.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod derived;
 mod operations;
 mod properties;

@@ -182,7 +182,6 @@ impl DefaultPreemptionArgs {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use serde_json::json;

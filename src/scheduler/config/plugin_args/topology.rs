@@ -76,7 +76,6 @@ impl PodTopologySpreadArgs {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use serde_json::json;

@@ -60,7 +60,6 @@ impl DynamicResourcesArgs {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use serde_json::json;

@@ -1,7 +1,5 @@
 //! Tests of extender requests and response parsing.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 use serde_json::{Value, json};
 
 use super::*;

@@ -72,7 +72,8 @@ impl Page {
             self.values.iter_mut().zip(&mut self.bounds).zip(row(node))
         {
             values[offset] = value;
-            (*lowest, *highest) = (value.min(*lowest), value.max(*highest));
+            *lowest = value.min(*lowest);
+            *highest = value.max(*highest);
         }
     }
 

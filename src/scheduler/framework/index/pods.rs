@@ -271,7 +271,6 @@ impl PartialEq for PodIndex {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::framework::PodInfo;

@@ -232,7 +232,6 @@ pub(crate) fn extends(plugin: &dyn Plugin, point: ExtensionPoint) -> bool {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::framework::fake_plugin::FakePlugin;

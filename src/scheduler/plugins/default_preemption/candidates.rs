@@ -240,7 +240,6 @@ fn earliest_start(victims: &Victims, now: Time) -> Time {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::plugins::fixtures::pod_info;

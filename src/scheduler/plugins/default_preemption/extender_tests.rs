@@ -1,8 +1,6 @@
 //! Tests for extenders in preemption. The expected values are kube-scheduler's results for this cluster:
 //! without extenders, the victims are a2 on node a and b1 on node b, and node a is selected.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 use serde_json::{Value, json};
 
 use super::tests::{cluster, pending, post_filter};

@@ -1,7 +1,5 @@
 //! Tests for DefaultPreemption. The expected values are kube-scheduler's results for this cluster.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 use std::sync::Arc;
 
 use super::*;

@@ -240,7 +240,6 @@ fn requests_and_mappings(
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
 

@@ -1,7 +1,5 @@
 //! Tests for the extension points of DynamicResources. The messages match kube-scheduler v1.36.3.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 use super::*;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{

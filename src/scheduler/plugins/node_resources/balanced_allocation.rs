@@ -185,7 +185,6 @@ impl SignPlugin for BalancedAllocation {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use serde_json::json;
 

@@ -331,7 +331,6 @@ impl SignPlugin for Fit {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use serde_json::json;
 

@@ -109,7 +109,6 @@ fn has_grown(requests: &Resource, old: &Node, new: &Node) -> bool {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::config::FeatureGates;

@@ -24,7 +24,6 @@ impl PlacementScorePlugin for Fit {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use std::sync::Arc;
 

@@ -1,6 +1,5 @@
 //! Tests of NodeVolumeLimits.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
 use super::*;
 use crate::framework::{Code, QueueingHint};
 use crate::plugins::fixtures::{filter_in, hint, manifest, object, pod, pod_object};

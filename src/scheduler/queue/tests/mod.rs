@@ -1,7 +1,5 @@
 //! Test fixtures for the scheduling queue: minimal plugins and a fake clock.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod backoff;
 mod events;
 mod flush;

@@ -1,8 +1,6 @@
 //! Runs [`Evaluation::Batch`] and [`Evaluation::PerNode`] in lockstep over random event streams, and compares every
 //! verdict, score, effect and digest.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 mod cluster;
 mod coverage;
 mod generator;

@@ -170,7 +170,8 @@ impl InspectorPane {
 
     fn choose(&mut self, index: usize) {
         let n_shown = if self.is_in_phase { CALLS + 1 } else { self.slots.len() };
-        (self.focus, self.is_chosen) = (index % n_shown, true);
+        self.focus = index % n_shown;
+        self.is_chosen = true;
     }
 
     /// Passes the current call to the panels. Stepping in focuses the calls, and stepping out the panel of the

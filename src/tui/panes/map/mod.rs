@@ -317,7 +317,8 @@ impl Pane for NodeMap {
     }
 
     fn on_hide(&mut self) {
-        (self.drawn, self.picture) = (None, Prepared::default());
+        self.drawn = None;
+        self.picture = Prepared::default();
     }
 
     fn accessible_text(&self) -> Option<Vec<String>> {
@@ -333,7 +334,8 @@ impl Pane for NodeMap {
     }
 
     fn set_grouping(&mut self, grouping: Grouping) {
-        (self.grouping, self.measured) = (grouping, RefCell::default());
+        self.grouping = grouping;
+        self.measured = RefCell::default();
     }
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {

@@ -199,7 +199,6 @@ fn field(text: &str, min: u32, max: u32, names: &[&str]) -> Result<Field, Schedu
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 

@@ -121,7 +121,8 @@ pub(crate) fn patch(cx: &mut ControllerContext<'_>, mut workload: Workload) -> A
     let spec = &mut workload.template_mut().spec;
     // An inferred template has the values that admission derived from the previous class.
     if spec.priority_class_name != old.workload.template().spec.priority_class_name {
-        (spec.priority, spec.preemption_policy) = (None, None.into());
+        spec.priority = None;
+        spec.preemption_policy = None.into();
     }
     simulate(cx, &key);
     replace(cx, &old, workload)

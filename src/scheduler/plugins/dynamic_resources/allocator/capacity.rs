@@ -183,7 +183,6 @@ fn next_step(requested: i64, min: i64, step: i64) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
     use crate::config::FeatureGates;

@@ -1,7 +1,5 @@
 //! Allocator tests: examples with results from kube-scheduler v1.36.3, and property tests of its invariants.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 use std::fmt::Write as _;
 use std::sync::Arc;
 

@@ -328,7 +328,6 @@ fn digest_claim(claim: &ResourceClaim, digest: &mut Digest) {
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "tests")]
 
     use proptest::prelude::*;
 

@@ -1,7 +1,5 @@
 //! Tests of VolumeBinding. The expected values are kube-scheduler's results for the same clusters.
 
-#![expect(clippy::unwrap_used, reason = "tests")]
-
 mod explanations;
 mod filter;
 mod hints;

@@ -1,4 +1,21 @@
 //! Reads untrusted files: with a size limit, and confined to a directory where another file names them.
+//!
+//! All reads of one input share an [`InputBudget`], so many small files cannot exceed the limit either:
+//!
+//! ```
+//! use schedscope_files::InputBudget;
+//!
+//! let budget = InputBudget::from_mib(1);
+//! let file = vec![0; 600 << 10];
+//!
+//! assert!(budget.read(file.as_slice()).is_ok());
+//! assert!(budget.read(file.as_slice()).is_err());
+//! ```
+//!
+//! A [`BaseDirectory`] resolves the paths in a scenario or a configuration. [`secret_file`] creates the files that hold
+//! keys and cluster data.
+
+pub mod secret_file;
 
 use std::cell::Cell;
 use std::fs::File;
@@ -179,7 +196,6 @@ impl BaseDirectory {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 
