@@ -358,7 +358,6 @@ impl Shell {
 
     /// Handles a key press.
     pub fn on_key(&mut self, key: Key) -> Vec<ShellEffect> {
-        self.model.dismiss_notice();
         self.screen.is_outdated |= mem::take(&mut self.model.has_welcome);
 
         let of_lesson = self.lesson.as_ref().and_then(LessonPanel::contexts).unwrap_or_default();
@@ -369,7 +368,13 @@ impl Shell {
             contexts.retain(|context| *context != Context::Stepper);
         }
 
-        match (self.model.appearance.keymap.lookup(&contexts, key).cloned(), key.typed()) {
+        let target = self.model.appearance.keymap.lookup(&contexts, key).cloned();
+        // A damaged screen is redrawn in order to read it, including the notice.
+        if target != Some(KeyTarget::Action(Action::Redraw)) {
+            self.model.dismiss_notice();
+        }
+
+        match (target, key.typed()) {
             (Some(KeyTarget::Action(action)), _) => self.dispatch_key(action),
             // Overlays share the list context with the panes, but commands apply only to the panes.
             (Some(KeyTarget::Command(line)), _) if self.overlays.is_empty() => self.execute(&line),

@@ -390,6 +390,15 @@ fn notice_is_shown_once_and_expires() {
     assert_eq!(console.shell.deadline(), None, "no deadline remains");
 }
 
+#[test]
+fn redraw_keeps_the_notice_and_another_key_dismisses_it() {
+    let mut console = Console::new();
+    console.shell.notify(NoticeLevel::Info, "b-1 wins by 14");
+
+    assert!(console.press("ctrl-l").notice_line(120).contains("b-1 wins by 14"));
+    assert!(!console.press("down").notice_line(120).contains("b-1 wins by 14"));
+}
+
 fn view_with_notice(number: u64, text: &str) -> Arc<SessionView> {
     let notice = Notice { number, level: NoticeLevel::Warning, text: text.to_owned() };
     Arc::new(SessionView { notice: Some(notice), ..session_view() })
