@@ -125,7 +125,7 @@ fn describe_branch(
     // A branch forked mid-cycle starts with the phase steps up to that point, so prefer its first edit.
     let ops =
         || positions.clone().filter_map(|position| history.entry_of(id, position)).map(|entry| &entry.op);
-    let first_edit = ops().find(|op| matches!(op, Operation::Edit(_)));
+    let first_edit = ops().find(|op| matches!(op, Operation::Edit(_) | Operation::Reevaluate(_)));
     first_edit.or_else(|| ops().next()).map(change_text).unwrap_or_default()
 }
 
@@ -137,6 +137,7 @@ fn change_text(op: &Operation) -> String {
         Operation::StepPhase => "stepped by phases".to_owned(),
         Operation::StepCycle => "ran a scheduling cycle".to_owned(),
         Operation::Pop(pod) => format!("scheduled {pod} ahead of the queue"),
+        Operation::Reevaluate(reevaluation) => format!("scheduled {} again", reevaluation.pod().key()),
         Operation::NextTimeout | Operation::TimeTo(_) => "advanced the clock".to_owned(),
         Operation::Request(request) => request.text(),
         Operation::Edit(edit) => edit.past_tense(),

@@ -8,6 +8,7 @@ use schedscope_recording::{Divergence, Header, HeaderError, MarkKind};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, EditError};
 use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::reevaluation::Reevaluation;
 use schedscope_scheduler::framework::runtime::Registry;
 
 use crate::branches::{self, BranchComparison, BranchView};
@@ -266,6 +267,27 @@ impl Debugger {
         }
 
         Ok(self.step(step))
+    }
+
+    /// Starts a new cycle for a bound pod on a new branch, which forks at the time `at` or else at the current
+    /// position. Runs only the Pop phase.
+    ///
+    /// # Errors
+    /// Returns an error if the scheduler cannot attempt the pod. The position is unchanged in that case.
+    pub fn reevaluate(&mut self, reevaluation: Reevaluation, at: Option<Time>) -> Result<(), CannotStep> {
+        pod_step::validate(self.target().to_sandbox_without_controllers(), &reevaluation)?;
+        if at.is_some_and(|at| !self.go_to_position(self.cursor.position_at(at))) {
+            return Err(CannotStep::NotRetained(reevaluation.pod().key()));
+        }
+
+        self.stop = None;
+        self.begin_branch();
+        self.fork();
+        if self.target().scheduler().is_in_cycle() {
+            self.apply(Operation::StepCycle);
+        }
+        self.apply(Operation::Reevaluate(Arc::new(reevaluation)));
+        Ok(())
     }
 
     /// Takes a step, ignoring breakpoints. Returns false if there is nothing to do.

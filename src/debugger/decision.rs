@@ -1,14 +1,18 @@
-//! Finds a pod's last scheduling cycle in a recording.
+//! Finds a pod's last scheduling cycle in a history.
 
 use std::ops::Range;
 
 use schedscope_api::Object;
 use schedscope_api::objects::Pod;
+use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::input::Input;
+use schedscope_scheduler::pod_stages::{PodStage, StageChange};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
 use crate::debugger::Debugger;
 use crate::history::{History, Machine as _};
+use crate::operation::Operation;
+use crate::phases::{group_stepping_copy, visit_traces};
 use crate::target::Target;
 
 /// The last scheduling cycle of a pod.
@@ -50,6 +54,51 @@ pub fn find_decision(debugger: &Debugger, pod: &Pod) -> Option<RecordedDecision>
     Some(RecordedDecision { before, trace, preemption: preemption.map(|found| found.trace) })
 }
 
+/// Returns the cycle in which a sandbox bound `pod` before the current position, or `None` if the history has none.
+pub fn find_simulated_decision(debugger: &Debugger, pod: &Pod) -> Option<RecordedDecision> {
+    let history = debugger.history();
+    let key = pod.key();
+    let is_pop = |change: &StageChange| change.pod == key && change.stage == PodStage::Scheduling;
+    let start = history.find_back(history.position(), |entry| {
+        entry.op.input_group().is_none() && entry.summary.stage_changes.iter().any(is_pop)
+    })?;
+
+    // A reevaluation first has to make the pod pending.
+    let start = start + usize::from(matches!(history.entry(start)?.op, Operation::Reevaluate(_)));
+    let before = history.copy_at(history.branch(), start)?;
+    // Otherwise the cycle is that of a namesake.
+    if !is_pending(&before, pod) {
+        return None;
+    }
+
+    let mut copy = before.clone();
+    copy.set_lean(false);
+    for position in start..history.position() {
+        let group_copy = group_stepping_copy(&copy, history.entry(position)?);
+        history.reexecute(&mut copy, history.branch(), position)?;
+        if copy.scheduler().is_in_cycle() {
+            continue;
+        }
+
+        let trace = copy.scheduler().trace_of(&key).cloned().or_else(|| member_trace(group_copy?, pod))?;
+        let has_bound = trace.selected_node() == Some(&pod.spec.node_name);
+        return has_bound.then_some(RecordedDecision { before, trace, preemption: None });
+    }
+    None
+}
+
+/// Returns the trace of a bound pod in the next cycle of its pod group, of which a scheduler keeps only the last.
+fn member_trace(mut before: Sandbox, pod: &Pod) -> Option<CycleTrace> {
+    let mut found = None;
+    visit_traces(&mut before, &mut |trace: &CycleTrace| {
+        if trace.uid() == pod.uid() && trace.selected_node() == Some(&pod.spec.node_name) {
+            found = Some(trace.clone());
+        }
+        true
+    });
+    found
+}
+
 fn has_victims(trace: &CycleTrace) -> bool {
     let evidence = trace.preemption();
     evidence.and_then(|it| it.selected_candidate()).is_some_and(|it| !it.victims.pods.is_empty())
@@ -85,7 +134,8 @@ fn end_of_pending(debugger: &Debugger, pod: &Pod) -> Option<usize> {
 
     let mut gap = None;
     for position in (history.start()..history.position()).rev() {
-        let group = history.entry(position)?.op.input_group()?;
+        // The operations of a fork follow the recorded ones.
+        let Some(group) = history.entry(position)?.op.input_group() else { continue };
         if group.split_at_snapshot().is_some_and(|(snapshot, _)| snapshot.gap.is_some()) {
             gap = Some(position);
         }
@@ -151,7 +201,8 @@ fn last_cycle(
         }
 
         let Target::Replay(replay) = &mut copy else { break };
-        replay.play(history.entry(position)?.op.input_group()?, |_, replayer| {
+        let Some(group) = history.entry(position)?.op.input_group() else { break };
+        replay.play(group, |_, replayer| {
             let periods = replayer.scheduler().observed_periods();
             let trace = replayer
                 .scheduler()

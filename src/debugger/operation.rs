@@ -7,6 +7,7 @@ use schedscope_api::{Kind, NamespacedName, Time};
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::recorder::SharedInputLog;
 use schedscope_sandbox::edit::{Edit, EditError, EditOutcome};
+use schedscope_sandbox::reevaluation::Reevaluation;
 use schedscope_sandbox::run::RunStep;
 use schedscope_sandbox::store::requests::{ClientRequest, RequestResult};
 use schedscope_sandbox::{Sandbox, Supplement};
@@ -25,6 +26,8 @@ pub enum Operation {
     StepCycle,
     /// Starts the scheduling cycle of this pod ahead of the queue.
     Pop(NamespacedName),
+    /// Makes a bound pod pending again, and starts its cycle ahead of the queue.
+    Reevaluate(Arc<Reevaluation>),
     /// Advances time to the next timer.
     NextTimeout,
     /// Advances time directly to the given instant.
@@ -52,7 +55,7 @@ impl From<RunStep> for Operation {
 impl Operation {
     /// Whether the operation runs a scheduling cycle or a phase.
     pub fn is_step(&self) -> bool {
-        matches!(self, Self::StepPhase | Self::StepCycle | Self::Pop(_))
+        matches!(self, Self::StepPhase | Self::StepCycle | Self::Pop(_) | Self::Reevaluate(_))
             || self.input_group().is_some_and(InputGroup::is_step)
     }
 
@@ -90,6 +93,7 @@ impl Operation {
             Self::StepPhase => return OperationResult::Moved(sandbox.step_phase()),
             Self::StepCycle => return OperationResult::Moved(sandbox.step_cycle()),
             Self::Pop(pod) => return OperationResult::Moved(sandbox.pop(pod)),
+            Self::Reevaluate(reevaluation) => return OperationResult::Moved(reevaluation.start(sandbox)),
             Self::NextTimeout => return OperationResult::Moved(sandbox.advance_to_next_timeout()),
             Self::Edit(edit) => return OperationResult::Edited(sandbox.edit(edit)),
             Self::Request(request) => return OperationResult::Responded(sandbox.execute_request(request)),

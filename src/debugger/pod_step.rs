@@ -1,6 +1,8 @@
 //! Checks whether the cycle of a chosen pod can be stepped.
 
 use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::reevaluation::Reevaluation;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::{Scheduler, hold};
 
@@ -18,6 +20,10 @@ pub enum CannotStep {
     Held(NamespacedName),
     #[error("no cycle to run: no profile has the schedulerName {scheduler_name} of {pod}")]
     OtherScheduler { pod: NamespacedName, scheduler_name: Str },
+    #[error("no cycle to run: {0} is a static pod, which its kubelet starts without a scheduler")]
+    Static(NamespacedName),
+    #[error("the history no longer has the cycle of {0}")]
+    NotRetained(NamespacedName),
     #[error("no cycle to run: {0} is in no queue")]
     NotQueued(NamespacedName),
     #[error("the current cycle waits for an API call: advance time first")]
@@ -69,4 +75,22 @@ pub(crate) fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<R
     } else {
         Err(CannotStep::NotQueued(key.clone()))
     }
+}
+
+/// Tries a reevaluation on a copy, because one that fails must not create a branch.
+pub(crate) fn validate(mut copy: Sandbox, reevaluation: &Reevaluation) -> Result<(), CannotStep> {
+    let key = reevaluation.pod().key();
+    if reevaluation.pod().is_static() {
+        return Err(CannotStep::Static(key));
+    }
+
+    if copy.scheduler().is_in_cycle() {
+        copy.step_cycle();
+    }
+    if reevaluation.start(&mut copy) {
+        return Ok(());
+    }
+
+    readiness(copy.scheduler(), &key)?;
+    Err(CannotStep::Blocked)
 }

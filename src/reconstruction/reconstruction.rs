@@ -7,7 +7,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, EvaluatedState, PriorBinding};
 
 use crate::pod_event::{Decision, PodEvent};
 use crate::preemption::{Evictions, n_spared_equals};
@@ -212,6 +212,9 @@ impl Reconstruction {
                     trace.selection = Some(selection);
                 }
                 trace.outcome = CycleOutcome::Bound { node: node.clone() };
+                let uid = trace.uid().clone();
+                trace.prior_binding =
+                    Some(PriorBinding { uid, node: node.clone(), state: EvaluatedState::Reconstructed });
             }
             Observed::Decision(Decision::Unschedulable(message)) => {
                 // The counts of Filter are in the first sentence.

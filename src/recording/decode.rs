@@ -15,6 +15,7 @@ use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::state::{StateSnapshot, Text};
 use schedscope_scheduler::tasks::BackgroundTask;
+use schedscope_scheduler::trace::{EvaluatedState, PriorBinding};
 
 use super::header::time_text;
 use super::record::{InputGroupKind, Record};
@@ -64,6 +65,7 @@ struct Fields<'a> {
     message: Option<String>,
     uid: Option<String>,
     node: Option<String>,
+    reconstructed: Option<bool>,
     plugin: Option<String>,
     weight: Option<i64>,
     configuration: Option<String>,
@@ -378,6 +380,18 @@ impl Fields<'_> {
             },
             "configure" => {
                 Command::Configure { configuration: required(self.configuration, "configuration")? }
+            }
+            "reevaluate" => {
+                let is_reconstructed = required(self.reconstructed, "reconstructed")?;
+                Command::Reevaluate(PriorBinding {
+                    uid: uid(self.uid)?,
+                    node: Str::from(required(self.node, "node")?),
+                    state: if is_reconstructed {
+                        EvaluatedState::Reconstructed
+                    } else {
+                        EvaluatedState::Present
+                    },
+                })
             }
             "selectNode" => {
                 Command::SelectNode { uid: uid(self.uid)?, node: Str::from(required(self.node, "node")?) }

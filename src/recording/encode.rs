@@ -11,6 +11,7 @@ use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::state::Text;
 use schedscope_scheduler::tasks::BackgroundTask;
+use schedscope_scheduler::trace::{EvaluatedState, PriorBinding};
 
 use super::checksum::unsealed;
 use super::header::time_text;
@@ -166,6 +167,10 @@ impl Line {
             }
             Command::Pop(uid) => {
                 self.value("pop").field("uid", &**uid);
+            }
+            Command::Reevaluate(PriorBinding { uid, node, state }) => {
+                self.value("reevaluate").field("uid", &**uid).field("node", &**node);
+                self.field("reconstructed", &(*state == EvaluatedState::Reconstructed));
             }
             Command::ResumeTask(task) => {
                 let (name, uid) = match task {

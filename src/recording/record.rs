@@ -82,7 +82,7 @@ impl InputGroupKind {
         match input {
             Input::Added(_) | Input::Command(Command::Operate) => Self::Load,
             Input::Command(Command::ScheduleOne) => Self::Cycle,
-            Input::Command(Command::NextPhase | Command::Pop(_)) => Self::Phase,
+            Input::Command(Command::NextPhase | Command::Pop(_) | Command::Reevaluate(_)) => Self::Phase,
             Input::Timeout => Self::Timeout,
             _ => Self::Other,
         }

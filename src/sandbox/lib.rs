@@ -41,6 +41,7 @@ pub mod generate;
 pub mod job;
 pub mod missed_requeue;
 mod preemption_loop;
+pub mod reevaluation;
 pub mod run;
 pub mod sample;
 mod sandbox;

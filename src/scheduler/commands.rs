@@ -9,13 +9,15 @@ use super::reconfigure;
 
 impl Scheduler {
     pub(super) fn command(&mut self, command: Command) {
-        let is_step = matches!(command, Command::ScheduleOne | Command::NextPhase | Command::Pop(_));
-        if is_step {
+        if command.is_step() {
             self.mark_step_start();
         }
 
-        // A group cycle starts by popping all members, and may wait for the API calls of each.
-        if is_step && self.options.is_grouping && !self.shared.pod_groups.is_empty() && !self.is_in_cycle() {
+        // A group cycle starts by popping all members, and may wait for the API calls of each. A prior binding is saved
+        // only as part of its command.
+        let has_groups = self.options.is_grouping && !self.shared.pod_groups.is_empty();
+        let needs_origin = has_groups || matches!(command, Command::Reevaluate(_));
+        if command.is_step() && needs_origin && !self.is_in_cycle() {
             self.keep_cycle_origin(command.clone());
         }
 
@@ -39,6 +41,13 @@ impl Scheduler {
                 }
             }
             Command::Pop(uid) => self.begin_cycle_of(&uid),
+            Command::Reevaluate(_) if self.is_in_cycle() => {}
+            Command::Reevaluate(binding) => {
+                // A hint from the last ranking would skip the other nodes.
+                self.batches.clear();
+                self.prior_binding = Some(binding.clone());
+                self.begin_cycle_of(&binding.uid);
+            }
             Command::SelectNode { uid, node } => {
                 if let Err(refusal) = node_choice::select(self, &uid, &node) {
                     self.record_internal_error(&refusal.to_string());

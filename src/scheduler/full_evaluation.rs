@@ -18,7 +18,7 @@ use schedscope_api::objects::Pod;
 
 use super::Scheduler;
 use super::cycle::framework_of;
-use super::trace::{CycleTrace, NominatedPass};
+use super::trace::{CycleTrace, EvaluatedState, NominatedPass, PriorBinding};
 
 /// The results of all plugins of a profile for a pod on the current cluster state.
 #[derive(Clone, Debug)]
@@ -164,6 +164,12 @@ impl Scheduler {
     fn without_pod(&self, pod: &Arc<Pod>) -> (Self, Arc<Pod>) {
         let mut scheduler = self.clone();
         scheduler.disable_metrics();
+        if pod.is_assigned() {
+            let uid = pod.uid().clone();
+            let node = pod.spec.node_name.clone();
+            scheduler.prior_binding = Some(PriorBinding { uid, node, state: EvaluatedState::Present });
+        }
+
         let pod = match scheduler.cache.get_pod(pod).map(|info| Arc::clone(&info.pod)) {
             Ok(cached) => {
                 // A removal error is harmless: the pod is then not in the cache.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Str, Uid};
 
+use super::prior_binding::PriorBinding;
 use crate::framework::WriteResult;
 use crate::framework::extender::ExtenderResponse;
 
@@ -64,6 +65,8 @@ pub enum Command {
     /// Starts a cycle for this pod, from whichever queue contains it, and runs only the Pop phase. Does nothing if
     /// a cycle is in progress, or if the pod is gated or in no queue.
     Pop(Uid),
+    /// Like `Pop`, for a bound pod that the driver has made pending again in order to examine its placement.
+    Reevaluate(PriorBinding),
     /// Replaces the result of the Select phase in a cycle that is between Filter and Permit. The cycle continues with
     /// Assume. [`node_choice::command`](crate::node_choice::command) checks the node and creates this command.
     SelectNode {
@@ -124,4 +127,11 @@ pub enum Command {
         /// The reason for the rejection.
         message: String,
     },
+}
+
+impl Command {
+    /// Returns whether the command starts or continues a scheduling cycle.
+    pub const fn is_step(&self) -> bool {
+        matches!(self, Self::ScheduleOne | Self::NextPhase | Self::Pop(_) | Self::Reevaluate(_))
+    }
 }

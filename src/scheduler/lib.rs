@@ -116,6 +116,7 @@ mod pre_bind;
 mod preemption;
 mod preemption_run;
 mod preemptor;
+mod prior_binding;
 mod reconfigure;
 pub mod sampling;
 mod schedule_one;

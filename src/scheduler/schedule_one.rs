@@ -28,7 +28,7 @@ use super::input::Command;
 use super::sampling::{NodeSampling, SamplingRule};
 use super::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, NominatedPass, Phase, PoppedFrom, PostFilterTrace,
-    ScoreTrace, SearchExtent, SelectionReason, SelectionTrace,
+    PriorBinding, ScoreTrace, SearchExtent, SelectionReason, SelectionTrace,
 };
 use super::view::ObjectEvent;
 
@@ -173,6 +173,10 @@ impl Scheduler {
         cycle
     }
 
+    fn prior_binding_of(&self, cycle: &Cycle) -> Option<&PriorBinding> {
+        self.prior_binding.as_ref().filter(|binding| binding.uid == *cycle.queued.uid())
+    }
+
     /// Starts the trace of a cycle, if tracing is enabled.
     pub(super) fn add_trace(&self, cycle: &mut Cycle, popped_from: PoppedFrom) {
         cycle.popped_from = popped_from;
@@ -187,6 +191,7 @@ impl Scheduler {
             attempt: cycle.queued.attempts,
             queued_for: self.shared.now - cycle.queued.timestamp,
             popped_from,
+            prior_binding: self.prior_binding_of(cycle).cloned(),
             profile: cycle.profile_name.clone(),
             gates: self.options.gates,
             explainers: self.shared.explainers_of(&cycle.profile_name),
@@ -503,7 +508,10 @@ impl Scheduler {
 
         let rule = if !has_scoring && !extenders.iter().any(Extender::is_filter) {
             SamplingRule::FirstFeasible
-        } else if n_nodes < NodeSampling::MIN_NODES || self.evaluates_all_nodes {
+        } else if n_nodes < NodeSampling::MIN_NODES
+            || self.evaluates_all_nodes
+            || self.prior_binding.is_some()
+        {
             SamplingRule::All
         } else if let Ok(percentage @ 1..) = usize::try_from(configured) {
             SamplingRule::Configured(percentage)
@@ -623,7 +631,13 @@ impl Scheduler {
             (n, TieBreak::Random) => self.shared.rng.borrow_mut().below(n),
         };
         // Index the ties in name order, so that the result does not depend on where the search started.
-        let Some(host) = nth_by_name(snapshot, nodes, ties(), choice).cloned() else { return no_node() };
+        let Some(drawn) = nth_by_name(snapshot, nodes, ties(), choice) else { return no_node() };
+        let is_tied =
+            |name: &Str| ties().filter_map(|index| nodes.get(index)).any(|node| node.name() == name);
+        let host = match self.prior_binding_of(cycle) {
+            Some(binding) if is_tied(&binding.node) => binding.node.clone(),
+            _ => drawn.clone(),
+        };
 
         let evidence = cycle.trace.is_some().then(|| {
             let names = || nodes.iter().map(|node| node.name()).zip(totals.iter());

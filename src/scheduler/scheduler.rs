@@ -15,6 +15,7 @@ use crate::framework::runtime::{QueueingHintMap, Registry};
 use crate::framework::{
     CallResult, ExternalCall, Framework, HandleRequest, NominatingInfo, Snapshot, TieBreak,
 };
+use crate::prior_binding::PriorBinding;
 use crate::queue::{
     HintResult, MoveLogLevel, PluginHint, QueueMove, QueueOptions, QueueProfile, SchedulingQueue,
 };
@@ -68,6 +69,8 @@ pub struct Scheduler {
     pub(crate) evaluates_all_nodes: bool,
     pub(crate) batches: BTreeMap<Str, Batch>,
     pub(crate) cycle: Option<Cycle>,
+    /// Set while the current cycle evaluates a pod that was already bound.
+    pub(crate) prior_binding: Option<PriorBinding>,
     /// How the current cycle came about, if it may outlast an input.
     pub(crate) cycle_origin: Option<CycleOrigin>,
     /// The commands that lead from the initial configuration to the current one.
@@ -141,6 +144,7 @@ impl Scheduler {
             evaluates_all_nodes: false,
             batches: BTreeMap::new(),
             cycle: None,
+            prior_binding: None,
             cycle_origin: None,
             reconfigurations: Arc::default(),
             group: None,
@@ -242,6 +246,7 @@ impl Scheduler {
         self.collect_moves();
         if !self.is_in_cycle() {
             self.cycle_origin = None;
+            self.prior_binding = None;
         }
     }
 

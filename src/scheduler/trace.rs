@@ -19,6 +19,7 @@ use crate::sampling::NodeSampling;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
 pub use crate::nominated_pass::NominatedPass;
+pub use crate::prior_binding::{EvaluatedState, PriorBinding};
 pub use crate::queue::PoppedFrom;
 
 named_enum! {
@@ -287,6 +288,8 @@ pub struct CycleTrace {
     pub queued_for: Duration,
     /// The queue that the pod was popped from.
     pub popped_from: PoppedFrom,
+    /// Set if the pod was already bound, so that this cycle is not the one that placed it.
+    pub prior_binding: Option<PriorBinding>,
     /// The profile (`schedulerName`).
     pub profile: Str,
     /// The profile's plugins that can explain their results.
@@ -414,6 +417,11 @@ impl CycleTrace {
         let plugin = self.explainers.get(entry.plugin());
         let described = plugin.and_then(|plugin| plugin.describe_state(entry.data(), &context));
         described.unwrap_or_else(|| StateDescription::from_debug(entry.plugin(), entry)).bounded()
+    }
+
+    /// Returns the node to which the pod was really bound, if the cycle evaluates it again.
+    pub fn real_node(&self) -> Option<&Str> {
+        self.prior_binding.as_ref().map(|binding| &binding.node)
     }
 
     /// Returns the selected node, if any.

@@ -196,8 +196,8 @@ pub enum AnalysisCommand {
     Inspect(Inspect),
     /// Stops repeating the last inspection after each step.
     StopInspecting,
-    /// Explains what the cluster did in an observed history, and pauses. Until the next command, views have the
-    /// reconstructed cycle in place of the predicted one.
+    /// Explains what happened to a pod or a workload, and pauses. Until the next command, views have the pod's cycle in
+    /// place of the latest one.
     Explain(HistorySubject),
     /// Compares two branches.
     Compare(usize, usize),

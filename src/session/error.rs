@@ -1,6 +1,7 @@
 //! The errors of commands.
 
 use schedscope_analysis::AnalysisError;
+use schedscope_analysis::explain::report::HistoryError;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_cluster::informers::PartialView;
 use schedscope_cluster::read_only::ReadOnly;
@@ -28,6 +29,8 @@ pub enum CommandError {
     Breakpoint(#[from] BreakpointError),
     #[error(transparent)]
     CannotStep(#[from] CannotStep),
+    #[error(transparent)]
+    History(#[from] HistoryError),
 
     #[error("there is no branch {branch}; branches are 0 to {last}")]
     BranchNotFound { branch: usize, last: usize },

@@ -19,6 +19,7 @@ use schedscope_recording::{Divergence, MarkKind};
 use schedscope_sandbox::edit::EditOutcome;
 use schedscope_sandbox::edit::parse::IgnoredFlag;
 use schedscope_scheduler::plan::Outdated;
+use schedscope_scheduler::trace::EvaluatedState;
 
 use crate::view::{AnalysisResult, NoticeLevel};
 
@@ -55,6 +56,8 @@ pub enum Reply {
     Branched { branch: usize },
     ForkedReplay { branch: usize },
     ForkedLive { branch: usize },
+    Reevaluating { state: EvaluatedState, from: usize },
+    RewoundToDecision { cycle: u64 },
 
     Compared { a: usize, b: usize, n_differences: usize },
     Analyzed(Arc<AnalysisResult>),
@@ -200,6 +203,15 @@ impl fmt::Display for Reply {
             Self::ForkedReplay { branch } => {
                 write!(f, "forked into a sandbox as branch {branch}; the recording is unchanged (:branch 0)")
             }
+            Self::Reevaluating { state: EvaluatedState::Present, from } => {
+                write!(f, "forked: the pod is scheduled again on the present state (:branch {from} returns)")
+            }
+            Self::Reevaluating { state: EvaluatedState::Reconstructed, from } => {
+                write!(f, "forked from the reconstructed state before the binding (:branch {from} returns)")
+            }
+            Self::RewoundToDecision { cycle } => {
+                write!(f, "rewound to cycle {cycle}, the pod's last (:goto end returns)")
+            }
             Self::FlagIgnored(flag) => write!(f, "{flag}"),
             Self::ForkedLive { branch } => write!(
                 f,
@@ -321,7 +333,7 @@ fn cause_text(cause: &Operation, cycle: u64) -> String {
         Operation::Recorded(group) if group.kind == InputGroupKind::Load => "when the recording began",
         Operation::Recorded(_) => "externally",
         Operation::NextTimeout | Operation::TimeTo(_) => "by a timer",
-        Operation::Edit(_) | Operation::Fork(_) => "manually",
+        Operation::Edit(_) | Operation::Reevaluate(_) | Operation::Fork(_) => "manually",
         Operation::Request(_) => "by an API client",
     };
     text.to_owned()

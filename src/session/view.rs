@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use schedscope_analysis::audit::AuditReport;
 use schedscope_analysis::capacity::CapacityReport;
+use schedscope_analysis::explain::report::CycleSource;
 use schedscope_analysis::fix::{FixReport, MissingPodsReport};
 use schedscope_analysis::pending::age_in_snapshot;
 use schedscope_analysis::whatif::WhatIfReport;
@@ -17,7 +18,6 @@ use schedscope_debugger::breakpoints::DebugView;
 use schedscope_debugger::inspect::Inspected;
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
-use schedscope_reconstruction::Certainty;
 use schedscope_recording::Divergence;
 use schedscope_recording::recorder::RecorderStats;
 use schedscope_sandbox::controllers::RunningControllers;
@@ -76,10 +76,10 @@ pub struct SessionView {
     pub fork_view: Option<ForkView>,
     /// Set while a recording is being replayed.
     pub replay: Option<Arc<ReplayView>>,
-    /// The latest explanation of what the cluster did in an observed history.
+    /// The latest explanation of what happened to a pod or a workload.
     pub explained: Option<Arc<Explained>>,
-    /// Set if the cycle in `scheduler` is the reconstruction of a decision of the cluster's scheduler.
-    pub certainty: Option<Certainty>,
+    /// Set if the cycle in `scheduler` is that of `explained`, and not the scheduler's latest.
+    pub cycle_source: Option<CycleSource>,
     /// Set while the session is being recorded.
     pub recorder: Option<RecorderView>,
     /// The states of a live session's outputs to disk.
@@ -135,7 +135,7 @@ impl SessionView {
             fork_view: None,
             replay: None,
             explained: None,
-            certainty: None,
+            cycle_source: None,
             recorder: None,
             outputs: Vec::new(),
             controllers: None,
@@ -152,6 +152,23 @@ impl SessionView {
             notice: None,
             failure: None,
         }
+    }
+
+    /// Puts the cycle of the latest explanation in place of the scheduler's, unless they are the same.
+    pub(crate) fn with_explained_cycle(mut self) -> Self {
+        let Some(cycle) = self.explained.as_ref().and_then(|explained| explained.cycle.clone()) else {
+            return self;
+        };
+        let latest = self.scheduler.cycle.as_ref();
+        if latest
+            .is_some_and(|latest| latest.number == cycle.trace.number && latest.uid() == cycle.trace.uid())
+        {
+            return self;
+        }
+
+        Arc::make_mut(&mut self.scheduler).cycle = Some(cycle.trace);
+        self.cycle_source = Some(cycle.source);
+        self
     }
 
     /// Returns the age of a pod, if its creation time is known. For a Pending pod of a dump, this is its age when

@@ -29,7 +29,7 @@ use crate::log_lines::LogRing;
 use crate::mode;
 use crate::overlays::plan_prompt;
 use crate::panes::log::outcome_text;
-use crate::panes::predicted::decision_in;
+use crate::panes::predicted::{decision_in, reevaluation_name};
 use crate::panes::{PaneId, Subject};
 use crate::shell::{ExpectedInput, Shell, ShellEffect, pane_named};
 use crate::signals::{Signal, Signals, suspend};
@@ -627,8 +627,8 @@ impl Printed {
             return lines;
         };
 
-        // The report that a reconstruction belongs to states its result.
-        if view.certainty.is_some() {
+        // The report that such a cycle belongs to states its result.
+        if view.cycle_source.is_some() {
             return lines;
         }
 
@@ -644,8 +644,10 @@ impl Printed {
             ));
         }
 
+        let state =
+            reevaluation_name(view, cycle.number).map(|name| format!(" ({name})")).unwrap_or_default();
         let current = format!(
-            "Cycle {}, {}: {}.",
+            "Cycle {}{state}, {}: {}.",
             cycle.number,
             cycle.pod_info.pod.key(),
             cycle_status_line(cycle, decision_in(view, cycle.number))

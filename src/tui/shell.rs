@@ -488,6 +488,14 @@ impl Shell {
         let has_changed = mem::replace(&mut self.was_in_inspector, is_in_inspector) != is_in_inspector;
         let has_calls =
             self.model.view.inspected.as_ref().is_some_and(|it| matches!(it.result, InspectResult::Calls(_)));
+        // An explained cycle has no calls until it is opened.
+        if is_in_inspector
+            && has_changed
+            && let Some(pod) = self.explained_pod()
+        {
+            self.send(SessionCommand::StepPod(pod, StepSize::Phase));
+        }
+
         // A command may lead from a live cluster to its history, which has its own query.
         let may_move = self.effects.iter().any(|effect| matches!(effect, ShellEffect::Session(_)));
         if is_in_inspector && (has_changed || may_move && !has_calls) {
@@ -540,7 +548,10 @@ impl Shell {
         }
 
         let is_step = matches!(action, Action::StepCycle | Action::StepPhase) && self.overlays.is_empty();
-        if is_step && self.workspace.arrangement.is_in_table && live::steps_cluster(&self.model.view) {
+        let is_bound = |pod| self.model.view.scheduler.pods.get(pod).is_some_and(|pod| pod.is_assigned());
+        let steps_cluster =
+            live::steps_cluster(&self.model.view) && !self.workspace.pod.as_ref().is_some_and(is_bound);
+        if is_step && self.workspace.arrangement.is_in_table && steps_cluster {
             self.go_to_pane(PaneId::Cycle);
         }
 
@@ -617,13 +628,34 @@ impl Shell {
         }
     }
 
+    /// Returns the pod whose cycle is shown in place of the scheduler's latest, unless a table has another selection.
+    fn explained_pod(&self) -> Option<NamespacedName> {
+        let view = &self.model.view;
+        let is_in_table = matches!(self.focused(), PaneId::Pending | PaneId::Resources);
+        if view.cycle_source.is_none() || is_in_table {
+            return None;
+        }
+        view.scheduler.cycle.as_ref().map(|trace| trace.pod_key())
+    }
+
+    /// Returns whether the step keys apply to one pod, and not to whichever the scheduler attempts next.
+    fn steps_one_pod(&self) -> bool {
+        self.workspace.arrangement.is_in_table || self.explained_pod().is_some()
+    }
+
     /// Takes a step in the selected pod's cycle and shows it. If it has none, the session's notice gives the reason.
     fn step_selected_pod(&mut self, step: StepSize) {
-        let Some(pod) = self.workspace.pod.clone() else {
+        let Some(pod) = self.explained_pod().or_else(|| self.workspace.pod.clone()) else {
             return self.notify(NoticeLevel::Warning, "No pod is selected.");
         };
-        let has_cycle = match locate_pod(&self.model.view.scheduler, &pod) {
-            None | Some(PodLocation::Assigned(..)) => false,
+
+        let scheduler = &self.model.view.scheduler;
+        let has_cycle = match locate_pod(scheduler, &pod) {
+            None => self.explained_pod().is_some(),
+            Some(location @ PodLocation::Assigned(..)) => {
+                !location.pod().is_static()
+                    && scheduler.profiles.get(&location.pod().spec.scheduler_name).is_some()
+            }
             // No fork is made for these, so the next key in the cycle pane would step the armed scheduler.
             Some(PodLocation::Waiting(_) | PodLocation::Binding(_)) if live::is_armed(&self.model.view) => {
                 false
@@ -745,7 +777,7 @@ impl Shell {
     }
 
     fn perform(&mut self, action: Action) {
-        match (action, self.workspace.arrangement.is_in_table) {
+        match (action, self.steps_one_pod()) {
             (Action::StepCycle, true) => return self.step_selected_pod(StepSize::Cycle),
             (Action::StepPhase, true) => return self.step_selected_pod(StepSize::Phase),
             (Action::StepCycle | Action::StepPhase, false) => self.workspace.arrangement.is_overview = false,
@@ -765,7 +797,9 @@ impl Shell {
             }
             Action::StepInto => {
                 self.go_to_pane(PaneId::Inspector);
-                self.send_to_pane(PaneId::Inspector, action);
+                if self.explained_pod().is_none() {
+                    self.send_to_pane(PaneId::Inspector, action);
+                }
             }
             Action::Describe | Action::Yaml => self.show_selected_object(action),
             Action::AddPod => self.overlays.open(actions::add_pod_prompt(&self.model.view)),
@@ -823,6 +857,13 @@ impl Shell {
             self.go_to_pane(PaneId::Pending);
             self.send(NavigateCommand::ToBranch(0));
         } else {
+            // Any command returns from an explained cycle to the latest.
+            if self.model.view.cycle_source.is_some()
+                && self.model.session_role != Some(SessionRole::Observer)
+            {
+                self.send(AnalysisCommand::StopInspecting);
+            }
+
             // A lesson that is about the inspector keeps it on screen.
             let leaves_inspector = self.focused() == PaneId::Inspector && self.lesson.is_none();
             if leaves_inspector || matches!(self.focused(), PaneId::Details | PaneId::Resources) {

@@ -27,6 +27,7 @@ mod learn;
 mod observed;
 mod output;
 mod pending;
+mod placement;
 mod recording;
 mod remedies;
 mod reports;

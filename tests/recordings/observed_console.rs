@@ -9,10 +9,10 @@ use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Duration, Kind, NamespacedName, Time};
 use schedscope_cluster::control::Leadership;
 use schedscope_cluster::informers::Report;
-use schedscope_debugger::Debugger;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_debugger::recorded::RecordedSession;
+use schedscope_debugger::{Debugger, StepSize};
 use schedscope_recording::{Masking, RecordingIndex};
 use schedscope_sandbox::testkit::sandboxes::{node, pod};
 use schedscope_scheduler::input::Input;
@@ -21,7 +21,7 @@ use schedscope_scheduler::trace::Phase;
 use schedscope_session::live::history::HistoryCommand;
 use schedscope_session::{
     AnalysisCommand, AnalysisResult, Backend as _, HistorySubject, NavigateCommand, RecordCommand, RecordTo,
-    RecordingControl, SandboxBackend,
+    RecordingControl, SandboxBackend, SessionCommand,
 };
 use schedscope_tui::export::Range;
 use schedscope_tui::export::markdown::{MarkdownOptions, markdown};
@@ -416,4 +416,63 @@ fn markdown_calls_every_cycle_a_prediction() {
     let text = String::from_utf8(out).unwrap();
     assert_has(&text, &["every cycle is a prediction", "## Cycle 2: default/odd, predicted for large"]);
     assert!(!text.contains("bound to") && !text.contains("Event"), "{text}");
+}
+
+/// Continues [`observed_cluster`] with changes that would send `db-0` elsewhere now.
+fn changed_since_the_bindings() -> Cluster {
+    let mut cluster = observed_cluster();
+    cluster.create(&pod("filler", "16", ", uid: filler", ", nodeName: large"));
+    cluster.create(&node("later", "64"));
+    cluster
+}
+
+#[test]
+fn a_real_decision_is_stepped_on_the_state_before_it() {
+    let mut console = Console::new(changed_since_the_bindings());
+    let screen = console.input(":goto end\n:explain db-0\nssssss");
+    assert_has(&screen, &["on the reconstructed state · default/db-0", "[Select]", "★●large", "2 of 2 fit"]);
+}
+
+#[test]
+fn the_real_node_is_marked_where_another_one_wins() {
+    let mut console = Console::new(changed_since_the_bindings());
+    let screen = console.input(":goto end\n:explain odd\nn");
+    assert_has(&screen, &["real node: small; would bind to large", "★ large", "●small"]);
+    assert_has(&console.input(":explain odd\n"), &["again on a fork. Its real node is small."]);
+}
+
+#[test]
+fn the_calls_of_a_real_decision_can_be_stepped() {
+    let mut console = Console::new(changed_since_the_bindings());
+    let screen = console.input(":goto end\n:explain db-0\n2SSS");
+    assert_has(&screen, &["inspector · on the reconstructed state, default/db-0", "PreFilter"]);
+}
+
+#[test]
+fn a_pod_without_an_observed_decision_is_evaluated_as_if_scheduled_now() {
+    let mut console = Console::new(changed_since_the_bindings());
+    let screen = console.input(":goto end\n:explain filler\n");
+    assert_has(
+        &screen,
+        &["As if scheduled now", "later would lead the pod's node, large", "NodeResourcesFit"],
+    );
+    assert_has(&console.input("3"), &["matrix · as if scheduled now", "●large"]);
+    assert_has(&console.input("s"), &["as if scheduled now · default/filler", "[Pop]", "branch 1"]);
+}
+
+#[test]
+fn a_live_session_steps_a_bound_pod_on_a_fork() {
+    let step = SessionCommand::StepPod(NamespacedName::new("default", "odd"), StepSize::Cycle);
+    let view = changed_since_the_bindings().send(step);
+
+    let trace = view.shown.as_ref().unwrap().scheduler.cycle.clone().unwrap();
+    assert!(view.is_fork);
+    assert_eq!((trace.real_node(), trace.nodes().len()), (Some(&"small".into()), 2));
+}
+
+#[test]
+fn a_decision_from_an_armed_period_is_stepped_in_the_recorded_cycle() {
+    let mut console = Console::new(armed_for_one_pod().0);
+    assert_has(&console.input(":goto end\n:explain ours\ns"), &["cycle 3 · default/ours", "[Pop]"]);
+    assert_eq!(console.backend.position().n_branches, 1);
 }

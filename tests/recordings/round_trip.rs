@@ -16,6 +16,7 @@ use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, EffectId};
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::tasks::BackgroundTask;
+use schedscope_scheduler::trace::{EvaluatedState, PriorBinding};
 
 use super::{header_of, recording_of, records};
 use crate::conformance::archive::read_packed;
@@ -139,6 +140,11 @@ fn every_kind_of_input_round_trips() {
         Input::Command(Command::ScheduleOne),
         Input::Command(Command::NextPhase),
         Input::Command(Command::Pop("uid-1".into())),
+        Input::Command(Command::Reevaluate(PriorBinding {
+            uid: "uid-1".into(),
+            node: "node-1".into(),
+            state: EvaluatedState::Reconstructed,
+        })),
         Input::Command(Command::ResumeTask(BackgroundTask::Preemption(Str::from("u")))),
         Input::Command(Command::ResumeTask(BackgroundTask::Binding(Str::from("")))),
         Input::Command(Command::ResumeTask(BackgroundTask::BackoffFlush)),

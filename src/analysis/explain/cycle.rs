@@ -24,6 +24,29 @@ pub enum DecisionMode {
 
 /// Summarizes the cycle's result so far on one line.
 pub fn cycle_status_line(trace: &CycleTrace, decision: DecisionMode) -> String {
+    let Some(real) = trace.real_node() else { return outcome_text(trace, decision) };
+    if is_real_decision(trace) {
+        return outcome_text(trace, decision);
+    }
+
+    let outcome = match (&trace.outcome, &trace.selection) {
+        (
+            CycleOutcome::Tried { node } | CycleOutcome::Binding { node } | CycleOutcome::Bound { node },
+            Some(selection),
+        ) => {
+            format!("would bind to {node}: {}", selection_text(trace, selection, node))
+        }
+        _ => outcome_text(trace, decision),
+    };
+    format!("real node: {real}; {outcome}")
+}
+
+/// Returns whether the outcome of a trace is an observed binding. A dry run can have the same number, but is never bound.
+const fn is_real_decision(trace: &CycleTrace) -> bool {
+    trace.number == RECONSTRUCTED_CYCLE && matches!(trace.outcome, CycleOutcome::Bound { .. })
+}
+
+fn outcome_text(trace: &CycleTrace, decision: DecisionMode) -> String {
     let is_predicted = decision == DecisionMode::Predicted;
     let bound = if is_predicted { "would bind" } else { "bound" };
 
@@ -208,9 +231,10 @@ fn selection_text(trace: &CycleTrace, selection: &SelectionTrace, named: &str) -
         SelectionReason::Tie => {
             let n = counted(selection.ties.len(), "node");
             let total = selection.total.map(|total| format!(" at {total}")).unwrap_or_default();
-            // A dry run before the first cycle has the same number, but is never bound.
-            if trace.number == RECONSTRUCTED_CYCLE && matches!(trace.outcome, CycleOutcome::Bound { .. }) {
+            if is_real_decision(trace) {
                 format!("{n} tie{total}; the cluster's scheduler chose {host}")
+            } else if trace.real_node() == Some(&selection.host) {
+                format!("{n} tie{total}, and {host} is one of them")
             } else {
                 format!("{n} tie{total}; schedscope chose {host} at random")
             }

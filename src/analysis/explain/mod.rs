@@ -59,6 +59,7 @@ pub use node_outcome::{Behind, Gap, NodeOutcome, node_outcome};
 pub use objects::{ObjectDescription, RelatedObject, describe_object, kind_label};
 pub use plugin_result::{ResultPhase, no_filter, plugin_result, skip_reason};
 pub use pod_group_cycle::{group_status_line, member_verdict, placement_verdict};
+pub(crate) use pod_state::binding_time;
 pub use pod_state::{
     PodDescription, PodLocation, backoff_end, backoff_left, describe_pod, first_in_queue, locate_pod,
 };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_api::objects::Pod;
+use schedscope_api::objects::{Node, Pod};
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 use schedscope_scheduler::framework::NodeInfo;
@@ -364,4 +364,13 @@ pub fn first_in_queue(view: &View) -> String {
     } else {
         format!("same priority {a}, queued {} earlier", human_duration(earlier))
     }
+}
+
+/// Returns when a pod was bound to `node`, if that is known and can be compared with the creation of nodes.
+pub(crate) fn binding_time(pod: &Pod, node: &Node) -> Option<Time> {
+    let condition = pod.condition("PodScheduled").filter(|condition| condition.status == "True")?;
+    let bound = condition.last_transition_time?;
+
+    // A binding before its node existed was simulated on another clock, or the node has registered again since.
+    (node.metadata.creation_timestamp? <= bound).then_some(bound)
 }

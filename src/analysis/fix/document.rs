@@ -87,6 +87,7 @@ pub fn headline(report: &FixReport) -> String {
             cause @ Cause::Outside(OutsideCause::NotCreated(_) | OutsideCause::ControllerInactive { .. }),
         ) => return format!("{} lacks pods. {cause}.", report.workload),
         DiagnosisOutcome::Blocked(_) => return report.summary.headline.clone(),
+        DiagnosisOutcome::Bound { node } if report.is_bound => format!("pod {pod} is already on {node}"),
         DiagnosisOutcome::Fits { node, .. }
         | DiagnosisOutcome::Bound { node }
         | DiagnosisOutcome::Preempts { node, .. } => {

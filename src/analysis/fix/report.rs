@@ -179,6 +179,8 @@ pub struct FixReport {
     pub pod: NamespacedName,
     /// The pod's top controller, or the pod if it has none.
     pub workload: WorkloadName,
+    /// Whether the pod has a node in the input, and not only in the simulation.
+    pub is_bound: bool,
     /// The pod's state without any change.
     pub diagnosis: Diagnosis,
     /// The same state in words.

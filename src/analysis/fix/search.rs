@@ -39,6 +39,7 @@ impl Analysis for FixQuery {
             pod.ok_or_else(|| AnalysisError::PodNotFound(self.pod.clone()))
         };
         let loaded = find(base)?;
+        let is_bound = loaded.is_assigned();
 
         // The other Pending pods are scheduled first, so that a fix does not count on capacity that they take.
         let mut cluster = working_copy(base);
@@ -137,6 +138,7 @@ impl Analysis for FixQuery {
 
         Ok(FixReport {
             queried: self.pod.clone(),
+            is_bound,
             pod: pod.key(),
             workload: owner.top,
             summary: Summary::new(&pod, &diagnosis),
@@ -165,6 +167,7 @@ fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
     let outcome = if pod.is_assigned() { StatedOutcome::Unchanged } else { StatedOutcome::Unschedulable };
     FixReport {
         queried: pod.key(),
+        is_bound: pod.is_assigned(),
         pod: pod.key(),
         workload: owner.top,
         summary: Summary::new(&pod, &diagnosis),

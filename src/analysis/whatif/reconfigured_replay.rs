@@ -260,8 +260,7 @@ impl Lockstep {
 
     fn input(&mut self, at: Time, input: Input) {
         let n_cycles = self.recorded.scheduler().counts().cycles;
-        let is_step =
-            matches!(input, Input::Command(Command::ScheduleOne | Command::NextPhase | Command::Pop(_)));
+        let is_step = matches!(&input, Input::Command(command) if command.is_step());
         self.recorded.input(at, input.clone());
         let effects = self.recorded.effects();
         self.writes.record(effects);
@@ -281,6 +280,7 @@ impl Lockstep {
             }
             Input::Command(Command::NextPhase) => self.phase(started_cycle),
             Input::Command(Command::Pop(uid)) => self.pop(&uid),
+            Input::Command(Command::Reevaluate(binding)) => self.pop(&binding.uid),
             Input::Timeout => self.sandbox.fire_timers(),
             Input::Command(Command::ResumeTask(_) | Command::Observe) => {}
             Input::Command(Command::SetWeight { .. } | Command::Configure { .. }) => {

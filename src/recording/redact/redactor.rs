@@ -16,7 +16,7 @@ use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::state::{SaveError, StateSnapshot, Text};
 use schedscope_scheduler::tasks::BackgroundTask;
-use schedscope_scheduler::trace::CycleOutcome;
+use schedscope_scheduler::trace::{CycleOutcome, PriorBinding};
 
 use super::fields;
 use super::names::Names;
@@ -229,6 +229,11 @@ impl Redactor {
             Command::Observe => Command::Observe,
             Command::Operate => Command::Operate,
             Command::Pop(pod) => Command::Pop(uid(pod)),
+            Command::Reevaluate(binding) => Command::Reevaluate(PriorBinding {
+                uid: uid(&binding.uid),
+                node: self.names.name(&binding.node).into(),
+                state: binding.state,
+            }),
             Command::ResumeTask(task) => Command::ResumeTask(match task {
                 BackgroundTask::Preemption(pod) => BackgroundTask::Preemption(uid(pod)),
                 BackgroundTask::Binding(pod) => BackgroundTask::Binding(uid(pod)),

@@ -108,6 +108,8 @@ pub(super) struct LiveBackend {
     review: Review,
     notices: Notices,
     inspector: Inspector,
+    /// Whether views have the cycle of the latest explanation.
+    shows_explained_cycle: bool,
     diagnosers: Diagnosers,
     fetcher: Option<Arc<Fetcher>>,
     job: JobHandle,
@@ -205,6 +207,7 @@ impl LiveBackend {
             review,
             notices: Notices::default(),
             inspector: Inspector::default(),
+            shows_explained_cycle: false,
             diagnosers: Diagnosers::default(),
             fetcher,
             job,
@@ -625,6 +628,8 @@ impl Backend for LiveBackend {
             _ => {}
         }
 
+        self.shows_explained_cycle = matches!(command, SessionCommand::Analyze(AnalysisCommand::Explain(_)));
+
         match (command, self.displayed()) {
             (SessionCommand::Live(command), _) => self.control(command),
             (SessionCommand::LoadPreset(_) | SessionCommand::CancelJob(_) | SessionCommand::Quit, _) => {
@@ -922,9 +927,16 @@ impl Backend for LiveBackend {
             ..SessionView::new(self.target.context.as_str().into(), Arc::new(self.scheduler_view()))
         };
 
-        match history_view {
-            Some(history) => history.merge_into(view),
-            None => view,
+        let Some(history) = history_view else { return view };
+        let view = history.merge_into(view);
+
+        // The operator confirms a plan by its own cycle.
+        let has_plan = view.live.as_ref().is_some_and(|live| live.proposal.is_some());
+        let is_answered = self.history.as_ref().is_some_and(|handle| handle.is_current(&history));
+        if self.shows_explained_cycle && is_answered && !has_plan {
+            view.with_explained_cycle()
+        } else {
+            view
         }
     }
 }

@@ -1,16 +1,18 @@
-//! Explains what happened to a pod or a workload in the history of a real cluster.
+//! Explains what happened to a pod or a workload in the history of a session.
 
 use std::sync::Arc;
 
 use schedscope_analysis::explain::report::{
-    FoundPod, HistoryError, HistoryQuery, HistoryReport, RecordedCycle, explain_workload,
+    CycleSource, ExplainedCycle, FoundPod, HistoryError, HistoryQuery, HistoryReport, RecordedCycle,
+    explain_cycle, explain_workload,
 };
+use schedscope_api::objects::Pod;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_debugger::Debugger;
-use schedscope_debugger::decision::find_decision;
+use schedscope_debugger::decision::{RecordedDecision, find_decision, find_simulated_decision};
 use schedscope_debugger::watch_log::HistoryLog;
-use schedscope_reconstruction::{Certainty, ClusterHistory};
+use schedscope_reconstruction::{ClusterHistory, RECONSTRUCTED_CYCLE};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, Phase};
 
 /// What to explain from the history. It need not exist at the current position, so its namespace may be unknown, and is
@@ -32,6 +34,8 @@ pub struct Explained {
     pub at: Time,
     /// The report, or `None` if the history has nothing about the subject.
     pub result: Result<Option<HistoryReport>, HistoryError>,
+    /// The cycle of the report, or else a dry run if the subject is a bound pod.
+    pub cycle: Option<ExplainedCycle>,
 }
 
 impl Explained {
@@ -39,14 +43,27 @@ impl Explained {
         let at = debugger.target().now();
         let log = HistoryLog::new(debugger.history());
         let result = report(&subject, debugger, &mut ClusterHistory::new(&log));
-        Self { subject, at, result }
-    }
 
-    /// Returns the reconstructed cycle that the report is about, if there is one.
-    pub(super) fn cycle(&self) -> Option<(Arc<CycleTrace>, Certainty)> {
-        let (trace, certainty) = self.result.as_ref().ok()?.as_ref()?.reconstruction.as_ref()?;
-        Some((Arc::new(trace.clone()), *certainty))
+        let cycle = match (&result, &subject) {
+            (Ok(Some(HistoryReport { cycle: Some(cycle), .. })), _) => Some(cycle.clone()),
+            (_, HistorySubject::Pod(key, _)) => dry_run(debugger, key),
+            (_, HistorySubject::Workload(..)) => None,
+        };
+        Self { subject, at, result, cycle }
     }
+}
+
+/// Returns a pod if it has a node at the current position.
+pub(super) fn bound_pod<'d>(debugger: &'d Debugger, key: &NamespacedName) -> Option<&'d Arc<Pod>> {
+    debugger.target().scheduler().objects().pods.get(key).filter(|pod| pod.is_assigned())
+}
+
+fn dry_run(debugger: &Debugger, key: &NamespacedName) -> Option<ExplainedCycle> {
+    let pod = bound_pod(debugger, key).filter(|pod| !pod.is_static())?;
+    let evaluation = debugger.target().as_reported().scheduler().evaluate_fully(pod, None)?;
+
+    let trace = CycleTrace { number: RECONSTRUCTED_CYCLE, ..evaluation.trace };
+    Some(ExplainedCycle { trace: Arc::new(trace), source: CycleSource::DryRun })
 }
 
 fn report(
@@ -67,8 +84,19 @@ fn report(
     match subject {
         HistorySubject::Workload(kind, _) => explain_workload(kind.as_str(), &query, history),
         HistorySubject::Pod(_, node) => {
+            let bound = bound_pod(debugger, key);
+            if let Some(pod) = bound
+                && let Some(decision) = find_simulated_decision(debugger, pod)
+            {
+                return with_cycle(&decision, |cycle| explain_cycle(pod, cycle, node.as_ref())).map(Some);
+            }
+
             let found = FoundPod::find(&HistoryQuery { against: node.clone(), ..query }, history)?;
             let Some(pod) = found else { return Ok(None) };
+            // A fork can have placed the pod differently.
+            if bound.is_some_and(|bound| bound.spec.node_name != pod.history.pod.spec.node_name) {
+                return Ok(None);
+            }
 
             let decision = pod.history.decision_at(at);
             if periods.has_only_observed() || decision.is_some_and(|it| periods.contains_time(it.at)) {
@@ -97,7 +125,10 @@ pub fn explain_in_replay(
     let Some(decision) = find_decision(replay, &pod.history.pod).filter(|it| is_applied(&it.trace)) else {
         return pod.explain(history, None);
     };
+    with_cycle(&decision, |cycle| pod.explain(history, Some(cycle)))
+}
 
+fn with_cycle<T>(decision: &RecordedDecision, explain: impl FnOnce(&RecordedCycle<'_>) -> T) -> T {
     // A replay has no workloads, but its fork infers them.
     let sandbox = decision.before.to_sandbox_without_controllers();
     let cycle = RecordedCycle {
@@ -106,5 +137,5 @@ pub fn explain_in_replay(
         trace: &decision.trace,
         preemption: decision.preemption.as_ref(),
     };
-    pod.explain(history, Some(&cycle))
+    explain(&cycle)
 }

@@ -3,6 +3,7 @@
 mod analyses;
 pub(crate) mod explained;
 mod navigation;
+mod past_decision;
 mod playback;
 mod retry;
 mod what_if;
@@ -21,7 +22,6 @@ use schedscope_debugger::inspect::{Inspected, Inspector};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Position, Target};
-use schedscope_reconstruction::Certainty;
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::RunningControllers;
@@ -29,7 +29,6 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::meter::Meter;
-use schedscope_scheduler::trace::CycleTrace;
 
 use self::analyses::Analyses;
 use self::explained::{Explained, HistorySubject};
@@ -72,8 +71,8 @@ pub struct SandboxBackend {
     diagnosers: Diagnosers,
     analyses: Analyses,
     pub(crate) explained: Option<Arc<Explained>>,
-    /// The cycle of `explained`, while views show it.
-    reconstruction: Option<(Arc<CycleTrace>, Certainty)>,
+    /// Whether views have the cycle of `explained`.
+    shows_explained_cycle: bool,
     what_if: WhatIf,
     job: JobHandle,
     latencies: Option<Arc<Latencies>>,
@@ -119,7 +118,7 @@ impl SandboxBackend {
             diagnosers: Diagnosers::default(),
             analyses: Analyses::default(),
             explained: None,
-            reconstruction: None,
+            shows_explained_cycle: false,
             what_if: WhatIf::default(),
             job: JobHandle::default(),
             latencies: None,
@@ -471,7 +470,7 @@ impl SandboxBackend {
     fn explain(&mut self, subject: HistorySubject) {
         self.playback.pause();
         let explained = Explained::new(&self.debugger, subject);
-        self.reconstruction = explained.cycle();
+        self.shows_explained_cycle = true;
         self.explained = Some(Arc::new(explained));
     }
 
@@ -533,7 +532,7 @@ impl Backend for SandboxBackend {
         ) {
             self.debugger.breakpoints_mut().run_to(None);
         }
-        self.reconstruction = None;
+        self.shows_explained_cycle = false;
         let job = job_label(&command).map(|label| self.job.begin(label));
         let reports_cancellation = matches!(
             command,
@@ -590,11 +589,8 @@ impl Backend for SandboxBackend {
 
         let position = (!self.playback.is_running()).then(|| self.position());
         let target = self.debugger.target();
-        let mut scheduler = target.scheduler().view();
-        let (reconstructed, certainty) = self.reconstruction.clone().unzip();
-        scheduler.cycle = reconstructed.or(scheduler.cycle);
 
-        SessionView {
+        let view = SessionView {
             diagnoser: Some(self.diagnosers.of_target(target, position)),
             now: target.now(),
             input: Arc::clone(&self.input),
@@ -613,7 +609,6 @@ impl Backend for SandboxBackend {
             debug: self.debug_view(),
             replay: self.replay_view().map(Arc::new),
             explained: self.explained.clone(),
-            certainty,
             recorder: self.recorder_view(),
             controllers: target.sandbox().and_then(Sandbox::controllers_view).map(Arc::new),
             rules: target.scheduler().rules(),
@@ -625,8 +620,9 @@ impl Backend for SandboxBackend {
             analysis: self.analysis().cloned(),
             what_if,
             notice: self.notice().cloned(),
-            ..SessionView::new(self.source.clone(), Arc::new(scheduler))
-        }
+            ..SessionView::new(self.source.clone(), Arc::new(target.scheduler().view()))
+        };
+        if self.shows_explained_cycle { view.with_explained_cycle() } else { view }
     }
 
     fn preview(&self, last: &SessionView) -> Option<SessionView> {
@@ -660,6 +656,7 @@ fn job_label(command: &SessionCommand) -> Option<String> {
         SessionCommand::Analyze(AnalysisCommand::Capacity { pod, .. }) => {
             format!("computing the capacity for {pod}")
         }
+        SessionCommand::StepPod(pod, _) => format!("opening the cycle of {pod}"),
         SessionCommand::Analyze(AnalysisCommand::Explain(_)) => "searching the history".to_owned(),
         SessionCommand::Analyze(AnalysisCommand::Compare(a, b)) => format!("comparing branches {a} and {b}"),
         SessionCommand::Debug(DebugCommand::RunBackTo(condition)) => format!("rewinding to {condition}"),

@@ -7,7 +7,7 @@ use schedscope_debugger::{Debugger, Operation, StepOutcome, StepSize};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
 
-use super::navigation;
+use super::{navigation, past_decision};
 use crate::command::{Advance, RunCommand, Speed};
 use crate::error::CommandError;
 use crate::reply::Reply;
@@ -83,6 +83,15 @@ impl Playback {
         pod: &NamespacedName,
         step: StepSize,
     ) -> Result<Reply, CommandError> {
+        let pods = &debugger.target().scheduler().objects().pods;
+        if pods.get(pod).is_none_or(|pod| pod.is_assigned()) {
+            let opened = past_decision::open(debugger, pod)?;
+            self.pause();
+
+            let is_stopped = step == StepSize::Cycle && debugger.step(step) == StepOutcome::Stopped;
+            return Ok(if is_stopped { self.pause_at_breakpoint(debugger) } else { opened });
+        }
+
         let before = debugger.position();
         let is_from_live = debugger.is_on_live_branch();
         let outcome = debugger.step_pod(pod, step)?;

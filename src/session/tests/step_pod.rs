@@ -17,6 +17,8 @@ fn session() -> SandboxBackend {
         pod("last", "2", "", ""),
         pod("other", "1", "", ", schedulerName: volcano"),
         pod("running", "0", "", ", nodeName: a"),
+        pod("bound-by-other", "0", "", ", nodeName: a, schedulerName: volcano"),
+        pod("static", "0", ", annotations: {kubernetes.io/config.mirror: x}", ", nodeName: a"),
     ];
     SandboxBackend::new(sandbox(&(node("a", "2") + &pods.concat())))
 }
@@ -89,7 +91,8 @@ fn a_pod_without_a_cycle_is_reported_and_changes_nothing() {
     let cases = [
         ("gated", "is gated by SchedulingGates"),
         ("other", "schedulerName volcano"),
-        ("running", "is already scheduled to a"),
+        ("bound-by-other", "schedulerName volcano"),
+        ("static", "is a static pod"),
         ("missing", "not found"),
     ];
     for (name, reason) in cases {
@@ -108,4 +111,70 @@ fn a_pod_in_its_cycle_is_listed_as_fitting_in_every_phase() {
         assert_eq!(codes, ["fits"], "at {:?}", session.position());
         session.command(RunCommand::StepPhase);
     }
+}
+
+#[test]
+fn a_loaded_pod_is_scheduled_again_on_a_branch_and_the_first_branch_is_unchanged() {
+    let manifest = node("large", "16") + &node("small", "2") + &pod("web", "1", "", ", nodeName: small");
+    let mut session = SandboxBackend::new(sandbox(&manifest));
+    let before = digest(&session);
+
+    step(&mut session, "web", StepSize::Cycle);
+    let trace = session.target().scheduler().newest_trace().unwrap();
+    assert_eq!(trace.real_node(), Some(&"small".into()));
+    assert_eq!((node_name(&session, "web"), session.position().branch), ("large".into(), 1));
+
+    session.command(NavigateCommand::ToBranch(0));
+    assert_eq!(digest(&session), before);
+}
+
+#[test]
+fn a_bound_pod_goes_ahead_of_the_queue() {
+    let mut session = session();
+    step(&mut session, "running", StepSize::Phase);
+    assert_eq!(cycle(&session), ("running".into(), 1, Phase::Pop));
+}
+
+/// Returns 300 equal nodes, of which a cycle scores 144, with `web` on the last and a pod that is Pending.
+fn large_session() -> SandboxBackend {
+    let nodes: String = (0..300).map(|number| node(&format!("n{number:03}"), "4")).collect();
+    let pods = pod("web", "1", "", ", nodeName: n299") + &pod("next", "1", "", "");
+    SandboxBackend::new(sandbox(&(nodes + &pods)))
+}
+
+#[test]
+fn neither_sampling_nor_a_tie_moves_a_bound_pod_and_the_next_cycle_samples_again() {
+    let mut session = large_session();
+    let n_scored = |session: &SandboxBackend| {
+        session.target().scheduler().newest_trace().unwrap().score.as_ref().unwrap().nodes.len()
+    };
+
+    step(&mut session, "web", StepSize::Cycle);
+    assert_eq!((node_name(&session, "web"), n_scored(&session)), ("n299".into(), 300));
+
+    session.command(RunCommand::StepCycle);
+    assert_eq!(n_scored(&session), 144);
+}
+
+#[test]
+fn a_snapshot_in_the_cycle_of_a_bound_pod_keeps_its_real_node() {
+    let mut session = large_session();
+    step(&mut session, "web", StepSize::Phase);
+
+    let scheduler = session.target().scheduler();
+    let restored = scheduler.restore(&scheduler.save().unwrap()).unwrap();
+    assert_eq!(restored.newest_trace().unwrap().real_node(), Some(&"n299".into()));
+}
+
+#[test]
+fn a_pod_that_the_session_bound_is_stepped_in_its_own_cycle() {
+    let mut session = session();
+    for _ in 0..3 {
+        session.command(RunCommand::StepCycle);
+    }
+
+    step(&mut session, "first", StepSize::Phase);
+    let trace = session.target().scheduler().newest_trace().unwrap();
+    assert_eq!((trace.number, trace.real_node()), (1, None));
+    assert_eq!((cycle(&session), session.position().n_branches), (("first".into(), 1, Phase::Pop), 1));
 }

@@ -285,6 +285,7 @@ fn symbols(glyphs: &Glyphs) -> Vec<(String, String)> {
         (glyphs.gate, "gated before activeQ, e.g. by a scheduling gate"),
         (glyphs.winner, "the chosen node"),
         (glyphs.tie, "same score as the chosen node"),
+        (glyphs.real, "real node of a bound pod"),
         (glyphs.arrow, "the node that a pod is nominated to"),
         ("sysnode", "the priority of system-node-critical"),
         ("updating", "a command or a pane is still being computed"),

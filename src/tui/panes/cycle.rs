@@ -250,7 +250,7 @@ impl Pane for CyclePane {
             Span::styled(pod, cx.theme.style(Role::Name)),
         ];
         // The attempts of the cluster's scheduler are not observable.
-        let attempt = cx.view.certainty.is_none().then_some(attempt);
+        let attempt = predicted::reevaluation_name(cx.view, trace.number).is_none().then_some(attempt);
         for part in [Some(priority), attempt, has_profile.then_some(profile)].into_iter().flatten() {
             spans.push(Span::styled(dot.clone(), muted));
             spans.push(text::span(part, muted));
@@ -689,7 +689,7 @@ impl TreeDrawer<'_> {
     fn summary(&self, phase: Phase) -> Option<(String, Role)> {
         let trace = self.trace;
         match phase {
-            Phase::Pop if self.cx.view.certainty.is_some() => {
+            Phase::Pop if predicted::reevaluation_name(self.cx.view, trace.number).is_some() => {
                 Some((String::from("not observable"), Role::Muted))
             }
             Phase::Pop => {

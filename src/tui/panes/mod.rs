@@ -232,7 +232,7 @@ impl Subject {
             }
             Self::Plugin { plugin, phase } => format!("{plugin} at {phase}"),
             Self::Phase(phase) => phase.to_string(),
-            Self::Attempt(RECONSTRUCTED_CYCLE) => String::from("real decision"),
+            Self::Attempt(RECONSTRUCTED_CYCLE) => String::from("explained cycle"),
             Self::Attempt(number) => format!("cycle {number}"),
             Self::Event(event) => format!("event {}", event.reason),
             Self::Evaluation(pod, None) => format!("explain {pod}"),
@@ -271,10 +271,14 @@ impl Subject {
         }
     }
 
-    /// Returns what to look up in an observed history for the subject's page, if anything.
+    /// Returns what to look up in the history for the subject's page, if anything.
     pub(crate) fn in_history(&self, view: &SessionView) -> Option<HistorySubject> {
         let is_pending = |pod| view.scheduler.pods.get(pod).is_some_and(|pod| !pod.is_assigned());
+        let is_bound = |pod| view.scheduler.pods.get(pod).is_some_and(|pod| pod.is_assigned());
         match self {
+            Self::Evaluation(pod, node) if is_bound(pod) => {
+                Some(HistorySubject::Pod(pod.clone(), node.clone()))
+            }
             _ if !predicted::has_real_history(view) => None,
             // The page of a pod that is Pending now already has the cluster's verdict.
             Self::Evaluation(pod, _)

@@ -6,8 +6,10 @@
 use ratatui::text::Span;
 
 use schedscope_analysis::explain::DecisionMode;
+use schedscope_analysis::explain::report::CycleSource;
+use schedscope_scheduler::trace::EvaluatedState;
 use schedscope_scheduler::view::ObjectEvent;
-use schedscope_session::{RECONSTRUCTED_CYCLE, SessionView};
+use schedscope_session::SessionView;
 
 use super::Cx;
 
@@ -25,18 +27,22 @@ pub(crate) fn decision_in(view: &SessionView, number: u64) -> DecisionMode {
 /// Returns the name of a cycle in a title, such as `predicted cycle 12`.
 pub(crate) fn cycle_name(view: &SessionView, number: u64) -> String {
     match decision_in(view, number) {
-        DecisionMode::Applied => real_name(view, number).unwrap_or_else(|| format!("cycle {number}")),
+        DecisionMode::Applied => reevaluation_name(view, number).unwrap_or_else(|| format!("cycle {number}")),
         DecisionMode::Predicted => format!("predicted cycle {number}"),
     }
 }
 
-/// Returns the name of a cycle that reconstructs a decision of the cluster's scheduler, with its certainty.
-pub(super) fn real_name(view: &SessionView, number: u64) -> Option<String> {
-    if number != RECONSTRUCTED_CYCLE {
-        return None;
+/// Returns the name of the displayed cycle if it has this number, and examines a decision that was already made.
+pub(crate) fn reevaluation_name(view: &SessionView, number: u64) -> Option<String> {
+    let trace = view.scheduler.cycle.as_ref().filter(|trace| trace.number == number)?;
+    if let Some(CycleSource::Reconstruction(certainty, _)) = &view.cycle_source {
+        return Some(format!("real decision, {certainty}"));
     }
 
-    view.certainty.map(|certainty| format!("real decision, {certainty}"))
+    Some(String::from(match trace.prior_binding.as_ref()?.state {
+        EvaluatedState::Present => "as if scheduled now",
+        EvaluatedState::Reconstructed => "on the reconstructed state",
+    }))
 }
 
 /// Returns the part of a title that marks a history of cycles as predicted, if no cycle was applied.

@@ -46,6 +46,8 @@ pub struct Glyphs {
     pub winner: &'static str,
     /// A tie with the selected node.
     pub tie: &'static str,
+    /// The node of a bound pod that is evaluated again.
+    pub real: &'static str,
     /// The session is paused.
     pub paused: &'static str,
     /// The session is running.
@@ -96,6 +98,7 @@ pub const UNICODE: Glyphs = Glyphs {
     arrow: "→",
     winner: "★",
     tie: "≈",
+    real: "●",
     paused: "‖",
     running: "▶",
     ascending: "↑",
@@ -132,6 +135,7 @@ pub const ASCII: Glyphs = Glyphs {
     arrow: "->",
     winner: "*",
     tie: "=",
+    real: "@",
     paused: "|",
     running: ">",
     ascending: "^",

@@ -1,12 +1,17 @@
 //! Compares two nodes score by score to explain why one was selected over the other.
 
+use std::cmp::Ordering;
+
+use schedscope_api::time::format_age;
 use schedscope_scheduler::framework::runtime::ScoreOutcome;
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace, SelectionReason};
 
 use super::model::{ChoiceReport, NodeComparisonReport, PluginScorePair, Points, Ranked, RejectionReport};
 use crate::explain::plugin_result::explain_evaluated;
-use crate::explain::{NodeOutcome, node_headline, node_outcome, score_comparison, selection};
+use crate::explain::{
+    NodeOutcome, binding_time, counted, node_headline, node_outcome, score_comparison, selection,
+};
 
 const N_RANKED: usize = 10;
 
@@ -17,7 +22,8 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
     let runner_up = chosen.runner_up.as_ref().map(|(node, _)| node);
 
     // The runner-up has a lower total than the tied nodes. If there is none, compare with another tied node.
-    let other = runner_up.or_else(|| chosen.ties.iter().find(|node| **node != chosen.host));
+    let outscored = trace.real_node().filter(|node| **node != chosen.host && total_of(trace, node).is_some());
+    let other = outscored.or(runner_up).or_else(|| chosen.ties.iter().find(|node| **node != chosen.host));
     let points = score.zip(other).map(|(score, other)| score_pairs_by_name(score, &chosen.host, other));
     let points = points.unwrap_or_default();
 
@@ -33,7 +39,10 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
     ranking.truncate(N_RANKED);
 
     let is_tie = chosen.reason == SelectionReason::Tie;
-    let sentence = selection(trace).unwrap_or_default();
+    let sentence = match trace.real_node() {
+        Some(real) if *real != chosen.host => standing(trace, real, &chosen.host).1,
+        _ => selection(trace).unwrap_or_default(),
+    };
     Some(ChoiceReport {
         node: chosen.host.to_string(),
         by: match chosen.reason {
@@ -48,7 +57,12 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
         total: chosen.total,
         ties: if is_tie { chosen.ties.iter().map(ToString::to_string).collect() } else { Vec::new() },
         runner_up: runner_up.map(ToString::to_string),
-        decisive: if is_tie { None } else { decisive(score.map(|score| &score.scores), &points) },
+        compared_with: other.map(ToString::to_string),
+        decisive: if is_tie && outscored.is_none() {
+            None
+        } else {
+            decisive(score.map(|score| &score.scores), &points)
+        },
         points,
         ranking,
     })
@@ -92,6 +106,49 @@ const fn score_pair(plugin: String, weight: i64, first: Points, second: Points) 
     PluginScorePair { plugin, weight, first, second, difference }
 }
 
+fn total_of(trace: &CycleTrace, node: &str) -> Option<i64> {
+    let score = trace.score.as_ref()?;
+    score.scores.totals.get(score.position(node)?).copied()
+}
+
+/// Compares a feasible node with the one that the pod is on. Returns the verdict on `other`, and a sentence.
+fn standing(trace: &CycleTrace, real: &str, other: &str) -> (&'static str, String) {
+    if real == other {
+        return ("chosen", format!("The pod is on {real}"));
+    }
+    if let Some(NodeOutcome::Rejected { plugin, reasons, .. }) = node_outcome(trace, real) {
+        return (
+            "ahead",
+            format!("{other} fits, and {plugin} would reject the pod's node, {real}: {}", reasons.join(", ")),
+        );
+    }
+    let Some((of_real, of_other)) = total_of(trace, real).zip(total_of(trace, other)) else {
+        return ("not-scored", format!("{other} fits, and the pod's node, {real}, would not be scored"));
+    };
+
+    let margin = counted(usize::try_from(of_real.abs_diff(of_other)).unwrap_or(usize::MAX), "point");
+    match of_other.cmp(&of_real) {
+        Ordering::Less => ("behind", format!("The pod's node, {real}, would lead {other} by {margin}")),
+        Ordering::Equal => ("tie", format!("{other} would tie with the pod's node, {real}")),
+        Ordering::Greater => ("ahead", format!("{other} would lead the pod's node, {real}, by {margin}")),
+    }
+}
+
+/// Returns a sentence if `node` was no candidate for a bound pod, because it was created later.
+fn later_creation(trace: &CycleTrace, real: &str, node: &str) -> Option<String> {
+    let node_named = |name| trace.snapshot.get(name)?.node();
+    let bound = binding_time(&trace.pod_info.pod, node_named(real)?)?;
+    let created = node_named(node)?.metadata.creation_timestamp?;
+
+    (created > bound).then(|| {
+        format!(
+            "{node} was created {} after the pod was bound, so it was no candidate.",
+            format_age(created - bound)
+        )
+    })
+}
+
+/// Compares the node of `on_node` with the node that the pod is on, or else with the selected one.
 pub(super) fn compare_with_node(
     evaluation: &PodEvaluation,
     on_node: &PodEvaluation,
@@ -108,7 +165,7 @@ pub(super) fn compare_with_node(
 
     let outcome = node_outcome(trace, &node.node);
     let is_feasible = node.rejections.is_empty();
-    let verdict = match &outcome {
+    let mut verdict = match &outcome {
         _ if !is_feasible => "refused",
         Some(NodeOutcome::Chosen) => "chosen",
         Some(NodeOutcome::Tie { .. }) => "tie",
@@ -122,9 +179,20 @@ pub(super) fn compare_with_node(
         Some(outcome) if is_feasible => outcome.lines(),
         _ => Vec::new(),
     };
-    let headline = if lines.is_empty() { node_headline(on_node) } else { lines.remove(0) };
+    if let Some(real) = &evaluation.assigned_to
+        && is_feasible
+    {
+        let sentence;
+        (verdict, sentence) = standing(trace, real, &node.node);
+        lines = vec![format!("{sentence}.")];
+    }
+    if lines.is_empty() {
+        lines.push(node_headline(on_node));
+    }
+    let absence = evaluation.assigned_to.as_ref().and_then(|real| later_creation(trace, real, &node.node));
+    let headline = absence.unwrap_or_else(|| lines.remove(0));
 
-    let host = trace.selected_node().filter(|host| **host != node.node);
+    let host = evaluation.assigned_to.as_ref().or(trace.selected_node()).filter(|host| **host != node.node);
     let mut report = NodeComparisonReport {
         node: node.node.to_string(),
         verdict,
@@ -152,7 +220,9 @@ pub(super) fn compare_with_node(
             report.compared_with = Some(host.to_string());
             report.totals = Some([total(other), total(own)]);
             report.points = score_pairs_by_index(outcome, other, own);
-            report.decisive = decisive(Some(outcome), &report.points);
+            if evaluation.assigned_to.is_none() || total(other) > total(own) {
+                report.decisive = decisive(Some(outcome), &report.points);
+            }
         }
     }
     Some(report)

@@ -89,6 +89,9 @@ pub(super) fn explain_decision(
         let time = earlier.started.to_rfc3339();
         summary.remarks.push(format!("It was nominated in cycle {number} at {time}: {victims}."));
     }
+    if let Some(real) = trace.real_node() {
+        summary.remarks.push(format!("That cycle scheduled it again on a fork. Its real node is {real}."));
+    }
     if has_selected && bound_to.is_none() {
         summary.remarks.push("The recording has no binding of it.".to_owned());
     }

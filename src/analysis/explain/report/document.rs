@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 
 use schedscope_api::Time;
 use schedscope_api::autoscaling::Autoscaler;
+use schedscope_scheduler::trace::CycleTrace;
 
+use super::comparison::choice;
 use super::model::{
     ChoiceReport, EventReport, Explanation, NodeComparisonReport, PluginScorePair, Points, PreemptionReport,
     QueueReport, RejectorReport,
@@ -14,9 +16,10 @@ use super::summary::{FunnelReport, Summary, sentence};
 use crate::autoscaling::PoolReport;
 use crate::causes::as_clause;
 use crate::document::{Block, Column, Count, Detail, Document, Paragraph, Table, Tone};
-use crate::explain::{counted, first_and_more, listed};
+use crate::explain::{DecisionMode, counted, cycle_status_line, first_and_more, listed};
 use crate::findings::ClusterReport;
 
+const AS_IF_SCHEDULED_NOW: &str = "As if scheduled now";
 /// Maximum number of nodes listed as one change away.
 const N_CHANGES: usize = 20;
 /// Number of those nodes that get a detailed explanation.
@@ -181,7 +184,7 @@ pub fn write_explanation(out: &mut Document, explanation: &Explanation) {
     if out.includes(Detail::Full) {
         write_details(out, explanation);
     } else if let Some(against) = &explanation.against {
-        write_comparison(out, against);
+        write_comparison(out, against, explanation);
     }
 }
 
@@ -201,7 +204,7 @@ pub fn write_history(out: &mut Document, explanation: &Explanation, max_events: 
             write_selection(out, choice, explanation);
         }
         if let Some(against) = &explanation.against {
-            write_comparison(out, against);
+            write_comparison(out, against, explanation);
         }
     }
 
@@ -283,7 +286,7 @@ fn write_details(out: &mut Document, explanation: &Explanation) {
         write_selection(out, choice, explanation);
     }
     if let Some(against) = &explanation.against {
-        write_comparison(out, against);
+        write_comparison(out, against, explanation);
     }
     if let Some(preemption) = &explanation.preemption {
         write_preemption(out, preemption);
@@ -378,8 +381,24 @@ fn write_nearest_nodes(out: &mut Document, explanation: &Explanation) {
 
 fn write_selection(out: &mut Document, choice: &ChoiceReport, explanation: &Explanation) {
     let earlier = if explanation.eviction.is_some() { "it had been bound to " } else { "" };
-    out.heading(format!("Why {earlier}{}", choice.node));
+    if explanation.is_as_if_scheduled_now() {
+        out.heading(AS_IF_SCHEDULED_NOW);
+    } else {
+        out.heading(format!("Why {earlier}{}", choice.node));
+    }
+    write_choice(out, choice);
+}
 
+/// Adds the result of a dry run for a bound pod, with its scores.
+pub fn write_dry_run(out: &mut Document, trace: &CycleTrace) {
+    out.heading(AS_IF_SCHEDULED_NOW);
+    match choice(trace) {
+        Some(choice) => write_choice(out, &choice),
+        None => out.item(1, sentence(cycle_status_line(trace, DecisionMode::Applied))),
+    }
+}
+
+fn write_choice(out: &mut Document, choice: &ChoiceReport) {
     let decisive = choice.decisive.map(|plugin| format!(" {plugin} decides.")).unwrap_or_default();
     out.item(1, format!("{}{decisive}", choice.sentence));
     if choice.ties.len() > 1 {
@@ -396,14 +415,14 @@ fn write_selection(out: &mut Document, choice: &ChoiceReport, explanation: &Expl
         out.item(1, format!("Total scores: {}.", ranked.join(", ")));
     }
 
-    let other = choice.runner_up.as_ref().or_else(|| choice.ties.iter().find(|node| **node != choice.node));
-    if let Some(other) = other {
+    if let Some(other) = &choice.compared_with {
         write_scores(out, &choice.node, other, &choice.points);
     }
 }
 
-fn write_comparison(out: &mut Document, against: &NodeComparisonReport) {
-    out.heading(format!("Comparison with {}", against.node));
+fn write_comparison(out: &mut Document, against: &NodeComparisonReport, explanation: &Explanation) {
+    let state = if explanation.is_as_if_scheduled_now() { ", as if scheduled now" } else { "" };
+    out.heading(format!("Comparison with {}{state}", against.node));
     out.item(1, &against.headline);
     for line in &against.lines {
         out.item(1, line);

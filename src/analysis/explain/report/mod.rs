@@ -16,9 +16,13 @@ mod summary;
 pub use build::{EXTENDERS_NOTE, explain, reasons};
 pub use decision::RecordedCycle;
 pub use document::{
-    N_EVENTS, write_evidence, write_explanation, write_funnel, write_headline, write_history, write_summary,
+    N_EVENTS, write_dry_run, write_evidence, write_explanation, write_funnel, write_headline, write_history,
+    write_summary,
 };
 pub(crate) use document::{write_cluster_reports, write_pools};
-pub use history::{FoundPod, HistoryError, HistoryQuery, HistoryReport, explain_workload};
+pub use history::{
+    CycleSource, ExplainedCycle, FoundPod, HistoryError, HistoryQuery, HistoryReport, explain_cycle,
+    explain_workload,
+};
 pub use model::*;
 pub use summary::{CauseReport, FunnelReport, Summary};

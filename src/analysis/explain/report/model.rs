@@ -194,6 +194,13 @@ pub struct Explanation {
     pub notes: Vec<String>,
 }
 
+impl Explanation {
+    /// Returns whether the results are those of a new dry run for a pod that already has a node.
+    pub(super) const fn is_as_if_scheduled_now(&self) -> bool {
+        self.assigned_to.is_some() && self.decision.is_none()
+    }
+}
+
 /// The state of a pod in the scheduling queue.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -333,10 +340,13 @@ pub struct ChoiceReport {
     /// The best node below the highest total.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub runner_up: Option<String>,
-    /// The plugin that contributes most to the lead over the runner-up.
+    /// The plugin that contributes most to the lead over `compared_with`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decisive: Option<&'static str>,
-    /// The scores of the chosen node and of the runner-up, by plugin.
+    /// The second node of `points`: the pod's real node if that is not chosen, or else the runner-up or a tied node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compared_with: Option<String>,
+    /// The scores of the chosen node and of `compared_with`, by plugin.
     pub points: Vec<PluginScorePair>,
     /// The best nodes by their totals, the chosen one first.
     pub ranking: Vec<Ranked>,
@@ -383,7 +393,7 @@ pub struct Points {
 pub struct NodeComparisonReport {
     /// The node.
     pub node: String,
-    /// `chosen`, `tie`, `behind`, `refused` or `notScored`.
+    /// `chosen`, `tie`, `behind`, `refused` or `not-scored`, or `ahead` of the node that the pod is on.
     pub verdict: &'static str,
     /// A one-sentence summary.
     pub headline: String,

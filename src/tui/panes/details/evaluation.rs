@@ -74,14 +74,28 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
         (Some(pod), None) => input::explanation(page, pod, cx),
         _ => None,
     };
-    if has_chart.is_some() {
-        page.gap();
-    }
     // The report has the warnings and the cluster's verdict.
     let unexplained = if has_chart.is_some() { None } else { object };
 
-    page.title(title);
     let inspected = inspection(&query, cx);
+    if let Some(InspectResult::Evaluation(evaluation)) = inspected.map(|inspected| &inspected.result)
+        && evaluation.assigned_to.is_some()
+        && node.is_none()
+    {
+        page.report(|out| explain::report::write_dry_run(out, &evaluation.trace));
+        rejections(page, evaluation);
+        let key = cx.key(Action::StepPhase);
+        page.text(
+            format!("The original decision is not recorded. {key} steps this cycle on a fork."),
+            Role::Muted,
+        );
+        return staleness_notice(page, inspected, cx);
+    }
+
+    if has_chart.is_some() {
+        page.gap();
+    }
+    page.title(title);
     staleness_notice(page, inspected, cx);
     if let Some(pod) = unexplained {
         input::warnings(page, pod, cx);
@@ -97,10 +111,7 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
     match inspected.map(|inspected| &inspected.result) {
         Some(InspectResult::Evaluation(evaluation)) => {
             if let Some(node) = &evaluation.assigned_to {
-                page.text(
-                    format!("The pod is on {node}; it is evaluated as if it were pending."),
-                    Role::Muted,
-                );
+                page.text(format!("The pod is on {node}; it is evaluated as if scheduled now."), Role::Muted);
             }
             match node {
                 None => all_nodes(page, evaluation, has_chart == Some(true)),

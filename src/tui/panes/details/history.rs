@@ -1,9 +1,10 @@
-//! The page for what the cluster did with a pod or a workload, in an observed history.
+//! The page for what happened to a pod or a workload in the history of a session.
 
 use schedscope_analysis::document::Document;
 use schedscope_analysis::explain::report::{HistoryReport, write_history};
 use schedscope_analysis::warnings;
-use schedscope_session::HistorySubject;
+use schedscope_api::NamespacedName;
+use schedscope_session::{Explained, HistorySubject};
 
 use super::evaluation::{open_key, staleness_notice};
 use super::page::Page;
@@ -14,11 +15,34 @@ use crate::theme::Role;
 /// Maximum number of events that are listed. A page scrolls, so it has more than the command line.
 const MAX_EVENTS: usize = 200;
 
-/// Adds the report on a subject, or why there is none. Returns whether there is one.
-pub(super) fn history(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) -> bool {
-    let Some(explained) = cx.view.explained.as_ref().filter(|explained| explained.subject == *subject) else {
-        staleness_notice(page, None, cx);
-        return false;
+/// Adds what the history has about a pod. Returns whether an evaluation at the current position should follow.
+pub(super) fn pod(page: &mut Page, key: &NamespacedName, subject: &HistorySubject, cx: &Cx<'_>) -> bool {
+    let pod = cx.view.scheduler.pods.get(key);
+    if pod.is_none_or(|pod| !pod.is_assigned()) {
+        history(page, subject, cx);
+        if pod.is_some() {
+            page.heading("prediction at this position");
+        }
+        return pod.is_some();
+    }
+
+    match explained(subject, cx).map(|explained| &explained.result) {
+        None | Some(Ok(None)) => true,
+        Some(result) => {
+            history(page, subject, cx);
+            !matches!(result, Ok(Some(HistoryReport { cycle: Some(_), .. })))
+        }
+    }
+}
+
+fn explained<'c>(subject: &HistorySubject, cx: &Cx<'c>) -> Option<&'c Explained> {
+    cx.view.explained.as_deref().filter(|explained| explained.subject == *subject)
+}
+
+/// Adds the report on a subject, or why there is none.
+pub(super) fn history(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) {
+    let Some(explained) = explained(subject, cx) else {
+        return staleness_notice(page, None, cx);
     };
     match &explained.result {
         Ok(Some(found)) => report(page, found),
@@ -30,7 +54,6 @@ pub(super) fn history(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) ->
         let key = open_key(cx);
         page.text(format!("As of {time}. Press {key} to refresh."), Role::Muted);
     }
-    matches!(explained.result, Ok(Some(_)))
 }
 
 fn report(page: &mut Page, found: &HistoryReport) {

@@ -448,14 +448,10 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Phase(phase) => attempt::phase(&mut page, *phase, cx),
         Subject::Attempt(number) => cycle::cycle(&mut page, *number, cx),
         Subject::Evaluation(pod, node) => {
-            if let Some(in_history) = subject.in_history(cx.view) {
-                let has_report = history::history(&mut page, &in_history, cx);
-                if cx.view.scheduler.pods.get(pod).is_none_or(|pod| has_report && pod.is_assigned()) {
-                    return page;
-                }
-                page.heading("prediction at this position");
+            let in_history = subject.in_history(cx.view);
+            if in_history.is_none_or(|in_history| history::pod(&mut page, pod, &in_history, cx)) {
+                evaluation::evaluation(&mut page, pod, node.as_ref(), cx);
             }
-            evaluation::evaluation(&mut page, pod, node.as_ref(), cx);
         }
         Subject::WorkloadHistory(kind, key) => {
             history::history(&mut page, &HistorySubject::Workload(*kind, key.clone()), cx);

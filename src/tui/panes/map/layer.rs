@@ -21,7 +21,7 @@ use super::pools::PoolArrivals;
 use super::sign::Sign;
 use super::topic::{Topic, finished_audit, finished_what_if};
 use crate::panes::names;
-use crate::panes::predicted::{decision_in, has_predicted_pods, real_name};
+use crate::panes::predicted::{decision_in, has_predicted_pods, reevaluation_name};
 
 /// A state of a node, with its sign, its name and its test.
 type State = (Sign, &'static str, fn(&Node) -> bool);
@@ -352,7 +352,7 @@ impl Layer {
         let prefix = if is_predicted { "predicted " } else { "" };
         let age =
             names::ago(trace.started, view.scheduler.now).map(|ago| format!(", {ago}")).unwrap_or_default();
-        let title = match real_name(view, trace.number) {
+        let title = match reevaluation_name(view, trace.number) {
             Some(name) => format!("{name}: {subject} for {}", trace.pod_key()),
             None => format!("{prefix}{subject} for {}, cycle {}{age}", trace.pod_key(), trace.number),
         };

@@ -20,7 +20,7 @@ use crate::widgets::cursor::Cursor;
 use crate::widgets::table::selection;
 use crate::widgets::{frame, text};
 
-/// Width of the winner marker before the node name.
+/// Width of the markers of the winner and the real node before the node name.
 const GUTTER: u16 = 2;
 /// Width of the separator before the verdict: space, line, space.
 const RULE: u16 = 3;
@@ -361,6 +361,10 @@ impl Drawer<'_> {
         let (sign, name_style) = self.mark(&name);
         let glyphs = self.cx.glyphs;
         text::put(buf, line.x, line.y, 1, sign, name_style, glyphs);
+        if self.trace.real_node() == Some(&name) {
+            self.cx.put(buf, line.x + 1, line.y, 1, glyphs.real, Role::Accent);
+        }
+
         let width = geometry.name_width;
         let cut = self.fitted_name(&name, geometry);
         let spans = self.options.query.find.spans(&cut, name_style, self.cx);

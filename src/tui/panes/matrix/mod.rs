@@ -494,8 +494,14 @@ impl Pane for MatrixPane {
 
         let mut spans = vec![Span::raw("matrix")];
         if let Some(Cache { trace, options, .. }) = self.cache.get().map(Arc::as_ref) {
-            if self.is_predicted || cx.view.certainty.is_some() {
+            if self.is_predicted || cx.view.cycle_source.is_some() || trace.prior_binding.is_some() {
                 spans.push(Span::raw(format!(" {dot} {}", predicted::cycle_name(cx.view, trace.number))));
+            }
+            if trace.prior_binding.is_some() {
+                spans.push(Span::styled(
+                    format!(" {dot} {} real node", cx.glyphs.real),
+                    cx.theme.style(Role::Accent),
+                ));
             }
             // The pod name is redundant when the cycle pane is visible.
             if !cx.shown.contains(&PaneId::Cycle) {

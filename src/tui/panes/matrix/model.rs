@@ -295,16 +295,21 @@ pub(super) fn node_name(trace: &CycleTrace, kind: CellKind, index: usize) -> Str
 }
 
 fn rows(
-    indexes: Vec<usize>,
+    mut indexes: Vec<usize>,
     trace: &CycleTrace,
     options: &ViewOptions,
     stats: &CycleStats,
 ) -> Vec<MatrixRow> {
-    if options.folds || !options.toggled.is_empty() {
-        folded(&indexes, trace, stats.classes(trace, options.kind), options)
-    } else {
-        indexes.into_iter().map(MatrixRow::Node).collect()
+    if !options.folds && options.toggled.is_empty() {
+        return indexes.into_iter().map(MatrixRow::Node).collect();
     }
+
+    // Where not all nodes fit, the real one comes first, so that it is neither folded nor out of sight.
+    let position_of =
+        |node: &Str| indexes.iter().position(|index| node_name(trace, options.kind, *index) == *node);
+    let real =
+        trace.real_node().and_then(position_of).map(|position| MatrixRow::Node(indexes.remove(position)));
+    real.into_iter().chain(folded(&indexes, trace, stats.classes(trace, options.kind), options)).collect()
 }
 
 /// Returns the rows with classes folded, each at the position of its first node.

@@ -6,6 +6,6 @@ mod pod;
 mod query;
 mod workload;
 
-pub use pod::FoundPod;
-pub use query::{HistoryError, HistoryQuery, HistoryReport};
+pub use pod::{FoundPod, explain_cycle};
+pub use query::{CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport};
 pub use workload::explain_workload;

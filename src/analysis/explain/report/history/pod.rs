@@ -13,7 +13,9 @@ use schedscope_scheduler::trace::CycleTrace;
 
 use super::events::{certainty_report, event_report, has_finished, when};
 use super::eviction::explain_eviction;
-use super::query::{HistoryError, HistoryQuery, HistoryReport, gap_remark, selector};
+use super::query::{
+    CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport, gap_remark, selector,
+};
 use crate::causes::{ClusterState, as_clause};
 use crate::explain::report::build::{EXTENDERS_NOTE, empty_report, explain_with_trace};
 use crate::explain::report::decision::{RecordedCycle, explain_decision};
@@ -79,10 +81,13 @@ impl FoundPod {
         // A recorded sandbox starts by creating the pods of its input.
         let is_as_loaded = matches!(&pod.events[..], [only] if only.kind == PodEventKind::Created && only.at == history.time_span().0);
 
+        let against = self.query.against.as_ref();
         let mut events = pod.events.clone();
         let mut report = match (recorded, pod.decision_at(at)) {
-            (Some(cycle), None) => self.of_cycle(cycle)?,
-            (Some(cycle), Some(_)) if self.took_effect(cycle, history)? => self.of_cycle(cycle)?,
+            (Some(cycle), None) => explain_cycle(&pod.pod, cycle, against)?,
+            (Some(cycle), Some(_)) if self.took_effect(cycle, history)? => {
+                explain_cycle(&pod.pod, cycle, against)?
+            }
             (_, Some(decision)) => {
                 let mut report = self.of_decision(decision, history)?;
                 events.extend(self.add_preemptions(&mut report.explanation, decision, history)?);
@@ -156,16 +161,6 @@ impl FoundPod {
         Ok(true)
     }
 
-    fn of_cycle(&self, cycle: &RecordedCycle<'_>) -> Result<HistoryReport, HistoryError> {
-        let pod = &self.history.pod;
-        let node = Some(&pod.spec.node_name).filter(|node| !node.is_empty());
-        Ok(HistoryReport {
-            explanation: explain_decision(cycle, node, self.query.against.as_ref())?,
-            warnings: warnings(cycle.sandbox, cycle.trace),
-            ..HistoryReport::default()
-        })
-    }
-
     fn of_decision(
         &self,
         event: &PodEvent,
@@ -184,7 +179,7 @@ impl FoundPod {
         Ok(HistoryReport {
             explanation,
             warnings: warnings(&sandbox, &reconstruction.trace),
-            reconstruction: Some((reconstruction.trace, certainty)),
+            cycle: Some(ExplainedCycle::from(&reconstruction)),
             is_inconclusive: certainty == Certainty::NotReproduced,
             ..HistoryReport::default()
         })
@@ -306,9 +301,7 @@ impl FoundPod {
                         report
                             .warnings
                             .merge(warnings(&sandbox_before(&preemption, history), &preemption.trace));
-                        report
-                            .reconstruction
-                            .get_or_insert_with(|| (preemption.trace.clone(), preemption.certainty()));
+                        report.cycle.get_or_insert_with(|| ExplainedCycle::from(&*preemption));
                     }
                 }
                 PodEventKind::Disrupted(reason) => {
@@ -328,6 +321,25 @@ impl FoundPod {
         }
         Ok(())
     }
+}
+
+/// Reports a cycle that a scheduler ran for `pod`, and compares its node with `against`. `pod` is the last version.
+///
+/// # Errors
+/// Returns an error if the node to compare with did not exist.
+pub fn explain_cycle(
+    pod: &Pod,
+    cycle: &RecordedCycle<'_>,
+    against: Option<&Str>,
+) -> Result<HistoryReport, HistoryError> {
+    let node = pod.is_assigned().then_some(&pod.spec.node_name);
+
+    Ok(HistoryReport {
+        explanation: explain_decision(cycle, node, against)?,
+        warnings: warnings(cycle.sandbox, cycle.trace),
+        cycle: Some(ExplainedCycle { trace: Arc::new(cycle.trace.clone()), source: CycleSource::History }),
+        ..HistoryReport::default()
+    })
 }
 
 /// Returns the pod's preemption, or else its deletion in a gap, which may have been a preemption.

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, NamespacedName, Str, Time};
-use schedscope_reconstruction::{Certainty, ClusterHistory, LogError, PodHistory};
+use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
+use schedscope_reconstruction::{Certainty, ClusterHistory, LogError, PodHistory, Reconstruction};
 use schedscope_scheduler::trace::CycleTrace;
 
 use crate::analysis::AnalysisError;
@@ -56,14 +56,44 @@ pub struct HistoryReport {
     pub explanation: Explanation,
     /// The warnings about incomplete input.
     pub warnings: Warnings,
-    /// The reconstructed cycle that the report is about, if there is one.
-    pub reconstruction: Option<(CycleTrace, Certainty)>,
+    /// The cycle that the report is about, if there is one.
+    pub cycle: Option<ExplainedCycle>,
     /// Whether the reasons for a decision or an eviction are unknown.
     pub is_inconclusive: bool,
     /// The pod, if it is still Pending at the end.
     pub pending: Option<Arc<Pod>>,
     /// A related pod that is worth a query of its own, and a time that selects it.
     pub related: Option<(NamespacedName, Time)>,
+}
+
+/// The scheduling cycle behind an explanation.
+#[derive(Clone, Debug)]
+pub struct ExplainedCycle {
+    /// The finished cycle.
+    pub trace: Arc<CycleTrace>,
+    /// Where it comes from.
+    pub source: CycleSource,
+}
+
+/// How the cycle of a pod that has left the queue was obtained.
+#[derive(Clone, Debug)]
+pub enum CycleSource {
+    /// The scheduler of the session or the recording ran it.
+    History,
+    /// Another scheduler made the decision, and these objects are its probable input.
+    Reconstruction(Certainty, Arc<ObjectStore>),
+    /// The decision is unknown, and the pod is evaluated as if it were scheduled now.
+    DryRun,
+}
+
+impl From<&Reconstruction> for ExplainedCycle {
+    fn from(reconstruction: &Reconstruction) -> Self {
+        let objects = Arc::new(reconstruction.before.objects().clone());
+        Self {
+            trace: Arc::new(reconstruction.trace.clone()),
+            source: CycleSource::Reconstruction(reconstruction.certainty(), objects),
+        }
+    }
 }
 
 impl HistoryQuery {
