@@ -143,6 +143,11 @@ impl Scheduler {
             }
         };
 
+        // Only the dry run has what PreScore wrote, unless a node was scored here.
+        let has_only_dry_run_scored = scores.is_none() && trace.score.is_some();
+        let cycle_state =
+            if has_only_dry_run_scored { trace.cycle_state.clone() } else { evaluator.state.clone() };
+
         Some(PodEvaluation {
             assigned_to,
             plugins: framework.plugins.filter.iter().map(|plugin| plugin.name()).collect(),
@@ -153,8 +158,8 @@ impl Scheduler {
             scores,
             trace: CycleTrace {
                 nominated: NominatedPass::by_node(&scheduler.shared, &evaluator.state, &evaluator.pod),
-                filter_state: evaluator.state.clone(),
-                cycle_state: evaluator.state,
+                filter_state: evaluator.state,
+                cycle_state,
                 ..trace
             },
         })

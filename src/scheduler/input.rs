@@ -98,7 +98,7 @@ pub enum Command {
     SetWeight {
         /// The name of a Score plugin.
         plugin: String,
-        /// The new weight.
+        /// The new weight. With 0, the plugin adds nothing to any total.
         weight: i64,
     },
     /// Restarts the scheduler with another configuration.

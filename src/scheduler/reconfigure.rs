@@ -69,6 +69,14 @@ impl Scheduler {
             let profile = config.profiles.iter_mut().find(|it| it.scheduler_name.as_deref() == Some(&**name));
             let Some(plugins) = profile.and_then(|profile| profile.plugins.as_mut()) else { continue };
 
+            // A configured weight of 0 would mean 1.
+            if weight == 0 {
+                let at_score = plugins.at_mut(ExtensionPoint::Score);
+                at_score.enabled.retain(|it| it.name != plugin);
+                at_score.disabled.push(plugin.to_owned());
+                continue;
+            }
+
             // An entry at `score` takes precedence over one at `multiPoint`.
             let is_at_score = plugins.at(ExtensionPoint::Score).enabled.iter().any(|it| it.name == plugin);
             let set =

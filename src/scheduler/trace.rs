@@ -11,8 +11,8 @@ use crate::framework::explain::Explainers;
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::runtime::{PluginScores, PluginVerdict, ScoreOutcome};
 use crate::framework::{
-    CycleState, ExplainContext, FilterEvidence, NodeInfo, PodInfo, Snapshot, StateContext, StateDescription,
-    StateEntry, Status,
+    CycleState, ExplainContext, FilterEvidence, NodeInfo, PodInfo, ScoreOrigin, ScoreTerm, Snapshot,
+    StateContext, StateDescription, StateEntry, Status,
 };
 use crate::named_enum::named_enum;
 use crate::sampling::NodeSampling;
@@ -370,6 +370,19 @@ impl CycleTrace {
     pub fn evidence<'a>(&'a self, plugin: &str, node: &'a NodeInfo) -> FilterEvidence<'a> {
         let plugin = self.explainers.get(plugin);
         plugin.map(|it| it.filter_evidence(&self.filter_context(node))).unwrap_or_default()
+    }
+
+    /// Returns the rules behind the scores of a plugin or an extender. Call it only for one that has scored.
+    pub fn score_terms(&self, plugin: &str) -> Vec<ScoreTerm> {
+        let mut scored = self.score.iter().flat_map(|score| &score.nodes).chain(self.selected_node());
+        let Some(node) = scored.find_map(|name| self.snapshot.get(name)) else { return Vec::new() };
+
+        let context = ExplainContext { state: &self.cycle_state, ..self.filter_context(node) };
+        let mut terms = self.explainers.get(plugin).map(|it| it.score_terms(&context)).unwrap_or_default();
+        if terms.is_empty() {
+            terms.push(ScoreTerm::new(ScoreOrigin::Profile, format!("{plugin} score")));
+        }
+        terms
     }
 
     /// Returns the status of each plugin in a phase. Empty if the phase has not run, or has no status per plugin.

@@ -78,16 +78,8 @@ impl<'a> ClusterState<'a> {
                 return named(&top.kind, &top.name);
             }
 
-            for (label, kind) in
-                [("pod-template-hash", "Deployment"), ("rollouts-pod-template-hash", "Rollout")]
-            {
-                let hash = pod.metadata.labels.get(label);
-                if let Some(name) =
-                    hash.and_then(|hash| controller.name.strip_suffix(&**hash)?.strip_suffix('-'))
-                    && self.declared_workload(pod, false).is_none()
-                {
-                    return named(kind, name);
-                }
+            if self.declared_workload(pod, false).is_none() {
+                return apparent_owner(pod);
             }
         }
 
@@ -178,6 +170,23 @@ impl<'a> ClusterState<'a> {
         holders.sort_by_key(|holder| std::cmp::Reverse(holder.amount));
         holders
     }
+}
+
+/// Returns the workload of a pod as far as the pod alone shows it: a ReplicaSet is named after its owner.
+pub(crate) fn apparent_owner(pod: &Pod) -> WorkloadName {
+    let (kind, name) = controller_of(pod);
+
+    for (label, owner_kind) in
+        [("pod-template-hash", "Deployment"), ("rollouts-pod-template-hash", "Rollout")]
+    {
+        if kind == "ReplicaSet"
+            && let Some(hash) = pod.metadata.labels.get(label)
+            && let Some(owner) = name.strip_suffix(&**hash).and_then(|rest| rest.strip_suffix('-'))
+        {
+            return named(pod, owner_kind, owner);
+        }
+    }
+    named(pod, kind, name)
 }
 
 fn named(pod: &Pod, kind: &str, name: &str) -> WorkloadName {

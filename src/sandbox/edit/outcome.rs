@@ -174,6 +174,9 @@ impl fmt::Display for EditOutcome {
             }
             Self::ControllerSwitched(kind, is_on) => write!(f, "{kind} is {}", on_or_off(*is_on)),
             Self::ControllerUnchanged(kind, is_on) => write!(f, "{kind} is already {}", on_or_off(*is_on)),
+            Self::WeightChanged(plugin, from, 0) => {
+                write!(f, "the score of {plugin} is disabled (its weight was {from})")
+            }
             Self::WeightChanged(plugin, from, to) => write!(f, "{plugin} now has weight {to} (was {from})"),
             Self::WeightUnchanged(plugin, weight) => write!(f, "{plugin} already has weight {weight}"),
             Self::RuleChanged(name, operation) => write!(f, "rule {name} {operation}, scheduler restarted"),
@@ -359,7 +362,7 @@ pub enum EditError {
     #[error(transparent)]
     UnknownController(#[from] UnknownController),
     /// The plugin weight is out of range.
-    #[error("invalid weight {0}: expected a number from 1 to {max}", max = MAX_WEIGHT)]
+    #[error("invalid weight {0}: expected a number from 0 to {max}", max = MAX_WEIGHT)]
     InvalidWeight(i64),
     /// The plugin is not one of these Score plugins.
     #[error("{0:?} is not a Score plugin; Score plugins are {names}", names = .1.join(", "))]

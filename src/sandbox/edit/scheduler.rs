@@ -63,7 +63,7 @@ pub(super) fn activate(scheduler: &Scheduler, key: &NamespacedName) -> PlannedEd
 
 /// Sets the weight of a Score plugin in every profile that enables it.
 pub(super) fn set_weight(scheduler: &Scheduler, plugin: &Str, weight: i64) -> PlannedEdit {
-    if !(1..=MAX_WEIGHT).contains(&weight) {
+    if !(0..=MAX_WEIGHT).contains(&weight) {
         return Err(EditError::InvalidWeight(weight));
     }
     let old = scheduler.weights().filter(|score| *score.plugin == **plugin);

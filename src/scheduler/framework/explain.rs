@@ -16,6 +16,7 @@ use super::filter_evidence::FilterEvidence;
 use super::node_info::NodeInfo;
 use super::plugin::Plugin;
 use super::pod_info::PodInfo;
+use super::score_term::ScoreTerm;
 use super::snapshot::Snapshot;
 use super::state_description::{StateContext, StateDescription};
 use super::status::Status;
@@ -144,6 +145,12 @@ pub trait ExplainPlugin: Plugin {
         _rejection: Option<&Status>,
     ) -> Option<PluginExplanation> {
         None
+    }
+
+    /// Returns the rules behind the plugin's scores in this cycle, each with its origin. Without any, the score is
+    /// attributed to the profile that enables the plugin.
+    fn score_terms(&self, _context: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        Vec::new()
     }
 
     /// Returns the calculation of a node's raw score, one line per step.

@@ -6,6 +6,8 @@
 
 mod about;
 
+pub use about::has_unlisted_image;
+
 use std::borrow::Cow;
 
 use super::helper::arithmetic::quotient;

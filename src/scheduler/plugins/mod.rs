@@ -48,6 +48,7 @@ use crate::config::plugin_args::{
 pub use crate::config::plugin_names as names;
 use crate::framework::runtime::FactoryContext;
 use crate::framework::{Plugin, PluginError};
+pub use image_locality::has_unlisted_image;
 
 type Args<'a> = Option<&'a serde_json::Value>;
 type FactoryResult = Result<Arc<dyn Plugin>, PluginError>;

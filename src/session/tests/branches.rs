@@ -60,7 +60,7 @@ fn comparison_names_the_plugin_that_changes_a_decision() {
     session.command(Edit::Weight { plugin: "ImageLocality".into(), weight: 3 });
     assert_notice_starts_with(&session, "ImageLocality now has weight 3 (was 1); now on branch 1");
     for (plugin, weight, message) in [
-        ("ImageLocality", 0, "invalid weight 0: expected a number from 1 to 1000000"),
+        ("ImageLocality", -1, "invalid weight -1: expected a number from 0 to 1000000"),
         ("Missing", 2, "\"Missing\" is not a Score plugin; Score plugins are DynamicResources"),
     ] {
         let n = session.position().n_branches;

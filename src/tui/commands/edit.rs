@@ -31,7 +31,7 @@ pub(super) fn create(call: &Invocation<'_>) -> ParseResult {
 
 pub(super) fn weight(call: &Invocation<'_>) -> ParseResult {
     let [plugin, weight] = call.args else { return Err(call.usage()) };
-    let weight = number(weight, "a weight: expected a positive integer")?;
+    let weight = number(weight, "a weight: expected a positive integer, or 0 to disable the score")?;
     session(Edit::Weight { plugin: Str::from(*plugin), weight })
 }
 

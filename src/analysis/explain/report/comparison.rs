@@ -5,12 +5,14 @@ use std::cmp::Ordering;
 use schedscope_api::time::format_age;
 use schedscope_scheduler::framework::runtime::ScoreOutcome;
 use schedscope_scheduler::full_evaluation::PodEvaluation;
+use schedscope_scheduler::plugins::has_unlisted_image;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace, SelectionReason};
 
 use super::model::{ChoiceReport, NodeComparisonReport, PluginScorePair, Points, Ranked, RejectionReport};
 use crate::explain::plugin_result::explain_evaluated;
 use crate::explain::{
-    NodeOutcome, binding_time, counted, node_headline, node_outcome, score_comparison, selection,
+    NodeOutcome, binding_time, counted, node_headline, node_outcome, score_comparison, score_origins,
+    selection,
 };
 
 const N_RANKED: usize = 10;
@@ -24,7 +26,8 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
     // The runner-up has a lower total than the tied nodes. If there is none, compare with another tied node.
     let outscored = trace.real_node().filter(|node| **node != chosen.host && total_of(trace, node).is_some());
     let other = outscored.or(runner_up).or_else(|| chosen.ties.iter().find(|node| **node != chosen.host));
-    let points = score.zip(other).map(|(score, other)| score_pairs_by_name(score, &chosen.host, other));
+    let points =
+        score.zip(other).map(|(score, other)| score_pairs_by_name(trace, score, &chosen.host, other));
     let points = points.unwrap_or_default();
 
     let mut ranking: Vec<Ranked> = score
@@ -74,13 +77,23 @@ fn decisive(scores: Option<&ScoreOutcome>, points: &[PluginScorePair]) -> Option
     scores?.plugins.iter().map(|scores| scores.plugin).find(|plugin| *plugin == largest.plugin)
 }
 
-fn score_pairs_by_name(score: &ScoreTrace, first: &str, second: &str) -> Vec<PluginScorePair> {
+fn score_pairs_by_name(
+    trace: &CycleTrace,
+    score: &ScoreTrace,
+    first: &str,
+    second: &str,
+) -> Vec<PluginScorePair> {
     let Some(a) = score.position(first) else { return Vec::new() };
     let Some(b) = score.position(second) else { return Vec::new() };
-    score_pairs_by_index(&score.scores, a, b)
+    score_pairs_by_index(trace, &score.scores, a, b)
 }
 
-fn score_pairs_by_index(scores: &ScoreOutcome, first: usize, second: usize) -> Vec<PluginScorePair> {
+fn score_pairs_by_index(
+    trace: &CycleTrace,
+    scores: &ScoreOutcome,
+    first: usize,
+    second: usize,
+) -> Vec<PluginScorePair> {
     let mut points: Vec<PluginScorePair> = scores
         .plugins
         .iter()
@@ -93,17 +106,21 @@ fn score_pairs_by_index(scores: &ScoreOutcome, first: usize, second: usize) -> V
                     weighted: normalized.saturating_mul(plugin.weight),
                 }
             };
-            score_pair(plugin.plugin.to_owned(), plugin.weight, plugin_score(first), plugin_score(second))
+            let [first, second] = [first, second].map(plugin_score);
+
+            PluginScorePair {
+                plugin: plugin.plugin.to_owned(),
+                weight: plugin.weight,
+                first,
+                second,
+                difference: first.weighted.saturating_sub(second.weighted),
+                origins: score_origins(trace, plugin.plugin),
+            }
         })
         .collect();
 
     points.sort_by_key(|pair| std::cmp::Reverse(pair.difference.saturating_abs()));
     points
-}
-
-const fn score_pair(plugin: String, weight: i64, first: Points, second: Points) -> PluginScorePair {
-    let difference = first.weighted.saturating_sub(second.weighted);
-    PluginScorePair { plugin, weight, first, second, difference }
 }
 
 fn total_of(trace: &CycleTrace, node: &str) -> Option<i64> {
@@ -202,6 +219,10 @@ pub(super) fn compare_with_node(
         ..NodeComparisonReport::default()
     };
 
+    if is_feasible && has_unlisted_image(&trace.pod_info.pod, info) {
+        report.lines.push(format!("{} runs the pod's image, but gets no points for it: its kubelet lists only the largest images (nodeStatusMaxImages).", node.node));
+    }
+
     if let Some(Ok(scores)) = &on_node.scores {
         if !is_feasible {
             report.lines.push(score_comparison(scores, false));
@@ -219,7 +240,7 @@ pub(super) fn compare_with_node(
             let total = |at: usize| outcome.totals.get(at).copied().unwrap_or_default();
             report.compared_with = Some(host.to_string());
             report.totals = Some([total(other), total(own)]);
-            report.points = score_pairs_by_index(outcome, other, own);
+            report.points = score_pairs_by_index(&on_node.trace, outcome, other, own);
             if evaluation.assigned_to.is_none() || total(other) > total(own) {
                 report.decisive = decisive(Some(outcome), &report.points);
             }

@@ -26,6 +26,7 @@ const N_CHANGES: usize = 20;
 const MAX_DETAILED_NODES: usize = 5;
 /// Maximum number of nodes in the ranking.
 const N_RANKED: usize = 5;
+const N_ORIGINS: usize = 2;
 const N_CANDIDATES: usize = 5;
 const N_FUNNEL_ROWS: usize = 10;
 /// The same for a report that would not fit a screen.
@@ -457,13 +458,28 @@ fn write_scores(out: &mut Document, first: &str, second: &str, points: &[PluginS
             .item(1, format!("All {} plugins give {first} and {second} the same score.", points.len()));
     }
 
-    let score = |points: Points| format!("{} ({} raw)", points.normalized, points.raw);
+    let has_raw = out.includes(Detail::Full);
+    let score = |Points { normalized, raw, .. }| {
+        if has_raw { format!("{normalized} ({raw} raw)") } else { normalized.to_string() }
+    };
     let rows = different.iter().map(|pair| {
         let difference = format!("{:+}", pair.difference);
-        [pair.plugin.clone(), pair.weight.to_string(), score(pair.first), score(pair.second), difference]
+        let mut origins: Vec<&str> = pair.origins.iter().map(|origin| origin.label.as_str()).collect();
+        origins.dedup();
+        let origins = first_and_more(origins.iter(), N_ORIGINS);
+        [
+            pair.plugin.clone(),
+            pair.weight.to_string(),
+            score(pair.first),
+            score(pair.second),
+            difference,
+            origins,
+        ]
     });
+
     let numbers = ["WEIGHT", first, second, "POINTS"].map(Column::number);
-    out.table(Table::new([Column::name("PLUGIN")].into_iter().chain(numbers), rows).indented());
+    let columns = [Column::name("PLUGIN")].into_iter().chain(numbers).chain([Column::word("ORIGIN")]);
+    out.table(Table::new(columns, rows).indented());
 
     if !equal.is_empty() {
         let names: Vec<&str> = equal.iter().map(|pair| pair.plugin.as_str()).collect();

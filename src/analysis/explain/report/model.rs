@@ -4,6 +4,7 @@ use schedscope_scheduler::framework::{ReasonCode, Status};
 use serde::Serialize;
 
 use super::summary::Summary;
+use crate::explain::OriginReport;
 
 /// The version of the JSON schema.
 pub const SCHEMA: &str = "schedscope.dev/explain/v1";
@@ -374,6 +375,8 @@ pub struct PluginScorePair {
     pub second: Points,
     /// The first node's weighted score minus the second's.
     pub difference: i64,
+    /// The rules behind the scores.
+    pub origins: Vec<OriginReport>,
 }
 
 /// The score of a node by a plugin.

@@ -5,6 +5,7 @@ mod glossary;
 mod node_outcome;
 mod objects;
 mod report;
+mod score_origins;
 mod topology;
 mod volumes;
 

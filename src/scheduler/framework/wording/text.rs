@@ -36,7 +36,7 @@ pub fn describe_port(port: &HostPort) -> String {
 }
 
 /// Returns a label key without its prefix: `zone` for `topology.kubernetes.io/zone`.
-pub(crate) fn short_key(key: &str) -> &str {
+pub fn short_key(key: &str) -> &str {
     key.rsplit('/').next().unwrap_or(key)
 }
 

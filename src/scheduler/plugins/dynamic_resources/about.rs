@@ -6,8 +6,8 @@ use super::state::{ClaimState, PodClaim, StateData};
 use super::{DynamicResources, explain_points};
 use crate::framework::wording::text::summary;
 use crate::framework::{
-    About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, StateContext,
-    StateDescription,
+    About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PodTerm, ScoreOrigin,
+    ScoreTerm, StateContext, StateDescription,
 };
 use crate::plugins::names;
 use schedscope_api::objects::AllocationResult;
@@ -55,6 +55,13 @@ impl ExplainPlugin for DynamicResources {
             rows.field(node, devices(&it.results))
         });
         Some(description)
+    }
+
+    fn score_terms(&self, context: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        let has_claims = !context.pod.pod.spec.resource_claims.is_empty();
+        let origin =
+            if has_claims { ScoreOrigin::Pod(PodTerm::ResourceClaims) } else { ScoreOrigin::Default };
+        vec![ScoreTerm::new(origin, "preference for the first of alternative devices")]
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {

@@ -1,11 +1,16 @@
 //! The description of ImageLocality, and the explanations of its results.
 
+use schedscope_api::objects::Pod;
+
 use super::{ImageLocality, MAX_CONTAINER_THRESHOLD, MIN_THRESHOLD, normalized_image_name};
 use crate::config::Behavior;
 use crate::framework::wording::amount::{decimal, truncation};
 use crate::framework::wording::text::counted;
-use crate::framework::{About, ExplainContext, ExplainPlugin};
+use crate::framework::{About, ExplainContext, ExplainPlugin, NodeInfo, ScoreOrigin, ScoreTerm};
 use crate::plugins::helper::calculation::{calculation, scaled};
+
+/// The default of the kubelet's `nodeStatusMaxImages`.
+const NODE_STATUS_MAX_IMAGES: usize = 50;
 
 impl ExplainPlugin for ImageLocality {
     fn about(&self) -> About {
@@ -16,6 +21,10 @@ impl ExplainPlugin for ImageLocality {
             abbreviation: Some("Image"),
             ..About::default()
         }
+    }
+
+    fn score_terms(&self, _: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        vec![ScoreTerm::new(ScoreOrigin::Default, "preference for nodes that list the images")]
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
@@ -39,7 +48,11 @@ fn image_locality(context: &ExplainContext<'_>, lines: &mut Vec<String>) -> i64 
     for image in containers.map(|container| container.image.as_ref()).chain(volumes) {
         let image = normalized_image_name(image);
         let Some(state) = context.node.image_states().get(&*image) else {
-            lines.push(format!("{image} is not on the node"));
+            lines.push(if is_left_out(&image, context.node) {
+                format!("{image} runs on the node, but the kubelet lists only its largest images (nodeStatusMaxImages)")
+            } else {
+                format!("{image} is not in the node's status.images")
+            });
             continue;
         };
 
@@ -78,6 +91,21 @@ fn image_locality(context: &ExplainContext<'_>, lines: &mut Vec<String>) -> i64 
         format!("100 x ({size} - {lower}) / ({upper} - {lower}) = {}", truncation(share))
     });
     value
+}
+
+/// Returns whether a node runs an image of `pod` that the limit on the length of `status.images` hides from scoring.
+pub fn has_unlisted_image(pod: &Pod, node: &NodeInfo) -> bool {
+    pod.spec.containers.iter().any(|container| is_left_out(&normalized_image_name(&container.image), node))
+}
+
+fn is_left_out(image: &str, node: &NodeInfo) -> bool {
+    let is_list_full = node.node().is_some_and(|node| node.status.images.len() >= NODE_STATUS_MAX_IMAGES);
+    let running = node.pods().iter().filter(|info| info.pod.status.phase == "Running");
+    let mut containers = running.flat_map(|info| info.pod.spec.containers.iter());
+
+    is_list_full
+        && !node.image_states().contains_key(image)
+        && containers.any(|container| normalized_image_name(&container.image) == image)
 }
 
 fn mebibytes(bytes: i64) -> String {

@@ -6,7 +6,7 @@ use super::{InterPodAffinity, PodsInDomain, explain_affinity, explain_affinity_s
 use crate::framework::wording::text::counted;
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
-    StateContext, StateDescription, Status,
+    ScoreTerm, StateContext, StateDescription, Status,
 };
 
 const HINTS: &[HintMeaning] = &[
@@ -57,6 +57,10 @@ impl ExplainPlugin for InterPodAffinity {
     ) -> Option<PluginExplanation> {
         affinity(context, rejection.map_or(Code::Success, Status::code))
             .map(PluginExplanation::from_arithmetic)
+    }
+
+    fn score_terms(&self, context: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        scoring::score_terms(context, i64::from(self.args.hard_pod_affinity_weight))
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {

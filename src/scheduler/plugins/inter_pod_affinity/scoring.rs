@@ -3,13 +3,17 @@
 //! Follows `interpodaffinity/scoring.go`.
 
 use std::any::Any;
+use std::sync::Arc;
 
 use super::counts::{CountsBuilder, TopologyCounts};
 use super::explain::{PodsInDomain, in_domains};
 use super::{InterPodAffinity, namespace_labels};
+use crate::framework::index::PodClass;
+use crate::framework::wording::text::short_key;
 use crate::framework::{
-    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, Plugin, PodAffinityTerms, PodInfo,
-    PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, StateDescription, Status, WeightedAffinityTerm,
+    AffinityTerm, CycleState, ExplainContext, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, Plugin,
+    PodAffinityTerms, PodInfo, PodTerm, PreScorePlugin, ScoreExtensions, ScoreOrigin, ScorePlugin, ScoreTerm,
+    Snapshot, StateDescription, Status, WeightedAffinityTerm,
 };
 use schedscope_api::objects::{Labels, Pod};
 
@@ -17,6 +21,8 @@ use schedscope_api::objects::{Labels, Pod};
 #[derive(Debug)]
 struct PreScoreState {
     weights: TopologyCounts,
+    /// The labels of the incoming pod's namespace, which explanations cannot look up.
+    namespace_labels: Labels,
 }
 
 /// Adds the weights of the incoming pod's preferred terms for the existing pods that they match.
@@ -38,18 +44,19 @@ fn add_incoming_terms(
     }
 }
 
-/// Adds the weights of the existing pods' terms that match the incoming pod. A required affinity term has the weight
-/// `hard_weight`.
-fn add_existing_terms(handle: &Handle<'_>, pod: &Pod, hard_weight: i64, weights: &mut CountsBuilder<'_>) {
+/// Visits each term of the existing pods that matches the incoming pod, with its signed weight. A required affinity
+/// term has the weight `hard_weight`.
+fn for_each_existing_term(
+    snapshot: &Snapshot,
+    pod: &Pod,
+    namespace_labels: &Labels,
+    hard_weight: i64,
+    mut visit: impl FnMut(&PodClass, &AffinityTerm, i64),
+) {
     let namespace = &pod.metadata.namespace;
     let labels = &pod.metadata.labels;
-    let candidates = handle.snapshot.pods().candidates_with_terms_for(namespace, labels);
-    if candidates.is_empty() {
-        return;
-    }
 
-    let namespace_labels = namespace_labels(handle.objects, namespace);
-    for class in candidates {
+    for class in snapshot.pods().candidates_with_terms_for(namespace, labels) {
         let Some(existing) = class.key().affinity() else { continue };
         let required = existing.required_affinity.iter().map(|term| (term, hard_weight));
         let required = required.filter(|(_, weight)| *weight > 0);
@@ -58,8 +65,8 @@ fn add_existing_terms(handle: &Handle<'_>, pod: &Pod, hard_weight: i64, weights:
             existing.preferred_anti_affinity.iter().map(|it| (&it.term, -i64::from(it.weight)));
 
         for (term, weight) in required.chain(affinity).chain(anti_affinity) {
-            if term.matches(namespace, labels, &namespace_labels) {
-                weights.add(term.topology_key(), class, weight);
+            if term.matches(namespace, labels, namespace_labels) {
+                visit(class, term, weight);
             }
         }
     }
@@ -93,13 +100,24 @@ impl PreScorePlugin for InterPodAffinity {
         if let Some(terms) = incoming {
             add_incoming_terms(self, handle, terms, &mut weights);
         }
-        add_existing_terms(handle, &pod.pod, i64::from(self.args.hard_pod_affinity_weight), &mut weights);
+
+        let namespace_labels = namespace_labels(handle.objects, &pod.pod.metadata.namespace);
+        let hard_weight = i64::from(self.args.hard_pod_affinity_weight);
+        for_each_existing_term(
+            handle.snapshot,
+            &pod.pod,
+            &namespace_labels,
+            hard_weight,
+            |class, term, weight| {
+                weights.add(term.topology_key(), class, weight);
+            },
+        );
 
         let weights = weights.finish();
         if weights.is_empty() {
             return Status::skip();
         }
-        state.write(self.name(), PreScoreState { weights });
+        state.write(self.name(), PreScoreState { weights, namespace_labels });
         Status::SUCCESS
     }
 }
@@ -177,9 +195,58 @@ pub fn explain_affinity_score(
     Some(in_domains(&state.weights, snapshot.position(node.name()), |_| 0))
 }
 
+/// Returns the pod's preferred terms, and the terms of existing pods that match it.
+pub(super) fn score_terms(context: &ExplainContext<'_>, hard_weight: i64) -> Vec<ScoreTerm> {
+    let describe = |term: &AffinityTerm, is_anti: bool| {
+        let kind = if is_anti { "anti-affinity" } else { "affinity" };
+        format!("{kind} to {} by {}", term.selector(), short_key(term.topology_key()))
+    };
+
+    let mut terms = Vec::new();
+    if let Some(own) = &context.pod.affinity {
+        for (position, preferred) in own.preferred_affinity.iter().enumerate() {
+            let origin = ScoreOrigin::Pod(PodTerm::PodAffinity(position));
+            terms.push(ScoreTerm::new(origin, describe(&preferred.term, false)));
+        }
+        for (position, preferred) in own.preferred_anti_affinity.iter().enumerate() {
+            let origin = ScoreOrigin::Pod(PodTerm::PodAntiAffinity(position));
+            terms.push(ScoreTerm::new(origin, describe(&preferred.term, true)));
+        }
+    }
+    let n_own = terms.len();
+
+    let Some(state) = context.state.read::<PreScoreState>() else { return terms };
+    let pod = &context.pod.pod;
+    for_each_existing_term(
+        context.snapshot,
+        pod,
+        &state.namespace_labels,
+        hard_weight,
+        |class, term, weight| {
+            let Some(other) = member_of(class, context.snapshot) else { return };
+            let found = ScoreTerm::new(ScoreOrigin::OtherPod(Arc::clone(other)), describe(term, weight < 0));
+
+            // The other replicas repeat the pod's own terms.
+            let is_replica = other.metadata.controller() == pod.metadata.controller();
+            if !(is_replica && terms[..n_own].iter().any(|own| own.rule == found.rule)) {
+                terms.push(found);
+            }
+        },
+    );
+    terms
+}
+
+fn member_of<'s>(class: &PodClass, snapshot: &'s Snapshot) -> Option<&'s Arc<Pod>> {
+    let (position, _) = class.nodes().next()?;
+    let mut pods = snapshot.list().get(position)?.pods().iter().map(|info| &info.pod);
+    pods.find(|pod| {
+        pod.metadata.namespace == *class.key().namespace() && pod.metadata.labels == *class.key().labels()
+    })
+}
+
 /// Describes the state that PreScore writes, or returns `None` for other data.
 pub(super) fn describe(data: &dyn Any) -> Option<StateDescription> {
-    let PreScoreState { weights } = data.downcast_ref()?;
+    let PreScoreState { weights, .. } = data.downcast_ref()?;
     let summary =
         weights.summary().map_or_else(|| "all weights add up to 0".into(), |it| format!("weights for {it}"));
     let mut description = StateDescription::new("PreScoreInterPodAffinity", summary);

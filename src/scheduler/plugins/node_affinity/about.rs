@@ -6,12 +6,12 @@ use std::sync::Arc;
 use schedscope_api::node_selector::{NodeRequirement, SelectorSource, required_terms};
 use schedscope_api::objects::{Node, NodeSelectorTerm};
 
-use super::{NodeAffinity, PreFilterState, PreScoreState, REASON_ENFORCED};
+use super::{NodeAffinity, PreFilterState, PreScoreState, REASON_ENFORCED, affinity_of};
 use crate::framework::wording::selectors::{describe, describe_term};
 use crate::framework::wording::text::{counted, listed, summary};
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, FilterEvidence, HintMeaning, NodeInfo,
-    PluginExplanation, PodInfo, StateContext, StateDescription, Status,
+    PluginExplanation, PodInfo, PodTerm, ScoreOrigin, ScoreTerm, StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::calculation::calculation;
 
@@ -78,6 +78,21 @@ impl ExplainPlugin for NodeAffinity {
             }
             None => Some(PluginExplanation::new(passed(context.pod, context.node))),
         }
+    }
+
+    fn score_terms(&self, context: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        let preferred = affinity_of(&context.pod.pod).into_iter().flat_map(|affinity| &affinity.preferred);
+        let own = preferred.enumerate().map(|(position, term)| {
+            let description = format!("preference for {}", describe_term(&term.preference));
+            ScoreTerm::new(ScoreOrigin::Pod(PodTerm::NodeAffinity(position)), description)
+        });
+
+        let added = self
+            .added
+            .added_preferred
+            .is_some()
+            .then(|| ScoreTerm::new(ScoreOrigin::Profile, "addedAffinity"));
+        own.chain(added).collect()
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {

@@ -2,14 +2,19 @@
 
 use std::any::Any;
 
+use schedscope_api::Str;
+
+use super::resource_allocation::Amounts;
 use super::shortage::Shortage;
+use super::strategies::Strategy;
 use super::{BalancedAllocation, Fit, calculations};
 use crate::framework::resource::names as resources;
 use crate::framework::wording::amount::{Scale, comparable};
 use crate::framework::wording::text::counted;
 use crate::framework::{
     About, ActionType, Demand, EventResource, ExplainContext, ExplainPlugin, FilterEvidence, HintMeaning,
-    NodeInfo, PluginExplanation, Reason, Resource, StateContext, StateDescription, Status,
+    NodeInfo, PluginExplanation, Reason, Resource, ScoreOrigin, ScoreRule, ScoreTerm, StateContext,
+    StateDescription, Status,
 };
 use crate::plugins::helper::demands::{amount_of, requested};
 
@@ -95,6 +100,24 @@ impl ExplainPlugin for Fit {
         Some(explanation.with_arithmetic(lines.collect()))
     }
 
+    fn score_terms(&self, context: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        let (strategy, packs) = match &self.strategy {
+            Strategy::LeastAllocated => ("LeastAllocated", false),
+            Strategy::MostAllocated => ("MostAllocated", true),
+            Strategy::RequestedToCapacityRatio(shape) => {
+                let rises =
+                    shape.first().zip(shape.last()).is_some_and(|(first, last)| first.score < last.score);
+                ("RequestedToCapacityRatio", rises)
+            }
+        };
+
+        let amounts = self.scored_amounts(context);
+        let is_default = matches!(self.strategy, Strategy::LeastAllocated) && are_default(&amounts);
+        let origin = if is_default { ScoreOrigin::Default } else { ScoreOrigin::Profile };
+        let resources = amounts.into_iter().map(|(name, amounts)| (name, amounts.weight)).collect();
+        vec![ScoreTerm { origin, rule: ScoreRule::Allocation { strategy, packs, resources } }]
+    }
+
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
         calculations::fit(&self.strategy, &self.scored_amounts(context), raw)
     }
@@ -114,6 +137,15 @@ impl ExplainPlugin for BalancedAllocation {
 
     fn describe_state(&self, data: &dyn Any, context: &StateContext<'_>) -> Option<StateDescription> {
         self.describe(data, &context.pod.pod)
+    }
+
+    fn score_terms(&self, context: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        let origin = if are_default(&self.scored_amounts(context)) {
+            ScoreOrigin::Default
+        } else {
+            ScoreOrigin::Profile
+        };
+        vec![ScoreTerm::new(origin, "balancing of resources")]
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
@@ -206,4 +238,10 @@ fn rejected(mut insufficient: Vec<Demand>, node: &NodeInfo, status: &Status) -> 
         None => None,
     };
     Some(PluginExplanation { hint: hint.map(String::from), ..PluginExplanation::new(sentence) })
+}
+
+/// Returns whether the scored resources are those of the default arguments.
+fn are_default(scored: &[(Str, Amounts)]) -> bool {
+    let weights = scored.iter().map(|(name, amounts)| (&**name, amounts.weight));
+    weights.eq([(resources::CPU, 1), (resources::MEMORY, 1)])
 }

@@ -2,12 +2,15 @@
 
 use std::any::Any;
 
+use schedscope_api::objects::TopologySpreadConstraint;
+
+use super::constraints::SCHEDULE_ANYWAY;
 use super::{PodTopologySpread, SpreadOnNode, explain_spread, explain_spread_score, filtering, scoring};
 use crate::framework::wording::amount::{decimal, rounding};
 use crate::framework::wording::text::counted;
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
-    StateContext, StateDescription, Status,
+    PodTerm, ScoreOrigin, ScoreRule, ScoreTerm, StateContext, StateDescription, Status,
 };
 
 const HINTS: &[HintMeaning] = &[
@@ -50,6 +53,27 @@ impl ExplainPlugin for PodTopologySpread {
         rejection: Option<&Status>,
     ) -> Option<PluginExplanation> {
         spread(context, rejection.map_or(Code::Success, Status::code)).map(PluginExplanation::from_arithmetic)
+    }
+
+    fn score_terms(&self, context: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        let is_soft =
+            |constraint: &TopologySpreadConstraint| constraint.when_unsatisfiable == SCHEDULE_ANYWAY;
+        let key_and_skew = |constraint: &TopologySpreadConstraint| {
+            (constraint.topology_key.as_str().into(), constraint.max_skew)
+        };
+
+        let own = &context.pod.pod.spec.topology_spread_constraints;
+        if own.is_empty() {
+            let origin = if self.is_system_defaulted { ScoreOrigin::Default } else { ScoreOrigin::Profile };
+            let defaults = self.parser.defaults.iter().filter(|constraint| is_soft(constraint));
+            return vec![ScoreTerm { origin, rule: ScoreRule::Spread(defaults.map(key_and_skew).collect()) }];
+        }
+
+        let term = |(position, constraint)| ScoreTerm {
+            origin: ScoreOrigin::Pod(PodTerm::Spread(position)),
+            rule: ScoreRule::Spread(vec![key_and_skew(constraint)]),
+        };
+        own.iter().enumerate().filter(|(_, constraint)| is_soft(constraint)).map(term).collect()
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {

@@ -9,7 +9,7 @@ use crate::framework::wording::selectors::describe_toleration;
 use crate::framework::wording::text::summary;
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, FilterEvidence, HintMeaning, NodeInfo,
-    PluginExplanation, PodInfo, StateContext, StateDescription, Status,
+    PluginExplanation, PodInfo, ScoreOrigin, ScoreTerm, StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::taints::{blocks_scheduling, tolerates, untolerated};
 
@@ -75,6 +75,10 @@ impl ExplainPlugin for TaintToleration {
         };
         let compared = taints.iter().flat_map(|taint| taint_lines(*self, taint, context.pod));
         Some(explanation.with_arithmetic(compared.collect()))
+    }
+
+    fn score_terms(&self, _: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        vec![ScoreTerm::new(ScoreOrigin::Default, "avoidance of PreferNoSchedule taints")]
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, _: i64) -> Vec<String> {

@@ -9,7 +9,7 @@ use super::{
 use crate::framework::wording::amount::{bytes, rounding};
 use crate::framework::{
     About, ActionType, CycleState, EventResource, ExplainContext, ExplainPlugin, HintMeaning,
-    PluginExplanation, StateContext, StateDescription, Status,
+    PluginExplanation, ScoreOrigin, ScoreTerm, StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::calculation::{LISTED_MAX, truncated};
 
@@ -72,6 +72,11 @@ impl ExplainPlugin for VolumeBinding {
     fn explain_filter(&self, context: &ExplainContext<'_>, _: Option<&Status>) -> Option<PluginExplanation> {
         let claims = explain_match(context.state, context.node.node()?)?;
         Some(PluginExplanation::from_arithmetic(claims.iter().flat_map(claim_lines).collect()))
+    }
+
+    fn score_terms(&self, _: &ExplainContext<'_>) -> Vec<ScoreTerm> {
+        let origin = if self.has_default_shape { ScoreOrigin::Default } else { ScoreOrigin::Profile };
+        vec![ScoreTerm::new(origin, "ranking by storage capacity")]
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {

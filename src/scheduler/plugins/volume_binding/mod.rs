@@ -68,6 +68,7 @@ pub struct VolumeBinding {
     bind_timeout: Duration,
     /// The scorer, or `None` if StorageCapacityScoring is disabled.
     scorer: Option<CapacityScorer>,
+    has_default_shape: bool,
     /// Whether VolumeAttributesClass is enabled.
     has_attributes_classes: bool,
     /// Whether PreBind reports a missing object in the API server's words.
@@ -81,6 +82,11 @@ impl VolumeBinding {
         Self {
             bind_timeout: args.bind_timeout,
             scorer: scores.then(|| CapacityScorer::new(&args.shape)),
+            has_default_shape: args
+                .shape
+                .iter()
+                .map(|point| (point.utilization, point.score))
+                .eq([(0, 10), (100, 0)]),
             has_attributes_classes: gates.is_enabled(Gate::VolumeAttributesClass),
             has_api_messages: gates.has(Behavior::VolumeNotFoundMessage),
         }

@@ -18,6 +18,7 @@ use crate::theme::{Role, code_role};
 const N_NODES_NAMED: usize = 8;
 const N_SCORES: usize = 50;
 
+const N_ORIGINS: usize = 4;
 const NO_ATTEMPT: &str = "No scheduling attempts yet.";
 
 /// Returns a status code's symbol and name, with its role.
@@ -40,6 +41,13 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
     page.text(label.as_str(), Role::Text);
     if let Some(code) = explanation.code {
         page.item_in("status", code.to_string(), code_role(code));
+    }
+    if kind == CellKind::Score && explanation.code == Some(Code::Success) {
+        let origins = explain::score_origins(trace, plugin);
+        page.item(
+            "origin",
+            explain::first_and_more(origins.iter().map(|origin| &origin.description), N_ORIGINS),
+        );
     }
 
     if !explanation.arithmetic.is_empty() {
