@@ -25,6 +25,8 @@
 //! implement the subcommands of the same names. Such an [`Analysis`] runs the scheduler on copies of a sandbox, and its
 //! caller chooses the thread and the time limit.
 //!
+//! For pods that run, [`placement`] compares their nodes with their rules, and finds the cause of a difference.
+//!
 //! Four modules decide what every answer says:
 //!
 //! - [`causes`] defines the closed list of reasons why a pod is Pending, and [`autoscaling`] adds each node pool's answer.
@@ -44,6 +46,7 @@ pub mod explain;
 pub mod findings;
 pub mod fix;
 pub mod pending;
+pub mod placement;
 pub mod rollout;
 pub mod warnings;
 pub mod whatif;

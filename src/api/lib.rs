@@ -45,6 +45,7 @@ pub mod control_plane;
 pub mod conversion;
 pub mod custom_workloads;
 pub mod digest;
+pub mod distribution;
 pub mod dump;
 pub mod field;
 pub mod go_text;

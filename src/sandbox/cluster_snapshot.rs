@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use schedscope_api::Time;
 use schedscope_api::inventory::Inventory;
+use schedscope_api::workloads::ControllerObject;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::input::{Command, Input};
@@ -14,6 +15,7 @@ use schedscope_scheduler::input::{Command, Input};
 use crate::controllers::{ClusterInput, Controllers};
 use crate::sandbox::Sandbox;
 use crate::supplement::Supplement;
+use crate::workloads::WorkloadOrigin;
 
 /// All that is known about a watched or recorded cluster at one time.
 ///
@@ -126,4 +128,20 @@ pub fn without_predictions(mut sandbox: Sandbox) -> Sandbox {
         {}
     }
     sandbox
+}
+
+/// Starts the default controllers in a [reported state](ClusterSnapshot::into_reported), so that its workloads can be
+/// edited. A sandbox that has controllers is unchanged.
+pub fn with_default_controllers(sandbox: Sandbox) -> Sandbox {
+    if sandbox.controllers.is_running() {
+        return sandbox;
+    }
+
+    let read = sandbox.workloads().iter().filter(|it| it.origin != WorkloadOrigin::Inferred);
+    let input = ClusterInput::resumed(
+        sandbox.api().objects(),
+        read.map(|it| ControllerObject::Workload(it.workload.clone().into())).collect(),
+    );
+    let controllers = Controllers::new(sandbox.scheduler().seed()).with_input(input);
+    sandbox.with_controllers(controllers)
 }

@@ -54,7 +54,7 @@ pub mod trial_scheduler;
 pub mod variation;
 pub mod workloads;
 
-pub use cluster_snapshot::{ClusterSnapshot, without_predictions};
+pub use cluster_snapshot::{ClusterSnapshot, with_default_controllers, without_predictions};
 pub use edit::new_node::healthy_copy;
 pub use sandbox::{LoadedState, Reference, Sandbox, TICK};
 pub use supplement::Supplement;

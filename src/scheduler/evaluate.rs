@@ -43,6 +43,16 @@ impl Scheduler {
         !self.shared.extenders.is_empty()
     }
 
+    /// Removes the extenders from a clone that an analysis runs.
+    pub fn remove_extenders(&mut self) {
+        self.shared.extenders = Arc::default();
+    }
+
+    /// Makes a clone that an analysis runs ignore `percentageOfNodesToScore`.
+    pub const fn evaluate_all_nodes(&mut self) {
+        self.evaluates_all_nodes = true;
+    }
+
     /// Runs the dry run in place. `self` must be a clone: afterward it is usable only for further queries.
     pub(super) fn dry_run_in_place(&mut self, pod: &Arc<Pod>, has_post_filter: bool) -> Option<CycleTrace> {
         let profiles = Arc::clone(&self.shared.profiles);
@@ -57,8 +67,8 @@ impl Scheduler {
     ) -> Option<CycleTrace> {
         self.options.is_tracing = true;
         self.options.is_batching = false;
-        self.evaluates_all_nodes = true;
-        self.shared.extenders = Arc::default();
+        self.evaluate_all_nodes();
+        self.remove_extenders();
         if has_post_filter {
             // Plugins look up the latest version of the pod, which may be hypothetical.
             self.shared.objects.pods.insert(pod.key(), Arc::clone(pod));

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
 use schedscope_analysis::explain::report::Summary;
 use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReason, PendingReport};
+use schedscope_analysis::placement::PlacementReport;
 use schedscope_analysis::warnings::{Answer, Warnings};
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::inventory::Inventory;
@@ -71,6 +72,8 @@ pub struct Diagnoser {
     cluster: Mutex<Cluster>,
     /// The latest results, newest first, because a page is built again for every view.
     recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
+    /// The latest result of [`Self::placement`], with its pod.
+    placement: Mutex<Option<(NamespacedName, Option<PlacementReport>)>>,
     /// The groups whose pods [`Self::pending`] has found to depend on the other Pending pods.
     displaced: Arc<LastReport>,
     /// Whether `displaced` is for this copy, and not for an earlier one.
@@ -89,6 +92,7 @@ impl Diagnoser {
         Self {
             cluster: Mutex::new(LazyCell::new(Box::new(move || charged.spend(cluster)))),
             recent: Mutex::default(),
+            placement: Mutex::default(),
             displaced: Arc::default(),
             has_report: AtomicBool::new(false),
             budget: Arc::clone(budget),
@@ -172,9 +176,33 @@ impl Diagnoser {
             summary.add_competition(pod, &lock(&self.displaced));
         }
 
+        if pod.is_assigned() && summary.is_placed {
+            summary.add_placement(self.placement(pod)?, false);
+        }
+
         let answer = Answer::for_pod(&sandbox, Arc::clone(pod), summary.outcome_of(pod));
         let warnings = self.budget.spend(|| answer.warnings());
         Ok(Some((summary, warnings)))
+    }
+
+    /// Returns where the workload of a bound pod runs, and why. If a rule is unmet, this runs experiments.
+    ///
+    /// # Errors
+    /// Returns the error of those.
+    pub fn placement(&self, pod: &Pod) -> Result<Option<PlacementReport>, AnalysisError> {
+        if let Some((cached, report)) = &*lock(&self.placement)
+            && *cached == pod.key()
+        {
+            return Ok(report.clone());
+        }
+
+        let mut sandbox = self.cluster();
+        sandbox.scheduler_mut().disable_metrics();
+        let report = self
+            .budget
+            .spend(|| PlacementReport::of(ClusterState::of(&sandbox), pod, &JobHandle::default()))?;
+        *lock(&self.placement) = Some((pod.key(), report.clone()));
+        Ok(report)
     }
 
     /// Returns the reason for a pod that would get a node alone, but not after the Pending pods ahead of it.

@@ -374,9 +374,9 @@ fn analysis_text(result: &AnalysisResult) -> String {
         AnalysisResult::Fix(report) => report,
     };
 
-    let pod = &report.pod;
+    let pod = if report.is_misplaced() { report.workload.to_string() } else { report.pod.to_string() };
     match report.fixes.as_slice() {
-        [] if report.cause().is_none() => document::headline(report),
+        [] if report.cause().is_none() && !report.is_misplaced() => document::headline(report),
         [] if report.awaits_node() => format!("{pod} only has to wait for a new node"),
         [] if awaits_termination(report) => format!("{pod} has to wait for other pods to terminate"),
         [] if report.only_waits() => format!("{pod} only has to wait"),

@@ -15,6 +15,7 @@ use schedscope_analysis::causes::ClusterState;
 use schedscope_analysis::explain::report::explain;
 use schedscope_analysis::fix::FixQuery;
 use schedscope_analysis::pending::PendingQuery;
+use schedscope_analysis::placement::PlacementReport;
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::{NamespacedName, Time};
 use schedscope_sandbox::Sandbox;
@@ -65,6 +66,11 @@ fn pod(name: &str, cpu: &str, labels: &Value, spec: &Value) -> Value {
 }
 
 fn cluster() -> Sandbox {
+    load_cluster(&manifest(Vec::new()))
+}
+
+/// Returns the nodes and their pods, followed by `more`.
+fn manifest(more: Vec<Value>) -> Source {
     let mut items: Vec<Value> = (0..N_NODES).map(node).collect();
     for i in 0..N_NODES {
         for n in 0..N_PODS_PER_NODE {
@@ -72,9 +78,15 @@ fn cluster() -> Sandbox {
             items.push(pod(&format!("running-{i}-{n}"), "7", &json!({"app": "web"}), &spec));
         }
     }
+    items.extend(more);
+
     let text = json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string();
-    let sources = [Source { name: "cluster.json".to_owned(), text }];
-    let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
+    Source { name: "cluster.json".to_owned(), text }
+}
+
+fn load_cluster(manifest: &Source) -> Sandbox {
+    let sources = std::slice::from_ref(manifest);
+    let (api, _) = SandboxApi::from_manifests(load(sources).unwrap(), sources, START).unwrap();
     sandbox(api)
 }
 
@@ -166,7 +178,38 @@ fn pending(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, analysis, pending);
+/// Explains 50 replicas whose preference for a zone outweighs their spreading, next to loading their cluster.
+fn placement(criterion: &mut Criterion) {
+    let labels = json!({"app": "api"});
+    let zone = "topology.kubernetes.io/zone";
+    let rules = json!({
+        "topologySpreadConstraints": [
+            {"maxSkew": 1, "topologyKey": zone, "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": {"matchLabels": labels}}],
+        "affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [
+            {"weight": 1, "preference": {"matchExpressions": [{"key": zone, "operator": "In", "values": ["zone-1"]}]}}]}},
+    });
+    let replica = |i: usize| {
+        let mut replica = pod(&format!("api-{i}"), "1", &labels, &rules);
+        replica["spec"]["nodeName"] = json!(format!("node-{}", 30 * i + 1));
+        replica
+    };
+    let manifest = manifest((0..50).map(replica).collect());
+    let cluster = load_cluster(&manifest);
+    let pod = &cluster.api().objects().pods[&NamespacedName::new("default", "api-0")];
+
+    let mut group = criterion.benchmark_group("placement_5000_nodes");
+    group.sample_size(10);
+    group.bench_function("load", |bencher| bencher.iter_with_large_drop(|| load_cluster(&manifest)));
+    group.bench_function("explain_50_replicas", |bencher| {
+        bencher.iter(|| {
+            let report = PlacementReport::of(ClusterState::of(&cluster), pod, &JobHandle::default());
+            assert_eq!(report.unwrap().unwrap().cause, Some("outweighed"));
+        });
+    });
+    group.finish();
+}
+
+criterion_group!(benches, analysis, pending, placement);
 
 fn main() {
     if let Some(directory) = std::env::var_os("SCHEDSCOPE_WORKLOAD") {

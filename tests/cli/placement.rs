@@ -1,5 +1,6 @@
 //! Why pods run where they do. The dumps are from clusters that kube-scheduler v1.34.3 has scheduled.
 
+use crate::support::answer::console;
 use crate::support::process::Command;
 
 /// Runs a command on the dump of a case, and returns its report with single spaces.
@@ -49,4 +50,97 @@ fn a_node_that_joined_later_was_no_candidate() {
 #[test]
 fn fix_does_not_claim_that_a_bound_pod_can_be_scheduled() {
     assert_has(&report("skew-after-rollout", "fix db"), &["pod default/db is already on node-c"]);
+}
+
+#[test]
+fn a_skew_that_a_rollout_left_is_fixed_with_match_label_keys() {
+    let explained = report("skew-after-rollout", "explain deploy/web");
+    assert_has(
+        &explained,
+        &[
+            "the skew over zones is 2, and maxSkew is 1",
+            "zone-a ██ 2 zone-b █ 1 zone-c 0",
+            "the old revision",
+        ],
+    );
+
+    let fixed = report("skew-after-rollout", "fix deploy/web");
+    assert_has(
+        &fixed,
+        &["1. Count only one revision", "Result: 1/1/1, in 8 runs", "Restarts 3 running pods"],
+    );
+}
+
+#[test]
+fn a_workload_that_meets_its_rules_takes_three_lines() {
+    let report = report("rollout-ends-skewed", "explain deploy/web");
+    assert_has(&report, &["All 3 pods of deploy/web run, and meet their placement rules."]);
+    assert_eq!(report.lines().take_while(|line| !line.is_empty()).count(), 3, "{report}");
+}
+
+#[test]
+fn a_constraint_without_a_selector_gets_that_of_its_workload() {
+    let report = report("spread-constraint-selects-nothing", "fix deploy/web");
+    assert_has(
+        &report,
+        &["has no labelSelector", r#""labelSelector":{"matchLabels":{"app":"web"}}"#, "Result: 2/2/2"],
+    );
+}
+
+#[test]
+fn the_default_spreading_outweighs_a_preference() {
+    let report = report("preference-outvoted-by-default-spread", "explain deploy/web");
+    assert_has(
+        &report,
+        &["outweighed by the default spreading", "Scheduled again now: 5/1. Without that: 6/0."],
+    );
+}
+
+#[test]
+fn the_default_spreading_outweighs_packing() {
+    let report = report("branches-compared-by-pod-name", "fix deploy/web --config config.yaml");
+    assert_has(
+        &report,
+        &["not packed: 1 node would be enough", "1. Turn off the default spreading", "defaultingType: List"],
+    );
+}
+
+#[test]
+fn a_restart_uses_the_nodes_that_joined_later() {
+    let report = report("nodes-joined-after-the-pods", "fix deploy/web");
+    assert_has(
+        &report,
+        &["node-3 and node-4 joined after", "kubectl rollout restart deployment web", "Result: 1/1/2/2"],
+    );
+}
+
+#[test]
+fn a_capped_image_list_draws_pods_to_the_other_nodes() {
+    let explained = report("image-list-is-capped", "explain vm-3");
+    assert_has(&explained, &["(ImageLocality)", "Without that: 3/3/3/3", "also runs on node-3 and node-4"]);
+    assert_has(
+        &report("image-list-is-capped", "explain vm-3 --against node-3"),
+        &["+31 default", "nodeStatusMaxImages"],
+    );
+}
+
+#[test]
+fn an_extender_that_returns_whole_nodes_hides_their_load() {
+    let report = report("extender-hides-the-load", "explain job-4 --config config.yaml");
+    assert_has(&report, &["not nodeCacheCapable", "Scheduled again now: 4/0/0. Without that: 0/2/2."]);
+}
+
+/// Runs commands in the plain console on the dump of a case, and returns its output on one line.
+fn in_console(case: &str, commands: &[&str]) -> String {
+    let dump = format!("{}/tests/data/placement/{case}/cluster.yaml", env!("CARGO_MANIFEST_DIR"));
+    console(&["sandbox", "-f", &dump], commands).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn the_console_explains_a_placement_and_applies_its_fix() {
+    assert_has(&in_console("skew-after-rollout", &["explain web-74f9656898-vs5wp"]), &["the old revision"]);
+
+    let output =
+        in_console("skew-after-rollout", &["explain deploy/web", "fix apply 1", "explain deploy/web"]);
+    assert_has(&output, &["the skew over zones is 2", "meet their placement rules"]);
 }

@@ -49,6 +49,9 @@ impl Fixtures {
             let from = root().join(format!("tests/cli/dumps/{from}.yaml"));
             fs::copy(from, files.join(format!("{to}.yaml"))).unwrap();
         }
+        let skewed = root().join("tests/data/placement/skew-after-rollout/cluster.yaml");
+        fs::copy(skewed, files.join("skewed.yaml")).unwrap();
+
         let command = |arguments: &str| {
             let mut command = Command::schedscope();
             command.args(arguments.split(' ')).current_dir(&files).env("KUBECONFIG", &kubeconfig);

@@ -1,5 +1,7 @@
 //! The parts of a document.
 
+use schedscope_api::distribution::Distribution;
+
 use super::table::Table;
 
 /// One part of a [`Document`](super::Document).
@@ -25,6 +27,8 @@ pub enum Block {
     Table(Table),
     /// How the nodes divide among the reasons that rule them out.
     Counts(Vec<Count>),
+    /// The pods of a workload by topology domain, as a chart.
+    Distribution(Distribution),
     /// A shell command. A writer never inserts a line break into it.
     Command {
         /// The words that introduce the command, or nothing.

@@ -4,6 +4,7 @@ use schedscope_api::text::clean;
 
 use super::block::{Block, Count, Paragraph};
 use super::table::{Column, Content, Table};
+use super::text::chart;
 
 /// Returns the blocks with an empty line between them, except within a list.
 pub(super) fn write(blocks: &[Block]) -> String {
@@ -46,6 +47,7 @@ fn text_of(block: &Block, depth: usize) -> Option<String> {
         Block::Paragraph(paragraph) => shareable(paragraph)?,
         Block::Aside { label, paragraph } => format!("> **{label}:** {}", shareable(paragraph)?),
         Block::Table(table) => table_text(table),
+        Block::Distribution(distribution) => code_block(&chart(distribution, None)),
         Block::Counts(counts) => table_text(&counts_table(counts)),
         Block::Command { label: "", lines, .. } | Block::Code { lines, .. } => code_block(lines),
         Block::Command { label, lines, .. } => {

@@ -13,7 +13,7 @@ mod text;
 pub use block::{Block, Count, Paragraph, Tone};
 pub use builder::{Detail, Document};
 pub use table::{Column, Table};
-pub use text::display_rows;
+pub use text::{BAR, display_rows};
 
 #[cfg(test)]
 mod tests;

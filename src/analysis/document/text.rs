@@ -1,5 +1,6 @@
 //! Writes blocks as lines for a terminal.
 
+use schedscope_api::distribution::Distribution;
 use schedscope_api::hidden::is_hidden;
 use schedscope_api::text::{clean, width, wrap};
 
@@ -9,6 +10,10 @@ use super::block::{Block, Count, Paragraph};
 const HANGING: usize = 2;
 /// The starts of the commands that sentences quote. Such a sentence is not wrapped, so that the command can be copied.
 const QUOTED_COMMANDS: [&str; 3] = ["kubectl get ", "kubectl auth ", "schedscope dump -o"];
+/// One column of a bar in a chart.
+pub const BAR: &str = "█";
+const MAX_BAR: usize = 12;
+const BAR_GAP: &str = "    ";
 /// What precedes each line of code, so that no such line can look like a command.
 const CODE_PREFIX: &str = "| ";
 
@@ -27,6 +32,7 @@ pub(super) fn lines(block: &Block, columns: Option<usize>) -> Vec<String> {
         }
         Block::Table(table) => table.lines(columns),
         Block::Counts(counts) => tree(counts, columns),
+        Block::Distribution(distribution) => chart(distribution, columns),
         Block::Command { label, indent, lines } => command_lines(label, *indent, lines),
         Block::Code { indent, lines } => {
             lines.iter().map(|line| format!("{:indent$}{CODE_PREFIX}{}", "", clean(line))).collect()
@@ -71,6 +77,26 @@ fn command_lines(label: &str, indent: usize, lines: &[String]) -> Vec<String> {
         format!("{:indent$}{}{line}", "", std::mem::take(&mut start))
     };
     lines.iter().map(indented).collect()
+}
+
+/// Returns one bar after the other, on as few lines as fit.
+pub(super) fn chart(distribution: &Distribution, columns: Option<usize>) -> Vec<String> {
+    let bars = distribution.bars();
+    let scale = bars.iter().map(|(_, n_pods)| n_pods.div_ceil(MAX_BAR)).fold(1, usize::max);
+
+    let mut lines: Vec<String> = Vec::new();
+    for (label, n_pods) in bars {
+        let bar = format!("{} {}", clean(&label), BAR.repeat(n_pods.div_ceil(scale)));
+        let entry = format!("{} {n_pods}", bar.trim_end());
+
+        let has_room =
+            |line: &str| columns.is_none_or(|columns| width(line) + BAR_GAP.len() + width(&entry) <= columns);
+        match lines.last_mut() {
+            Some(line) if has_room(line) => line.extend([BAR_GAP, &entry]),
+            _ => lines.extend(wrapped("  ", "    ", &entry, columns)),
+        }
+    }
+    lines
 }
 
 /// Returns one branch for each count, in columns if those fit.

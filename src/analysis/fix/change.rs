@@ -1,9 +1,11 @@
 //! The changes that a fix consists of.
 
-use schedscope_api::objects::{Labels, NodeSelectorRequirement, Taint, Toleration};
+use schedscope_api::objects::{LabelSelector, Labels, NodeSelectorRequirement, Taint, Toleration};
 use schedscope_api::{NamespacedName, Quantity, Str};
+use schedscope_scheduler::framework::PodTerm;
 
 use super::pool_edit::PoolEdit;
+use super::profile_edit::ProfileEdit;
 use crate::causes::WorkloadName;
 
 /// One change to the cluster. It states the intent; the commands depend on the pod's owner.
@@ -78,6 +80,10 @@ pub enum Change {
     },
     /// Replaces the Pending pods of an old revision, which their controller does not replace by itself.
     ReplacePendingPods,
+    /// Replaces the running pods with a rolling restart, so that they are scheduled again.
+    Restart,
+    /// Changes the pod's profile in the scheduler's configuration.
+    Profile(ProfileEdit),
 }
 
 impl Change {
@@ -88,6 +94,7 @@ impl Change {
             Self::Strategy(UpdateStrategy::NoSurge { .. }) => "no-surge",
             Self::Strategy(UpdateStrategy::Recreate) => "recreate-strategy",
             Self::Pool(edit) => edit.code(),
+            Self::Profile(edit) => edit.into(),
             _ => self.into(),
         }
     }
@@ -106,10 +113,12 @@ impl Change {
             | Self::LabelNode { .. }
             | Self::RemoveTaint { .. }
             | Self::RollBack { .. }
+            | Self::Restart
             | Self::ReplacePendingPods => Risk::Low,
-            Self::Strategy(UpdateStrategy::Recreate) | Self::ScaleDown { .. } | Self::Evict(_) => {
-                Risk::Medium
-            }
+            Self::Strategy(UpdateStrategy::Recreate)
+            | Self::ScaleDown { .. }
+            | Self::Evict(_)
+            | Self::Profile(_) => Risk::Medium,
         }
     }
 }
@@ -186,13 +195,24 @@ pub enum TemplateEdit {
         /// The new key.
         to: Str,
     },
-    /// Edits the `DoNotSchedule` spread constraint with this topology key.
+    /// Edits the spread constraint with this topology key. Of two, it is the `DoNotSchedule` one.
     Spread {
         /// The topology key.
         topology_key: Str,
         /// The edit.
         edit: SpreadEdit,
     },
+    /// Makes the spread constraint with this topology key count the pods of one revision of the workload, or adds one.
+    SpreadReplicas {
+        /// The topology key.
+        topology_key: Str,
+        /// What is changed or added.
+        edit: ReplicaSpreadEdit,
+        /// The selector of the workload.
+        selector: LabelSelector,
+    },
+    /// Turns the preferred pod affinity or anti-affinity term at this position into a requirement.
+    RequireTerm(PodTerm),
     /// Makes the volumes that use one PersistentVolumeClaim use another.
     CorrectClaimName {
         /// The current claim.
@@ -239,6 +259,12 @@ impl TemplateEdit {
                 SpreadEdit::MinDomains(_) => ("set-min-domains", Risk::Medium),
                 SpreadEdit::ScheduleAnyway => ("schedule-anyway", Risk::Medium),
             },
+            Self::SpreadReplicas { edit, .. } => match edit {
+                ReplicaSpreadEdit::Select => ("set-spread-selector", Risk::Low),
+                ReplicaSpreadEdit::Prefer => ("prefer-spread", Risk::Low),
+                ReplicaSpreadEdit::Require => ("require-spread", Risk::Medium),
+            },
+            Self::RequireTerm(_) => ("require-affinity", Risk::Medium),
             Self::CorrectClaimName { .. } => ("correct-claim-name", Risk::Medium),
             Self::SetSchedulerName(_) => ("set-scheduler-name", Risk::Low),
             Self::RemoveGate(_) => ("remove-gate", Risk::Medium),
@@ -259,6 +285,17 @@ pub enum SpreadEdit {
     MinDomains(i32),
     /// Sets `whenUnsatisfiable: ScheduleAnyway`, and removes `minDomains`, which is invalid with it.
     ScheduleAnyway,
+}
+
+/// An edit that makes the replicas of a workload spread more evenly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReplicaSpreadEdit {
+    /// Sets the `labelSelector` of the constraint.
+    Select,
+    /// Adds a `ScheduleAnyway` constraint with `maxSkew: 1`, which weighs more than the default ones.
+    Prefer,
+    /// Makes the constraint `DoNotSchedule`, or adds such a one with `maxSkew: 1`.
+    Require,
 }
 
 /// A strategy that removes an old pod before it creates the replacement.

@@ -172,6 +172,8 @@ pub enum Objection {
     Budget(NamespacedName),
     /// This workload ends up with fewer running pods.
     Degrades(WorkloadName),
+    /// All pods run, but miss a placement rule in the way that this clause states.
+    Misplaced(String),
     /// The objection applies only with some orders and timings.
     InSomeRuns(Box<Self>),
 }

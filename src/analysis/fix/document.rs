@@ -87,6 +87,10 @@ pub fn headline(report: &FixReport) -> String {
             cause @ Cause::Outside(OutsideCause::NotCreated(_) | OutsideCause::ControllerInactive { .. }),
         ) => return format!("{} lacks pods. {cause}.", report.workload),
         DiagnosisOutcome::Blocked(_) => return report.summary.headline.clone(),
+        _ if report.is_misplaced() => return report.summary.headline.clone(),
+        DiagnosisOutcome::Bound { node } if report.summary.placement.is_some() => {
+            format!("pod {pod} is already on {node}. {}", report.summary.headline.trim_end_matches('.'))
+        }
         DiagnosisOutcome::Bound { node } if report.is_bound => format!("pod {pod} is already on {node}"),
         DiagnosisOutcome::Fits { node, .. }
         | DiagnosisOutcome::Bound { node }
@@ -112,6 +116,9 @@ fn write_evidence(out: &mut Document, report: &FixReport) {
         );
     }
     write_pools(out, &report.summary);
+    if let Some(placement) = &report.summary.placement {
+        placement.write(out);
+    }
 
     // Each fix names the object to change.
     let is_news = |it: &&Finding| report.fixes.is_empty() || !matches!(it, Finding::Generated(..));
@@ -165,8 +172,8 @@ fn write_fix(out: &mut Document, fix: &Fix, indent: usize, connection: &Connecti
         Err(error) => out.add(line(format!("No command: {error}"))),
     }
 
-    let is_manual =
-        commands.is_err() || fix.steps.iter().any(|it| matches!(it, FixStep::EditManually { .. }));
+    let is_manual = commands.is_err()
+        || fix.steps.iter().any(|it| matches!(it, FixStep::EditManually { .. } | FixStep::Reconfigure(_)));
     for snippet in &fix.snippets {
         if is_manual || snippet.may_be_unapplied || out.includes(Detail::Full) {
             write_snippet(out, snippet, indent);

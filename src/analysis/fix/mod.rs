@@ -1,4 +1,4 @@
-//! Finds changes that make a Pending pod's workload run, and verifies the commands that apply them.
+//! Finds changes that make a workload run or meet its placement rules, and verifies the commands that apply them.
 //!
 //! kube-scheduler has no equivalent. `remedies` proposes [`Change`]s for the pod's diagnosis. `plan` turns them
 //! into [`FixStep`]s against the object that the user owns. A step yields both its kubectl command and its edit of a
@@ -14,6 +14,7 @@ pub mod next_steps;
 mod ownership;
 mod plan;
 mod pool_edit;
+mod profile_edit;
 mod remedies;
 mod report;
 mod search;
@@ -22,10 +23,11 @@ mod template;
 mod text;
 mod trial;
 
-pub use change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
+pub use change::{Change, ReplicaSpreadEdit, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 pub use consequence::{Consequence, Manager, Objection};
 pub use missing_pods::MissingPodsReport;
 pub use pool_edit::PoolEdit;
+pub use profile_edit::ProfileEdit;
 pub use remedies::Advice;
 pub use report::{Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, Snippet};
 pub use step::FixStep;

@@ -18,6 +18,7 @@ use super::change::{Change, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, Objection};
 use super::merge_patch::{self, nested};
 use super::ownership::{Access, Ownership};
+use super::profile_edit::ProfileEdit;
 use super::report::Snippet;
 use super::step::FixStep;
 use super::template;
@@ -112,6 +113,13 @@ impl Planner<'_> {
             Change::ClaimClass { claim, class } => return self.set_class(claim, class),
             Change::RecreateClaim(claim) => return self.recreate_claim(claim),
             Change::RollBack { revision, replica_set } => return self.roll_back(*revision, replica_set),
+            Change::Restart => match (self.owner.access, self.owner.workload) {
+                (Access::Workload, Some(it)) if it.workload.custom.is_none() => {
+                    FixStep::Restart(it.workload.kind(), it.workload.key())
+                }
+                _ => return Err(self.unsupported()),
+            },
+            Change::Profile(edit) => self.change_profile(*edit)?,
             Change::Pool(edit) => FixStep::EditPool(edit.clone()),
             Change::Uncordon(node) => FixStep::Uncordon(node.clone()),
             Change::LabelNode { node, key, value } => {
@@ -155,6 +163,14 @@ impl Planner<'_> {
 
         self.plan.steps.push(step);
         Ok(())
+    }
+
+    fn change_profile(&mut self, edit: ProfileEdit) -> Result<FixStep, Objection> {
+        let name = &self.owner.pod.spec.scheduler_name;
+        let profile = named("Profile", &NamespacedName::cluster(name.clone()));
+
+        self.add_snippet(profile.clone(), edit.fields());
+        edit.edit(self.cluster, name).map(FixStep::Reconfigure).ok_or(Objection::Unsupported(profile))
     }
 
     fn roll_back(&mut self, revision: i64, replica_set: &Str) -> Result<(), Objection> {

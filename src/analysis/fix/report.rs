@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use schedscope_api::distribution::Distribution;
 use schedscope_api::hidden::one_line;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand, UnsafeArgument};
 use schedscope_api::{NamespacedName, Str};
@@ -19,7 +20,7 @@ use crate::explain::report::Summary;
 use crate::findings::Finding;
 use crate::warnings::{Checked, Warnings};
 
-/// Searches for fixes for a Pending pod and its workload. Progress is the number of simulations. A canceled search
+/// Searches for fixes for a pod and its workload. Progress is the number of simulations. A canceled search
 /// returns the fixes verified until then.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FixQuery {
@@ -139,6 +140,8 @@ pub struct FixResult {
     pub n_pods: usize,
     /// The Pending pod and its node, unless the fix replaces it by a pod with another name.
     pub placement: Option<(NamespacedName, Str)>,
+    /// For a fix of a placement, the result of each run in which the pods meet their rules. Otherwise empty.
+    pub distributions: Vec<Distribution>,
 }
 
 /// The fields to change in one manifest, as a strategic merge patch.
@@ -205,6 +208,11 @@ impl FixReport {
         self.diagnosis.cause()
     }
 
+    /// Returns whether all pods of the workload have nodes, but miss a placement rule.
+    pub fn is_misplaced(&self) -> bool {
+        self.summary.placement.as_ref().is_some_and(|placement| placement.cause.is_some())
+    }
+
     /// Returns whether the pod only has to wait for an autoscaler.
     pub fn awaits_node(&self) -> bool {
         self.diagnosis.pools.first().is_some_and(PoolAnswer::is_promising)
@@ -217,6 +225,7 @@ impl FixReport {
 
     /// Returns whether the pod needs a fix in the cluster, or `None` if that is unknown.
     pub fn needs_fix(&self) -> Option<bool> {
-        Checked::new(self.cause().is_some() && !self.only_waits(), &self.warnings).verdict()
+        let is_blocked = self.cause().is_some() && !self.only_waits();
+        Checked::new(is_blocked || self.is_misplaced(), &self.warnings).verdict()
     }
 }

@@ -20,6 +20,7 @@ use crate::autoscaling::{PoolAnswer, shortage};
 use crate::causes::{self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, missing_pods};
 use crate::explain::report::Summary;
 use crate::findings::{Stuck, workload_findings, workload_reports};
+use crate::placement::{AcceptingExtenders, Placement, PlacementReport};
 use crate::rollout::{roll_out, working_copy};
 use crate::warnings::{Action, Answer, Aspect, StatedOutcome};
 
@@ -43,6 +44,9 @@ impl Analysis for FixQuery {
 
         // The other Pending pods are scheduled first, so that a fix does not count on capacity that they take.
         let mut cluster = working_copy(base);
+        if is_bound {
+            cluster = cluster.with_transport(Arc::new(AcceptingExtenders));
+        }
         roll_out(base, &mut cluster, job)?;
         if let Some(stuck) = Stuck::find(base, &loaded).filter(|it| !it.is_reproduced_in(&cluster)) {
             return Ok(advice_only(base, stuck));
@@ -80,9 +84,19 @@ impl Analysis for FixQuery {
             diagnosis.pools.insert(0, answer);
         }
 
+        let is_running = is_bound && diagnosis.cause().is_none();
+        let placement = if is_running { Placement::of(ClusterState::of(base), &loaded, job)? } else { None };
+        let mut summary = Summary::new(&pod, &diagnosis);
+        summary.add_placement(placement.as_ref().and_then(PlacementReport::new), true);
+
         let mut search = Search {
             loaded: base,
-            baseline: Baseline { cluster: &cluster, owner: &owner, pools: &diagnosis.pools },
+            baseline: Baseline {
+                cluster: &cluster,
+                owner: &owner,
+                pools: &diagnosis.pools,
+                placement: placement.as_ref(),
+            },
             max_fixes: self.max_fixes,
             is_rollout_blocked: matches!(diagnosis.cause(), Some(Cause::OldRevision { .. })),
             queue: Vec::new(),
@@ -91,7 +105,10 @@ impl Analysis for FixQuery {
             rejected: Vec::new(),
         };
 
-        let remedies = search.start(&diagnosis, siblings.len());
+        let remedies = match &placement {
+            Some(placement) => search.start_from_placement(placement, job)?,
+            None => search.start(&diagnosis, siblings.len()),
+        };
         let stopped_early = match search.run(job) {
             Err(AnalysisError::Canceled(_)) => Some(StopReason::Canceled),
             Err(AnalysisError::TooManyObjects(_)) => Some(StopReason::ObjectLimit),
@@ -141,7 +158,7 @@ impl Analysis for FixQuery {
             is_bound,
             pod: pod.key(),
             workload: owner.top,
-            summary: Summary::new(&pod, &diagnosis),
+            summary,
             diagnosis,
             fixes,
             next_steps,
@@ -186,6 +203,7 @@ fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
 struct Rank {
     is_inconclusive: bool,
     /// A rollout that its old revision blocks is blocked again next time, unless the way it rolls out changes.
+    /// Likewise, pods that reach the right nodes only by chance may have to be restarted again.
     is_workaround: bool,
     /// No risk to the workload itself justifies the downtime of another.
     stops_other_workload: bool,
@@ -242,6 +260,21 @@ impl Search<'_> {
 
         self.extend(&[], proposals, &(cause.clone(), n_pending, diagnosis.pools.clone()));
         remedies
+    }
+
+    /// Like [`Self::start`], for pods that run. No proposal is extended.
+    fn start_from_placement(
+        &mut self,
+        placement: &Placement<'_>,
+        job: &JobHandle,
+    ) -> Result<Remedies, AnalysisError> {
+        let workload = self.baseline.owner.workload.map(|it| it.workload);
+        let mut remedies = remedies::for_placement(placement, workload, job)?;
+
+        for part in std::mem::take(&mut remedies.proposals).into_iter().enumerate() {
+            self.enqueue(vec![part], None);
+        }
+        Ok(remedies)
     }
 
     fn propose(
@@ -419,7 +452,9 @@ impl Search<'_> {
             new_nodes: success.new_nodes,
         };
 
-        let is_workaround = rank.is_workaround || self.is_rollout_blocked && risk == Risk::High;
+        let is_gamble = self.baseline.placement.is_some()
+            && fix.consequences.iter().any(|it| matches!(it, Consequence::DependsOnChance { .. }));
+        let is_workaround = rank.is_workaround || is_gamble || self.is_rollout_blocked && risk == Risk::High;
         self.accept(Rank { is_inconclusive, is_workaround, stops_other_workload, risk, ..rank }, fix);
     }
 

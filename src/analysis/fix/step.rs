@@ -26,6 +26,10 @@ pub enum FixStep {
         /// Whether the object is in the sandbox. A CronJob may be known only from its Job.
         is_simulated: bool,
     },
+    /// Restarts a Deployment or a StatefulSet.
+    Restart(WorkloadKind, NamespacedName),
+    /// Changes the scheduler's configuration, with this effect. There is no command for it.
+    Reconfigure(Edit),
     /// Resumes a paused Deployment.
     Resume(NamespacedName),
     /// Returns a Deployment to an earlier revision.
@@ -116,6 +120,10 @@ impl FixStep {
                     PatchTarget::Workload(_) => recreate,
                 }
             }
+            Self::Restart(kind, key) => ShellCommand::kubectl("rollout")
+                .arg("restart")
+                .object(kind.as_str(), &key.name)
+                .namespace(&key.namespace),
             Self::Resume(key) => {
                 let resume = ShellCommand::kubectl("rollout").arg("resume");
                 resume.object("deployment", &key.name).namespace(&key.namespace)
@@ -160,7 +168,7 @@ impl FixStep {
                 ShellCommand::new("printf").arg("%s").arg(&eviction.to_string()).pipe(create)
             }
             Self::EditPool(edit) => return edit.command(),
-            Self::AddNodes { .. } | Self::EditManually { .. } => return None,
+            Self::AddNodes { .. } | Self::Reconfigure(_) | Self::EditManually { .. } => return None,
         })
     }
 
@@ -183,6 +191,10 @@ impl FixStep {
             Self::Undo { deployment, replica_set, .. } => {
                 Edit::UndoRollout { deployment: deployment.clone(), replica_set: replica_set.clone() }
             }
+            Self::Restart(kind, key) => {
+                Edit::RestartWorkload(WorkloadSelector::Simulated(*kind, key.clone()))
+            }
+            Self::Reconfigure(edit) => edit.clone(),
             Self::Resume(key) => Edit::Patch(Box::new(Patch {
                 target: PatchTarget::Workload(WorkloadKind::Deployment),
                 key: key.clone(),

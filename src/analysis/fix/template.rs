@@ -3,11 +3,12 @@
 use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{
     LabelSelector, NodeSelectorRequirement, NodeSelectorTerm, PodAffinity, PodAffinityTerm, PodSpec,
-    PreferredSchedulingTerm, ResourceRequirements, WeightedPodAffinityTerm,
+    PreferredSchedulingTerm, ResourceRequirements, TopologySpreadConstraint, WeightedPodAffinityTerm,
 };
 use schedscope_api::{Quantity, Str};
+use schedscope_scheduler::framework::PodTerm;
 
-use super::change::{SpreadEdit, TemplateEdit};
+use super::change::{ReplicaSpreadEdit, SpreadEdit, TemplateEdit};
 
 /// The weight of a preference that was a requirement: the highest that the API allows.
 const FULL_WEIGHT: i32 = 100;
@@ -103,6 +104,10 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
         }
         TemplateEdit::CorrectTopologyKey { from, to } => correct_topology_key(spec, from, to),
         TemplateEdit::Spread { topology_key, edit } => edit_spread(spec, topology_key, *edit, revision_label),
+        TemplateEdit::SpreadReplicas { topology_key, edit, selector } => {
+            spread_replicas(spec, topology_key, *edit, selector, revision_label)
+        }
+        TemplateEdit::RequireTerm(term) => require(spec, *term),
         TemplateEdit::CorrectClaimName { from, to } => {
             let claims = spec.volumes.iter_mut().filter_map(|volume| volume.get_mut("persistentVolumeClaim"));
             let names = claims.filter_map(|claim| claim.get_mut("claimName"));
@@ -182,6 +187,62 @@ fn correct_topology_key(spec: &mut PodSpec, from: &str, to: &str) {
     }
 }
 
+fn require(spec: &mut PodSpec, term: PodTerm) {
+    let Some(affinity) = spec.affinity.as_mut() else { return };
+    let (rules, position) = match term {
+        PodTerm::PodAffinity(position) => (&mut affinity.pod_affinity, position),
+        PodTerm::PodAntiAffinity(position) => (&mut affinity.pod_anti_affinity, position),
+        PodTerm::NodeAffinity(_) | PodTerm::Spread(_) | PodTerm::ResourceClaims => return,
+    };
+
+    if let Some(rules) = rules.as_mut().filter(|rules| position < rules.preferred.len()) {
+        rules.required.push(rules.preferred.remove(position).pod_affinity_term);
+    }
+}
+
+fn strictest<'c>(
+    constraints: &'c mut [TopologySpreadConstraint],
+    key: &str,
+) -> Option<&'c mut TopologySpreadConstraint> {
+    let with_key = constraints.iter_mut().filter(|constraint| constraint.topology_key == key);
+    with_key.min_by_key(|constraint| constraint.when_unsatisfiable == SCHEDULE_ANYWAY)
+}
+
+fn spread_replicas(
+    spec: &mut PodSpec,
+    key: &str,
+    edit: ReplicaSpreadEdit,
+    selector: &LabelSelector,
+    revision_label: &str,
+) {
+    let constraints = &mut spec.topology_spread_constraints;
+    if strictest(constraints, key).is_none() {
+        constraints.push(TopologySpreadConstraint {
+            max_skew: 1,
+            topology_key: key.to_owned(),
+            when_unsatisfiable: SCHEDULE_ANYWAY.to_owned(),
+            label_selector: Some(selector.clone()),
+            ..TopologySpreadConstraint::default()
+        });
+    }
+    let Some(constraint) = strictest(constraints, key) else { return };
+
+    match edit {
+        ReplicaSpreadEdit::Select => constraint.label_selector = Some(selector.clone()),
+        ReplicaSpreadEdit::Prefer => {}
+        ReplicaSpreadEdit::Require => {
+            constraint.when_unsatisfiable = "DoNotSchedule".to_owned();
+            // A tainted node would count as an empty domain, and keep the pods out of all others.
+            constraint.node_taints_policy = Some("Honor".to_owned());
+        }
+    }
+
+    // A StatefulSet deletes a pod before it creates the replacement, so all its revisions must count.
+    if revision_label != "controller-revision-hash" {
+        add(&mut constraint.match_label_keys, revision_label.to_owned());
+    }
+}
+
 fn edit_spread(spec: &mut PodSpec, key: &str, edit: SpreadEdit, revision_label: &str) {
     let constraints = &mut spec.topology_spread_constraints;
     let has_soft =
@@ -191,8 +252,7 @@ fn edit_spread(spec: &mut PodSpec, key: &str, edit: SpreadEdit, revision_label: 
         return constraints.retain(|it| it.topology_key != key || it.when_unsatisfiable == SCHEDULE_ANYWAY);
     }
 
-    let mut hard = constraints.iter_mut().filter(|it| it.when_unsatisfiable != SCHEDULE_ANYWAY);
-    let Some(constraint) = hard.find(|it| it.topology_key == key) else { return };
+    let Some(constraint) = strictest(constraints, key) else { return };
     match edit {
         SpreadEdit::HonorTaints => constraint.node_taints_policy = Some("Honor".to_owned()),
         SpreadEdit::HonorAffinity => constraint.node_affinity_policy = Some("Honor".to_owned()),

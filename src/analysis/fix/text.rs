@@ -6,8 +6,9 @@ use schedscope_api::Str;
 use schedscope_api::backup::Backup;
 use schedscope_api::objects::{NodeSelectorRequirement, Toleration};
 use schedscope_api::time::format_age;
+use schedscope_scheduler::framework::PodTerm;
 
-use super::change::{Change, SpreadEdit, TemplateEdit, UpdateStrategy};
+use super::change::{Change, ReplicaSpreadEdit, SpreadEdit, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, Manager, Objection};
 use super::report::{FixResult, Snippet};
 use super::step::FixStep;
@@ -24,6 +25,9 @@ pub fn instruction(step: &FixStep) -> Option<String> {
             Some(format!("Add {}, for example by scaling a node pool.", new_nodes(like, *count, labels)))
         }
         FixStep::EditPool(edit) if edit.command().is_none() => Some(edit.instruction().to_owned()),
+        FixStep::Reconfigure(_) => {
+            Some("Change the scheduler's configuration, and restart the scheduler.".to_owned())
+        }
         FixStep::EditManually { object, .. } => Some(format!("Make this change in {object}.")),
         _ => None,
     }
@@ -73,6 +77,8 @@ impl Display for Change {
                 write!(f, "delete the unused claim {} and its pod, to recreate both", claim.name)
             }
             Self::RollBack { revision, .. } => write!(f, "roll back to revision {revision}"),
+            Self::Restart => f.write_str("restart the pods"),
+            Self::Profile(edit) => edit.fmt(f),
             Self::Evict(pod) => write!(f, "evict {pod}"),
             Self::ReplacePendingPods => {
                 f.write_str("replace the Pending pods, which have an outdated template")
@@ -123,6 +129,19 @@ impl Display for TemplateEdit {
                 }?;
                 write!(f, " in the spread constraint on {topology_key}")
             }
+            Self::SpreadReplicas { topology_key, edit, .. } => match edit {
+                ReplicaSpreadEdit::Select => {
+                    write!(f, "set the labelSelector of the spread constraint on {topology_key}")
+                }
+                ReplicaSpreadEdit::Prefer => {
+                    write!(f, "add a ScheduleAnyway spread constraint on {topology_key}")
+                }
+                ReplicaSpreadEdit::Require => write!(f, "spread on {topology_key} with DoNotSchedule"),
+            },
+            Self::RequireTerm(PodTerm::PodAntiAffinity(_)) => {
+                f.write_str("make the pod anti-affinity a requirement")
+            }
+            Self::RequireTerm(_) => f.write_str("make the pod affinity a requirement"),
             Self::CorrectClaimName { from, to } => write!(f, "correct the claim name: {from} -> {to}"),
             Self::SetSchedulerName(name) => write!(f, "set schedulerName to {name}"),
             Self::RemoveGate(name) => write!(f, "remove the scheduling gate {name}"),
@@ -132,7 +151,13 @@ impl Display for TemplateEdit {
 
 impl Display for FixResult {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self { workload, n_pods, placement } = self;
+        let Self { workload, n_pods, placement, distributions } = self;
+        if let Some(first) = distributions.first() {
+            let runs = counted(distributions.len(), "run");
+            let or_other = if distributions.iter().all(|other| other == first) { "" } else { " or as good" };
+            return write!(f, "{first}{or_other}, in {runs} with different orders and ties.");
+        }
+
         match (placement, n_pods) {
             (Some((pod, node)), 1) => write!(f, "{} is scheduled on {node}.", pod.name),
             (Some((pod, node)), _) => {
@@ -327,6 +352,7 @@ impl Display for Objection {
             Self::Stalls(Some(reason)) => write!(f, "the rollout does not finish: {reason}"),
             Self::Budget(budget) => write!(f, "it violates the PodDisruptionBudget {budget}"),
             Self::Degrades(workload) => write!(f, "it leaves {workload} with fewer running pods"),
+            Self::Misplaced(violation) => write!(f, "afterwards, {violation}"),
             Self::InSomeRuns(objection) => write!(f, "in some runs, {objection}"),
         }
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::Duration;
+use schedscope_api::distribution::Distribution;
 use schedscope_api::objects::Pod;
 use schedscope_api::startup::StartupError;
 use schedscope_api::workloads::WorkloadKind;
@@ -23,6 +24,7 @@ use super::step::FixStep;
 use crate::analysis::AnalysisError;
 use crate::autoscaling::{Arrival, Estimator, NewNode, PoolAnswer, PoolReason};
 use crate::causes::{Cause, ClusterState, Diagnosis, OutsideCause, VolumeInUse, WorkloadName, diagnose};
+use crate::placement::{Placement, nodes_of, violation};
 use crate::rollout::{Hold, Rollout, RolloutState, Stall};
 use crate::warnings::Warnings;
 use crate::whatif::{
@@ -43,6 +45,7 @@ pub(super) enum Verdict {
 pub(super) struct Success {
     pub consequences: Vec<Consequence>,
     pub new_nodes: Vec<Edit>,
+    distributions: Vec<Distribution>,
     report: WhatIfReport,
     end: Sandbox,
 }
@@ -62,6 +65,8 @@ pub(super) struct Baseline<'a> {
     pub owner: &'a Ownership<'a>,
     /// The answers of the pools for the pod.
     pub pools: &'a [PoolAnswer],
+    /// Set if the pods run already, so that a fix must also bring them to the right nodes.
+    pub placement: Option<&'a Placement<'a>>,
 }
 
 impl Baseline<'_> {
@@ -86,6 +91,7 @@ impl Baseline<'_> {
             match self.sample(variation, changes, &mut steps.clone(), job)? {
                 Verdict::Holds(other) => {
                     n_working += 1;
+                    success.distributions.extend(other.distributions);
                     add_harm(consequences, other.consequences);
                 }
                 Verdict::Fails(harm @ (Objection::Budget(_) | Objection::Degrades(_))) => {
@@ -170,6 +176,15 @@ impl Baseline<'_> {
             })));
         }
 
+        let mut distributions = Vec::new();
+        if let Some(placement) = self.placement {
+            let nodes = nodes_of(&self.owner.pods(&run.sandbox), run.sandbox.api().objects());
+            if let Some(goal) = placement.missed_by(&nodes) {
+                return Ok(Verdict::Fails(Objection::Misplaced(violation(goal, &nodes))));
+            }
+            distributions.extend(placement.unmet().map(|goal| goal.distribution(&nodes)));
+        }
+
         let report = effects_since(self.cluster, &run, steps.iter().flat_map(FixStep::edits).collect());
         Ok(match self.consequences(changes, &report, &run.sandbox) {
             Ok(mut consequences) => {
@@ -179,7 +194,13 @@ impl Baseline<'_> {
                     is_made_up: it.answer.reason == PoolReason::NoExample,
                 }));
                 let new_nodes = nodes.iter().map(NewNode::edit).collect();
-                Verdict::Holds(Box::new(Success { consequences, new_nodes, report, end: run.sandbox }))
+                Verdict::Holds(Box::new(Success {
+                    consequences,
+                    new_nodes,
+                    distributions,
+                    report,
+                    end: run.sandbox,
+                }))
             }
             Err(objection) => Verdict::Fails(objection),
         })
@@ -269,7 +290,7 @@ impl Baseline<'_> {
             Some(pod) if success.new_nodes.is_empty() => Some((pod.key(), pod.spec.node_name.clone())),
             _ => None,
         };
-        FixResult { workload, n_pods: pods.len(), placement }
+        FixResult { workload, n_pods: pods.len(), placement, distributions: success.distributions.clone() }
     }
 
     fn consequences(
@@ -304,10 +325,11 @@ impl Baseline<'_> {
 
         let own_name = ClusterState::of(self.cluster).replica_owner(self.owner.pod);
         let mut own = turnover.remove(&own_name).unwrap_or_default();
-        // The pod to fix may have a node, but does not run. If it stays, it starts in place of a stopped pod.
+        // A blocked pod may have a node, but does not run. If it stays, it starts in place of a stopped pod.
+        let is_blocked = self.placement.is_none();
         let n_stopped = own.stopped.len();
-        own.stopped.retain(|pod| pod.uid() != self.owner.pod.uid());
-        let is_started = self.owner.pod.is_assigned() && own.stopped.len() == n_stopped;
+        own.stopped.retain(|pod| !is_blocked || pod.uid() != self.owner.pod.uid());
+        let is_started = is_blocked && self.owner.pod.is_assigned() && own.stopped.len() == n_stopped;
         let n_restarted = own.stopped.len().min(own.n_started + usize::from(is_started));
         if n_restarted > 0 && interrupted().all(|it| it.workload != own_name) {
             consequences.push(Consequence::Restarts(n_restarted));

@@ -12,6 +12,7 @@ mod explain;
 mod fix;
 mod fixture;
 mod pending;
+mod placement;
 mod pod_history;
 mod reports;
 mod rollout;

@@ -1,4 +1,4 @@
-//! `schedscope fix`: finds changes that make a Pending workload run, and verifies their commands by simulation.
+//! `schedscope fix`: finds changes that make a workload run or meet its placement rules, and verifies their commands by simulation.
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -151,6 +151,7 @@ fn document(report: &FixReport, kubectl: &ConnectionFlags) -> Value {
         "cause": report.cause().map(|cause| json!({"code": cause.code(), "message": cause.to_string()})),
         "pools": report.diagnosis.pools.iter().map(PoolReport::from).collect::<Vec<_>>(),
         "reports": report.diagnosis.reports,
+        "placement": report.summary.placement,
         "fixes": report.fixes.iter().map(|fix| fix_document(fix, kubectl)).collect::<Value>(),
         "nextSteps": next_steps_document(&report.next_steps, kubectl),
         "advice": advice_document(&report.advice),
@@ -204,6 +205,7 @@ fn fix_document(fix: &Fix, kubectl: &ConnectionFlags) -> Value {
         "risk": fix.risk.to_string(),
         "changes": fix.changes.iter().map(change).collect::<Value>(),
         "result": fix.result.to_string(),
+        "distributions": fix.result.distributions,
         "consequences": consequences.collect::<Value>(),
         "notes": advice_document(&fix.notes),
         "steps": fix.actions().iter().map(step).collect::<Value>(),

@@ -84,7 +84,9 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
             return Ok(ParsedCommand::Open(Subject::WorkloadHistory(kind, key)));
         }
         // The report on fixes starts with the cause, and does not need the workload to have a pod.
-        Some((kind, key)) if !call.args.is_empty() => return fix_workload(kind, key),
+        Some((kind, key)) if !call.args.is_empty() || current_pod(call).is_err() => {
+            return fix_workload(kind, key);
+        }
         _ => {}
     }
 

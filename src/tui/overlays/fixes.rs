@@ -164,6 +164,9 @@ pub(crate) fn contents_for_workload(report: &MissingPodsReport, view: &SessionVi
 }
 
 fn title(report: &FixReport) -> String {
+    if report.summary.placement.is_some() {
+        return format!("placement of {}", report.workload);
+    }
     format!("fixes for {}", report.pod)
 }
 

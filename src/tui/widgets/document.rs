@@ -2,7 +2,7 @@
 
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::document::{Block, Count, Document, Tone, display_rows};
+use schedscope_analysis::document::{BAR, Block, Count, Document, Tone, display_rows};
 
 use super::{bar, text};
 use crate::panes::Cx;
@@ -23,6 +23,12 @@ pub(crate) fn lines(document: &Document, width: usize, cx: &Cx<'_>) -> Vec<Line<
         let (mark, role) = match block {
             Block::Counts(counts) => {
                 lines.extend(counts_lines(counts, width, cx));
+                continue;
+            }
+            Block::Distribution(_) => {
+                let rows =
+                    display_rows(block, width).into_iter().map(|row| row.replace(BAR, cx.glyphs.bar_used));
+                lines.extend(rows.map(|row| Span::styled(row, cx.theme.style(Role::Number)).into()));
                 continue;
             }
             Block::Paragraph(it) if it.tone() == Tone::Warning => (WARNING_MARK, Role::Warning),

@@ -49,7 +49,7 @@ impl Stuck {
 }
 
 /// Returns the commands that a user would copy from the first fix of the text output. One can have several lines.
-fn first_commands(output: &str) -> Vec<String> {
+pub(super) fn first_commands(output: &str) -> Vec<String> {
     let fix = output.lines().skip_while(|line| !line.starts_with("1. ")).skip(1);
     let body = fix.take_while(|line| line.is_empty() || line.starts_with(' '));
     let lines: Vec<&str> =

@@ -5,6 +5,7 @@
 mod drain;
 mod fault_matrix;
 mod fix;
+mod placement;
 mod sequences;
 mod shell;
 mod state;

@@ -28,6 +28,10 @@ impl Pod {
         self.0["metadata"]["ownerReferences"][0]["kind"] == "Job"
     }
 
+    pub fn node(&self) -> &str {
+        text(&self.0["spec"]["nodeName"])
+    }
+
     pub fn is_bound(&self) -> bool {
         self.0["spec"]["nodeName"].is_string()
     }

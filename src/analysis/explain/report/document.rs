@@ -76,6 +76,12 @@ pub fn write_evidence(out: &mut Document, summary: &Summary) {
         out.item(1, remark);
     }
 
+    match &summary.placement {
+        Some(placement) if placement.headline == summary.headline => placement.write(out),
+        Some(placement) => placement.write_section(out),
+        None => {}
+    }
+
     write_cluster_reports(out, &summary.reports, &summary.pools);
 }
 

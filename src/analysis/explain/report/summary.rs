@@ -13,6 +13,7 @@ use crate::causes::{
 use crate::explain::{counted, first_and_more};
 use crate::findings::{ClusterReport, workload_findings, workload_reports};
 use crate::pending::{PendingReason, PendingReport};
+use crate::placement::PlacementReport;
 use crate::warnings;
 
 const REGROUPED: &str =
@@ -47,6 +48,9 @@ pub struct Summary {
     /// What the cluster's own components report about a stuck pod or workload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reports: Vec<ClusterReport>,
+    /// Where the pods of the workload run, and why, if all have a node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub placement: Option<PlacementReport>,
     /// The number of nodes on which the pod fits.
     pub feasible: usize,
     /// The other nodes, by the reason that rules them out.
@@ -192,6 +196,7 @@ impl Summary {
             pools: diagnosis.pools.iter().map(PoolReport::from).collect(),
             is_led_by_pool: leading.is_some(),
             reports: diagnosis.reports.clone(),
+            placement: None,
             feasible: diagnosis.funnel.n_feasible,
             funnel: diagnosis.funnel.rows.iter().map(FunnelReport::from).collect(),
             funnel_note: diagnosis.funnel.is_regrouped.then_some(REGROUPED),
@@ -296,6 +301,18 @@ impl Summary {
         let which = if has_other_cause { format!(". Pod {}", pod.metadata.name) } else { String::new() };
         let share = format!("{} of {}", pending.len(), counted(pods.len(), "pod"));
         self.headline = sentence(format!("{share} of {workload} {verb} Pending{which}: {clause}"));
+    }
+
+    /// Adds the placement of a bound pod's workload. It is the answer for the workload, and follows that for one pod
+    /// only if a rule is unmet.
+    pub fn add_placement(&mut self, placement: Option<PlacementReport>, is_about_workload: bool) {
+        self.placement = placement.filter(|placement| is_about_workload || placement.cause.is_some());
+
+        if let Some(placement) = &self.placement
+            && (is_about_workload || placement.distribution.pods.values().sum::<usize>() == 1)
+        {
+            self.headline.clone_from(&placement.headline);
+        }
     }
 
     /// Adds the pods of the workload that are not created. They become the answer if the existing pod is placed.

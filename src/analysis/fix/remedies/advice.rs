@@ -8,6 +8,7 @@ use schedscope_scheduler::framework::resource::names::{EPHEMERAL_STORAGE, MEMORY
 use crate::causes::{VolumeLocation, WorkloadName};
 use crate::explain::Scale;
 use crate::explain::listed;
+use crate::fix::profile_edit::ProfileEdit;
 
 /// Maximum number of names in one sentence.
 const MAX_NAMES: usize = 3;
@@ -23,6 +24,26 @@ pub enum Advice {
         /// What the taint means and who removes it, as clauses, unless the report has them elsewhere.
         reasons: Vec<&'static str>,
     },
+    /// A preference becomes a requirement.
+    HardRule,
+    /// The scheduler's configuration changes.
+    ProfileChange,
+    /// The default spreading is turned off.
+    LessSpread,
+    /// This change removes the cause of a placement, but no restart of the pods can be simulated.
+    EditProfile(ProfileEdit),
+    /// A term of this workload works against a placement.
+    ForeignTerm(WorkloadName),
+    /// An extender hides the pods of the nodes from the Score plugins.
+    NodeCacheCapable,
+    /// The sample of nodes lacks the right ones.
+    ScoreAllNodes,
+    /// The right nodes do not exist or reject the pods.
+    ProvideNodes,
+    /// A rule selects no pod or no node.
+    CorrectRule,
+    /// The pods would get better nodes now.
+    Descheduler,
     /// The cluster has only control plane nodes.
     NoWorkers,
     /// The nodes with this taint key are reserved for other workloads.
@@ -120,6 +141,37 @@ impl Advice {
 impl fmt::Display for Advice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
+            Self::HardRule => {
+                "A pod then stays Pending where it cannot follow the rule, for example during an outage."
+            }
+            Self::ProfileChange => {
+                "This applies to every pod of the profile. A managed control plane needs a second scheduler for it."
+            }
+            Self::LessSpread => "Replicas without rules of their own may then share a node.",
+            Self::EditProfile(edit) => {
+                return write!(f, "In the scheduler's profile, {edit}. This affects only new pods.");
+            }
+            Self::ForeignTerm(workload) => {
+                return write!(
+                    f,
+                    "Narrow the selector or lower the weight of the term in {workload}, if it is not meant for these pods."
+                );
+            }
+            Self::NodeCacheCapable => {
+                "Set nodeCacheCapable: true for the extender. It must then accept and return NodeNames."
+            }
+            Self::ScoreAllNodes => {
+                "Raise percentageOfNodesToScore in the profile. Each scheduling cycle then takes longer."
+            }
+            Self::ProvideNodes => {
+                "The pods can move only once a suitable node accepts them. Provide one, then replace the pods."
+            }
+            Self::CorrectRule => {
+                "Correct the rule, or add the labels that it refers to. Then replace the pods."
+            }
+            Self::Descheduler => {
+                "Only a new pod is scheduled. If this recurs, the descheduler can evict misplaced pods regularly."
+            }
             Self::Taint { key, reasons } => {
                 let colon = if reasons.is_empty() { "" } else { ": " };
                 &format!("Tolerating or removing the taint {key} is not a fix{colon}{}.", reasons.join("; "))

@@ -9,6 +9,7 @@ mod context;
 mod daemon_sets;
 mod evictions;
 mod labels;
+mod misplaced;
 mod outside;
 mod placement;
 mod policy;
@@ -26,6 +27,7 @@ mod volumes;
 
 pub use advice::Advice;
 pub(super) use context::Situation;
+pub(super) use misplaced::for_placement;
 pub(super) use policy::SYSTEM_PRIORITY;
 pub(super) use proposal::{Proposal, Remedies};
 

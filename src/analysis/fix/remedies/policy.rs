@@ -51,7 +51,9 @@ pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
         | Change::ClaimClass { .. }
         | Change::RecreateClaim(_)
         | Change::RollBack { .. }
-        | Change::ReplacePendingPods => true,
+        | Change::ReplacePendingPods
+        | Change::Restart
+        | Change::Profile(_) => true,
     }
 }
 
@@ -90,6 +92,8 @@ fn permits_edit(cx: &Context<'_>, edit: &TemplateEdit) -> bool {
         | TemplateEdit::PreferAntiAffinity(_)
         | TemplateEdit::PreferAffinity(_)
         | TemplateEdit::JoinPod { .. }
+        | TemplateEdit::SpreadReplicas { .. }
+        | TemplateEdit::RequireTerm(_)
         | TemplateEdit::AffinityNamespace { .. }
         | TemplateEdit::CorrectTopologyKey { .. }
         | TemplateEdit::Spread { .. }

@@ -15,6 +15,7 @@ use schedscope_analysis::explain::report::{
 };
 use schedscope_analysis::fix::MissingPodsReport;
 use schedscope_analysis::pending::{PendingQuery, PendingReason, PendingReport};
+use schedscope_analysis::placement::PlacementReport;
 use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome};
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
@@ -81,7 +82,15 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
             against: against.map(Str::from),
             ..HistoryQuery::default()
         };
-        if let Some(report) = recording.skipping_damage(|it| history::find(it, name, &query, program))? {
+        if let Some(mut report) = recording.skipping_damage(|it| history::find(it, name, &query, program))? {
+            // The decision for one pod is found without replaying the recording.
+            if let Some(pod) = report.bound.as_ref().filter(|pod| !is_name_of(name, pod)) {
+                let state =
+                    recording.skipping_damage(|it| it.replay(program))?.target().clone().into_reported();
+                let placement = PlacementReport::of(ClusterState::of(&state), pod, &JobHandle::default())?;
+                report.explanation.diagnosis.placement =
+                    placement.filter(|placement| placement.cause.is_some());
+            }
             return print_history(report, &recording.provenance(location), args, format);
         }
         if args.target.whole_recording().is_some() {
@@ -137,7 +146,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
 
     let outcome =
         if is_displaced { StatedOutcome::Unschedulable } else { explanation.diagnosis.outcome_of(pod) };
-    let is_pod_named = name.as_deref().is_some_and(|text| text.rsplit('/').next() == Some(&*key.name));
+    let is_pod_named = name.as_deref().is_some_and(|text| is_name_of(text, pod));
     let mut answer = Answer::for_pod(&sandbox, Arc::clone(pod), outcome);
     if name.is_some() && !is_pod_named && explanation.diagnosis.is_placed && !is_displaced {
         answer.aspects.push(Aspect::Workloads);
@@ -180,6 +189,11 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         }
     }
 
+    if pod.is_assigned() && explanation.diagnosis.is_placed && against.is_none() {
+        let placement = PlacementReport::of(cluster, pod, &JobHandle::default())?;
+        explanation.diagnosis.add_placement(placement, !is_pod_named);
+    }
+
     let code = exit_code::from_answer(explanation.diagnosis.is_placed, &warnings);
     let Some(format) = format else {
         report::print_json(&explanation, &warnings, &target.provenance)?;
@@ -195,12 +209,19 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         summary.remarks.push(ALONE_NOTE.to_owned());
     }
 
-    let cause = explanation.diagnosis.cause.as_ref();
-    let next = cause.and_then(|cause| next_command(args, &target.kubectl, pod, cause.code, is_hypothetical));
+    let next = match (&summary.cause, summary.placement.as_ref().and_then(|placement| placement.cause)) {
+        (Some(cause), _) => next_command(args, &target.kubectl, pod, cause.code, is_hypothetical),
+        (None, Some(code)) => next_command(args, &target.kubectl, pod, code, true),
+        (None, None) => None,
+    };
     Printer::new(&warnings, &target.provenance, format, is_verbose)
         .with_next(next)
         .print_on_one_screen(|out| write_explanation(out, &explanation))?;
     Ok(code)
+}
+
+fn is_name_of(subject: &str, pod: &Pod) -> bool {
+    subject.rsplit('/').next() == Some(&*pod.metadata.name)
 }
 
 /// Prints the report on what happened in a recording, and returns the exit code.
@@ -285,13 +306,14 @@ const DESCRIBED_BY_KUBECTL: [&str; 7] = [
     "volume-mount-failed",
 ];
 
-/// Returns the command to run next for a blocked pod, or `None` if a name cannot be quoted for a shell.
+/// Returns the command to run next for a pod, or `None` if a name cannot be quoted for a shell. With `keeps_subject`, it
+/// names what the user has named instead of the pod.
 fn next_command(
     args: &ExplainArgs,
     kubectl: &ConnectionFlags,
     pod: &Pod,
     code: &str,
-    is_hypothetical: bool,
+    keeps_subject: bool,
 ) -> Option<String> {
     let namespace = &pod.metadata.namespace;
     let own_name = format!("pod/{}", pod.metadata.name);
@@ -303,7 +325,7 @@ fn next_command(
         _ if pod.is_assigned() && DESCRIBED_BY_KUBECTL.contains(&code) => {
             return ShellCommand::kubectl("describe").arg(&own_name).namespace(namespace).line(kubectl).ok();
         }
-        (_, Some(workload)) if is_hypothetical => fix.arg(workload),
+        (_, Some(workload)) if keeps_subject => fix.arg(workload),
         _ => fix.arg(&own_name),
     };
     args.target.command_line(fix.namespace(namespace), kubectl, false)

@@ -16,7 +16,7 @@ pub fn amount_of(amounts: &Resource, resource: &str) -> i64 {
 }
 
 /// Returns a pod's positive requests in the order in which NodeResourcesFit checks them.
-pub(crate) fn requested(requests: &Resource) -> impl Iterator<Item = (&str, i64)> {
+pub fn requested(requests: &Resource) -> impl Iterator<Item = (&str, i64)> {
     let standard = [resources::CPU, resources::MEMORY, resources::EPHEMERAL_STORAGE];
     let names = standard.into_iter().chain(requests.scalar_resources.keys().map(|name| &**name));
     names.map(|name| (name, amount_of(requests, name))).filter(|(_, amount)| *amount > 0)

@@ -1,5 +1,7 @@
 //! The page for what happened to a pod or a workload in the history of a session.
 
+use std::borrow::Cow;
+
 use schedscope_analysis::document::Document;
 use schedscope_analysis::explain::report::{HistoryReport, write_history};
 use schedscope_analysis::warnings;
@@ -45,7 +47,7 @@ pub(super) fn history(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) {
         return staleness_notice(page, None, cx);
     };
     match &explained.result {
-        Ok(Some(found)) => report(page, found),
+        Ok(Some(found)) => report(page, found, cx),
         Ok(None) => page.text("No decision of the cluster's scheduler was observed.", Role::Muted),
         Err(error) => page.text(format!("The history cannot be explained: {error}."), Role::Error),
     }
@@ -56,9 +58,19 @@ pub(super) fn history(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) {
     }
 }
 
-fn report(page: &mut Page, found: &HistoryReport) {
+fn report(page: &mut Page, found: &HistoryReport, cx: &Cx<'_>) {
+    let mut explanation = Cow::Borrowed(&found.explanation);
+    let pod = found.bound.as_ref().and_then(|pod| cx.view.scheduler.pods.get(&pod.key()));
+    match pod.zip(cx.view.diagnoser.as_ref()).map(|(pod, diagnoser)| diagnoser.placement(pod)) {
+        Some(Ok(Some(placement))) if placement.cause.is_some() => {
+            explanation.to_mut().diagnosis.placement = Some(placement)
+        }
+        Some(Err(error)) => page.text(format!("The placement is not examined: {error}."), Role::Warning),
+        Some(Ok(_)) | None => {}
+    }
+
     page.report(|out| {
-        let report = Document::build(out.detail(), |out| write_history(out, &found.explanation, MAX_EVENTS));
+        let report = Document::build(out.detail(), |out| write_history(out, &explanation, MAX_EVENTS));
         warnings::write_qualified(out, report, &found.warnings);
         warnings::write_caveats(out, &found.warnings);
     });

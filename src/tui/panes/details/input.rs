@@ -32,7 +32,7 @@ pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
 pub(super) fn explanation(page: &mut Page, pod: &Arc<Pod>, cx: &Cx<'_>) -> Option<bool> {
     diagnosis(pod, cx)?;
     let (summary, warnings) = cx.view.diagnoser.as_ref()?.explain(pod).unwrap_or_else(|error| {
-        page.text(format!("The other Pending pods are not simulated: {error}."), Role::Warning);
+        page.text(format!("The other pods are not simulated: {error}."), Role::Warning);
         None
     })?;
 

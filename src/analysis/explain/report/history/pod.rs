@@ -130,6 +130,7 @@ impl FoundPod {
         } else if pod.end().is_some() {
             explanation.status = PodStatus::Deleted;
         }
+        report.bound = has_node.then(|| Arc::clone(&pod.pod));
         report.pending = pod.is_pending().then(|| Arc::clone(&pod.pod));
         Ok(Some(report))
     }
@@ -337,6 +338,7 @@ pub fn explain_cycle(
     Ok(HistoryReport {
         explanation: explain_decision(cycle, node, against)?,
         warnings: warnings(cycle.sandbox, cycle.trace),
+        bound: node.map(|_| Arc::new(pod.clone())),
         cycle: Some(ExplainedCycle { trace: Arc::new(cycle.trace.clone()), source: CycleSource::History }),
         ..HistoryReport::default()
     })

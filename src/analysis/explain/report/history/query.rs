@@ -62,6 +62,8 @@ pub struct HistoryReport {
     pub is_inconclusive: bool,
     /// The pod, if it is still Pending at the end.
     pub pending: Option<Arc<Pod>>,
+    /// The pod, or a pod of the workload, if it has a node at the end. The caller can examine its workload's placement.
+    pub bound: Option<Arc<Pod>>,
     /// A related pod that is worth a query of its own, and a time that selects it.
     pub related: Option<(NamespacedName, Time)>,
 }

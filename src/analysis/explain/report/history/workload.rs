@@ -1,5 +1,7 @@
 //! Lists what happened to the pods of a workload.
 
+use std::sync::Arc;
+
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, ObjectStore, Time};
@@ -72,6 +74,9 @@ pub fn explain_workload(
     let related =
         related.or_else(|| last_with(PodEventKind::Preempted)).or_else(|| last_with(PodEventKind::Bound));
 
+    let bound =
+        pods.iter().rfind(|it| it.pod.is_assigned() && !it.pod.is_terminating() && it.end().is_none());
+
     let explanation = Explanation {
         schema: SCHEMA,
         pod: workload.key.to_string(),
@@ -86,6 +91,7 @@ pub fn explain_workload(
     let inventory = Inventory { is_snapshot: false, ..history.inventory(to) };
     let warnings = cluster_warnings(&ObjectStore::default(), &inventory);
     Ok(Some(HistoryReport {
+        bound: bound.map(|it| Arc::clone(&it.pod)),
         explanation,
         warnings,
         related: related.and_then(|pod| selector(pod, to)),

@@ -1,0 +1,132 @@
+//! The goals of pods that run, and the causes that experiments find when one is missed.
+
+use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::placement::PlacementReport;
+use schedscope_api::NamespacedName;
+use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::testkit::sandboxes::{pod, sandbox};
+
+const SPREAD: &str = ", topologySpreadConstraints: [{maxSkew: 1, topologyKey: zone, whenUnsatisfiable: ScheduleAnyway, \
+    labelSelector: {matchLabels: {app: web}}}]";
+const PREFERS_A: &str = ", affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, \
+    preference: {matchExpressions: [{key: zone, operator: In, values: [a]}]}}]}}";
+
+/// Returns a node with 8 CPUs. The first letter of its name is its zone.
+fn node(name: &str, spec: &str) -> String {
+    let labels = format!("{{kubernetes.io/hostname: {name}, zone: {}}}", &name[..1]);
+    let status = "{allocatable: {cpu: '8', memory: 64Gi, pods: '110'}}";
+    format!(
+        "{{apiVersion: v1, kind: Node, metadata: {{name: {name}, labels: {labels}}}, spec: {{{spec}}}, status: {status}}}\n---\n"
+    )
+}
+
+fn two_zones() -> String {
+    node("a1", "") + &node("b1", "")
+}
+
+/// Returns a preferred term of `podAffinity` or `podAntiAffinity` over zones.
+fn preferred(field: &str, labels: &str) -> String {
+    let term = format!("{{topologyKey: zone, labelSelector: {{matchLabels: {{{labels}}}}}}}");
+    format!(
+        ", affinity: {{{field}: {{preferredDuringSchedulingIgnoredDuringExecution: [{{weight: 100, podAffinityTerm: {term}}}]}}}}"
+    )
+}
+
+/// Examines one pod with the label `app=web` and the fields of `spec` on each of `nodes`.
+fn examine(cluster: &str, spec: &str, nodes: &[&str]) -> PlacementReport {
+    let replica = |(number, node)| {
+        pod(&format!("web-{number}"), "100m", ", labels: {app: web}", &format!(", nodeName: {node}{spec}"))
+    };
+    let cluster = sandbox(&(cluster.to_owned() + &nodes.iter().enumerate().map(replica).collect::<String>()));
+
+    let first = &cluster.api().objects().pods[&NamespacedName::new("default", "web-0")];
+    PlacementReport::of(ClusterState::of(&cluster), first, &JobHandle::default()).unwrap().unwrap()
+}
+
+#[track_caller]
+fn assert_cause(report: &PlacementReport, code: &str, text: &str) {
+    assert!(report.cause == Some(code) && report.reason.contains(text), "{report:#?}");
+}
+
+#[test]
+fn a_full_zone_is_a_filter_and_not_a_score() {
+    let cluster = two_zones() + &pod("db", "8", "", ", nodeName: b1");
+    assert_cause(&examine(&cluster, SPREAD, &["a1"; 3]), "filtered", "rejects b1: Insufficient cpu");
+}
+
+#[test]
+fn a_zone_that_the_pods_cannot_use_is_no_skew() {
+    let cluster = two_zones() + &node("c1", "taints: [{key: gpu, effect: NoSchedule}]");
+    let report = examine(&cluster, SPREAD, &["a1", "a1", "b1", "b1"]);
+    assert_eq!((report.cause, report.distribution.to_string()), (None, "2/2".to_owned()));
+}
+
+#[test]
+fn other_matching_pods_count_toward_the_skew() {
+    let cluster = two_zones() + &pod("canary", "1", ", labels: {app: web, track: canary}", ", nodeName: b1");
+    assert_eq!(examine(&cluster, SPREAD, &["a1"; 2]).cause, None);
+}
+
+#[test]
+fn a_placement_that_would_not_happen_again_is_blamed_on_no_score() {
+    let report = examine(&two_zones(), SPREAD, &["a1"; 4]);
+    assert_cause(&report, "cluster-changed", "Probable cause");
+    assert_eq!(report.evidence, ["Scheduled again now: 2/2."]);
+}
+
+#[test]
+fn the_term_of_another_workload_is_named() {
+    let avoids_web = format!(", nodeName: a1{}", preferred("podAntiAffinity", "app: web"));
+    let cluster = two_zones() + &pod("db", "4", "", &avoids_web);
+    assert_cause(
+        &examine(&cluster, PREFERS_A, &["b1"; 2]),
+        "outweighed",
+        "anti-affinity to app=web by zone of pod/db",
+    );
+}
+
+#[test]
+fn one_rule_of_a_pod_outweighs_another() {
+    let cluster = two_zones() + &pod("db", "4", "", ", nodeName: b1");
+    let report = examine(&cluster, &[SPREAD, PREFERS_A].concat(), &["a1"; 4]);
+    assert_cause(&report, "outweighed", "the pod's preference for zone In [a]");
+}
+
+#[test]
+fn factors_that_each_suffice_are_named_together() {
+    let nodes = node("a1", "taints: [{key: old, effect: PreferNoSchedule}]") + &node("b1", "");
+    let cluster =
+        nodes + &pod("db", "4", "", &format!(", nodeName: a1{}", preferred("podAntiAffinity", "app: web")));
+
+    let report = examine(&cluster, PREFERS_A, &["b1"; 2]);
+    assert_cause(&report, "outweighed-together", "(TaintToleration) and the anti-affinity");
+}
+
+#[test]
+fn a_preferred_node_outside_the_sample_is_not_scored() {
+    let others: String = (0..300).map(|number| node(&format!("b{number}"), "")).collect();
+    let report = examine(&(others + &node("a1", "")), PREFERS_A, &["a1", "b1", "a1", "b2"]);
+    assert_cause(&report, "outweighed", "percentageOfNodesToScore");
+}
+
+#[test]
+fn replicas_that_outnumber_the_domains_must_share_them() {
+    let apart = preferred("podAntiAffinity", "app: web");
+    assert_eq!(examine(&two_zones(), &apart, &["a1", "a1", "b1"]).cause, None);
+    assert!(examine(&two_zones(), &apart, &["a1", "a1"]).headline.contains("share a zone"));
+}
+
+#[test]
+fn a_rule_that_refers_to_nothing_is_ineffective() {
+    let cases = [
+        (SPREAD.replace("zone", "rack"), "has the label rack"),
+        (SPREAD.replace("app: web", "app: wbe"), "app=wbe does not match these pods"),
+        (PREFERS_A.replace("[a]", "[c]"), "no node that the pods can use matches"),
+        (preferred("podAffinity", "app: cache"), "app=cache matches no pod"),
+        (preferred("podAntiAffinity", "name: web"), "name=web matches no pod"),
+        (format!("{SPREAD}, nodeSelector: {{zone: a}}"), "a is the only zone"),
+    ];
+    for (spec, reason) in cases {
+        assert_cause(&examine(&two_zones(), &spec, &["a1"; 3]), "ineffective-rule", reason);
+    }
+}
