@@ -197,7 +197,7 @@ fn assert_answer(dump: &str, args: &[&str], code: i32, expected: &str) {
 fn running_pod_is_stuck_if_it_or_its_node_is_not_ready() {
     let lost = STATEFUL_SET.replace("{status: 'True', type: Ready}", "{status: Unknown, type: Ready}");
     for command in ["explain", "fix"] {
-        assert_answer(STATEFUL_SET, &[command, "sts/db"], 0, "default/db-1");
+        assert_answer(STATEFUL_SET, &[command, "sts/db"], 0, "2 pods of sts/db run");
         assert_answer(&with_unready_pod(), &[command, "sts/db"], 1, "Pod default/db-0 is not ready");
         assert_answer(&lost, &[command, "db-0"], 1, "its node n1 is not ready");
     }
@@ -250,6 +250,6 @@ fn pod_that_its_stateful_set_fails_to_update_is_stuck_until_it_is_recreated() {
     for command in ["explain", "fix"] {
         assert_answer(&current, &[command, "sts/db"], 1, "update Pod db-1 in StatefulSet db failed");
         assert_answer(&current, &[command, "db-0"], 0, "default/db-0");
-        assert_answer(&resolved, &[command, "sts/db"], 0, "default/db-1");
+        assert_answer(&resolved, &[command, "sts/db"], 0, "2 pods of sts/db run");
     }
 }
