@@ -77,6 +77,7 @@ pub mod version;
 pub mod watch;
 pub mod webhooks;
 pub mod wildcard;
+pub mod workload_name;
 pub mod workloads;
 
 pub use digest::{Digest, Digestible};

@@ -63,9 +63,24 @@ pub struct BranchComparison {
 }
 
 impl BranchComparison {
-    /// Returns the number of pods that both branches have and place differently.
+    /// Returns the number of pods that both branches have and place differently. A replica can have another name in each.
     pub fn n_moved(&self) -> usize {
-        self.difference.pods.iter().filter(|pod| pod.ends.iter().all(Option::is_some)).count()
+        self.difference.pods.len() - self.n_named_once() + self.difference.pairs.n_moved
+    }
+
+    /// Returns the number of pods that both branches have.
+    pub fn n_common(&self) -> usize {
+        let RunDifference { pods, n_equal, pairs, .. } = &self.difference;
+        pods.len() - self.n_named_once() + n_equal + self.n_tie_breaks + pairs.total
+    }
+
+    /// Returns the number of pods that have no counterpart in the other branch.
+    pub fn n_unpaired(&self) -> usize {
+        self.n_named_once().saturating_sub(2 * self.difference.pairs.total)
+    }
+
+    fn n_named_once(&self) -> usize {
+        self.difference.pods.iter().filter(|pod| pod.ends.iter().any(Option::is_none)).count()
     }
 }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
 use schedscope_analysis::explain::report::Summary;
 use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReason, PendingReport};
-use schedscope_analysis::placement::PlacementReport;
+use schedscope_analysis::placement::{PlacementReport, UnmetRule};
 use schedscope_analysis::warnings::{Answer, Warnings};
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::inventory::Inventory;
@@ -203,6 +203,12 @@ impl Diagnoser {
             .spend(|| PlacementReport::of(ClusterState::of(&sandbox), pod, &JobHandle::default()))?;
         *lock(&self.placement) = Some((pod.key(), report.clone()));
         Ok(report)
+    }
+
+    /// Returns the placement rules that bound pods do not meet. It reads every pod, and runs no experiment.
+    pub fn unmet_rules(&self) -> Vec<UnmetRule> {
+        let sandbox = self.cluster();
+        self.budget.spend(|| UnmetRule::all(ClusterState::of(&sandbox), |_| true))
     }
 
     /// Returns the reason for a pod that would get a node alone, but not after the Pending pods ahead of it.

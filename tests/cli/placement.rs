@@ -144,3 +144,58 @@ fn the_console_explains_a_placement_and_applies_its_fix() {
         in_console("skew-after-rollout", &["explain deploy/web", "fix apply 1", "explain deploy/web"]);
     assert_has(&output, &["the skew over zones is 2", "meet their placement rules"]);
 }
+
+#[test]
+fn a_rollout_that_ends_skewed_is_reported_with_its_distribution() {
+    let report = report("rollout-ends-skewed", "whatif add release.yaml");
+    assert_has(
+        &report,
+        &["ROLLS OUT", "A placement rule of deploy/web", "the skew over zones is 2, and maxSkew is 1"],
+    );
+}
+
+#[test]
+fn an_audit_does_not_advise_a_constraint_that_the_workload_has() {
+    let report = report("spread-constraint-selects-nothing", "audit");
+    assert_has(&report, &["deploy/web in default: the skew over zones is 6", "has no labelSelector"]);
+    assert!(!report.contains("Spread the pods"), "{report}");
+}
+
+#[test]
+fn an_audit_lists_no_rule_that_is_met() {
+    assert!(!report("rollout-ends-skewed", "audit").contains("Unmet"));
+}
+
+#[test]
+fn configurations_are_compared_by_the_distribution_of_each_workload() {
+    let report =
+        report("branches-compared-by-pod-name", "compare --configs config.yaml,packing.yaml --reschedule");
+    assert_has(&report, &["default deploy/web 2/2/2/2 "]);
+}
+
+#[test]
+fn the_overview_lists_an_unmet_rule() {
+    let output = in_console("skew-after-rollout", &["show pending"]);
+    assert_has(&output, &["1 workload has an unmet placement rule", "maxSkew is 1 (2/1/0)"]);
+}
+
+#[test]
+fn replicas_with_other_names_are_compared_between_branches() {
+    let restart = "rollout restart deployment web";
+    let directory =
+        format!("{}/tests/data/placement/branches-compared-by-pod-name", env!("CARGO_MANIFEST_DIR"));
+    let pack = format!("config {directory}/packing.yaml");
+
+    let commands = [restart, "cycle", "goto start", &pack, restart, "compare 0 1"];
+    let output = in_console("branches-compared-by-pod-name", &commands);
+    assert_has(&output, &["deploy/web in default, by node: first ", " 6 of "]);
+}
+
+#[test]
+fn another_configuration_starts_a_branch_at_the_end_of_the_history() {
+    let directory =
+        format!("{}/tests/data/placement/branches-compared-by-pod-name", env!("CARGO_MANIFEST_DIR"));
+    let output =
+        in_console("skew-after-rollout", &[&format!("config {directory}/packing.yaml"), "compare 0 1"]);
+    assert_has(&output, &["placed differently"]);
+}

@@ -11,6 +11,7 @@ use super::report::{AuditReport, Exposure};
 use super::text;
 use crate::document::{Column, Detail, Document, Table};
 use crate::explain::listed;
+use crate::placement::UnmetRule;
 use crate::whatif::document::tone;
 
 /// Maximum number of workloads per finding, unless the document is full.
@@ -39,6 +40,7 @@ pub fn write(out: &mut Document, report: &AuditReport, line: CommandLine<'_>) {
         }
     }
 
+    out.list("Unmet placement rules:", report.unmet_rules.iter().map(UnmetRule::line));
     write_removal(out, &report.removal, line);
     out.list("Notes:", text::notes(report).into_iter().map(str::to_owned));
 }

@@ -47,8 +47,13 @@ pub enum Weakness {
     ControlPlane(ComponentState),
     /// The workload has one ready pod.
     SingleReplica,
-    /// All of its ready pods, this many, are on the node or in the zone.
-    Colocated(usize),
+    /// All of its ready pods are on the node or in the zone.
+    Colocated {
+        /// Their number.
+        n_pods: usize,
+        /// Whether they are there against a rule of their own.
+        has_unmet_rule: bool,
+    },
     /// Nothing recreates the pod.
     NotReplaced,
     /// A pod fits on no node. A large report has the cause of only the first pods.
@@ -179,7 +184,9 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
                 (Harm::Downtime, Weakness::NewNode(pool.clone()))
             }
             Impact::Downtime if it.ready.before == 1 => (Harm::Downtime, Weakness::SingleReplica),
-            Impact::Downtime => (Harm::Downtime, Weakness::Colocated(it.ready.before)),
+            Impact::Downtime => {
+                (Harm::Downtime, Weakness::Colocated { n_pods: it.ready.before, has_unmet_rule: false })
+            }
             Impact::Degraded => (Harm::Degraded, Weakness::NotReplaced),
             Impact::Unknown | Impact::BriefDowntime | Impact::AlreadyDown | Impact::Serving => continue,
         };

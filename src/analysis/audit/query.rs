@@ -13,6 +13,8 @@ use super::removal::RemovalPlan;
 use super::report::{AuditFinding, AuditReport, Check};
 use super::workers::{self, Workers, lock};
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
+use crate::causes::ClusterState;
+use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
 use crate::whatif::{MAX_BACKLOG, Run, Sampling, Verdict, WhatIfReport, simulate};
 
@@ -81,10 +83,24 @@ impl Analysis for AuditQuery {
             start.settle(Duration::ZERO, &progress.subtask())?;
         }
 
-        let (checks, warnings) = self.checks(&start.sandbox, &progress)?;
+        let (mut checks, warnings) = self.checks(&start.sandbox, &progress)?;
+        let unmet_rules = UnmetRule::all(ClusterState::of(base), |_| true);
+        for problem in checks.iter_mut().flat_map(|check| &mut check.problems) {
+            if let Weakness::Colocated { has_unmet_rule, .. } = &mut problem.weakness {
+                *has_unmet_rule =
+                    unmet_rules.iter().any(|rule| problem.workload.as_ref() == Some(&rule.workload));
+            }
+        }
+
         let removal = RemovalPlan::search(self, &start.sandbox, &checks, &progress)?;
-        let mut report =
-            AuditReport { findings: AuditFinding::ranked(&checks), checks, removal, has_run_first, warnings };
+        let mut report = AuditReport {
+            findings: AuditFinding::ranked(&checks),
+            checks,
+            unmet_rules,
+            removal,
+            has_run_first,
+            warnings,
+        };
         if report.verdict() < Verdict::Unknown {
             report.warnings.set_conclusive();
         }

@@ -7,6 +7,7 @@ use super::disruption::{Disruption, DisruptionKind};
 use super::problem::{Harm, Problem};
 use super::removal::RemovalPlan;
 use crate::causes::WorkloadName;
+use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
 use crate::whatif::{Runs, Verdict};
 
@@ -107,6 +108,8 @@ pub struct AuditReport {
     pub checks: Vec<Check>,
     /// The problems of all checks by cause, worst first.
     pub findings: Vec<AuditFinding>,
+    /// The placement rules that are not met without any disruption. They do not affect the verdict.
+    pub unmet_rules: Vec<UnmetRule>,
     /// The nodes that can be removed.
     pub removal: RemovalPlan,
     /// Whether the scheduler ran until it was idle before the checks, as it does with `--run`.

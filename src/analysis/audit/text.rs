@@ -136,7 +136,7 @@ pub fn explanation(problem: &Problem) -> String {
         Weakness::Blocker(blocker) => blocker_message(blocker),
         Weakness::ControlPlane(state) => component_message(state),
         Weakness::SingleReplica => "The workload has one ready pod.".to_owned(),
-        Weakness::Colocated(n) => format!("All {n} ready pods are there."),
+        Weakness::Colocated { n_pods, .. } => format!("All {n_pods} ready pods are there."),
         Weakness::NotReplaced => "No controller creates a replacement on another node.".to_owned(),
         Weakness::Unschedulable(Some(cause)) => format!("A pod stays Pending: {}.", cause.brief()),
         Weakness::Unschedulable(None) => {
@@ -168,7 +168,10 @@ pub fn advice(problem: &Problem) -> Option<String> {
         Weakness::NewNode(_) => {
             "Run replicas on different nodes, or keep room with placeholder pods of low priority."
         }
-        Weakness::Colocated(_) => "Spread the pods with topologySpreadConstraints.",
+        Weakness::Colocated { has_unmet_rule: true, .. } => {
+            "The pods have a placement rule that is not met. Run fix for the workload."
+        }
+        Weakness::Colocated { .. } => "Spread the pods with topologySpreadConstraints.",
         Weakness::NotReplaced if is_bare_pod => {
             "If the pod is needed, run it from a Deployment, a StatefulSet or a Job."
         }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::objects::{Node, Pod, Taint, Toleration};
+use schedscope_api::workload_name::controller_of;
 use schedscope_api::{Object, Str};
 use schedscope_scheduler::framework::{Demand, FilterEvidence, NodeInfo, PodInfo};
 use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
@@ -17,7 +18,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use super::cause::NodeSet;
 use super::labels::nearest;
 use super::obstacle::{Classifier, Obstacle, daemon_node};
-use super::state::{ClusterState, controller_of};
+use super::state::ClusterState;
 use super::taints::{TaintClass, is_virtual_node};
 
 /// A node and what keeps the pod off it.

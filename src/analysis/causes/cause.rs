@@ -6,6 +6,7 @@ use std::fmt;
 
 pub use schedscope_api::node_selector::SelectorSource;
 use schedscope_api::objects::{NodeCondition, NodeSelectorRequirement, Taint};
+pub use schedscope_api::workload_name::WorkloadName;
 use schedscope_api::{Kind, NamespacedName, Quantity, Str};
 use schedscope_scheduler::framework::resource::names::HUGEPAGES_PREFIX;
 use schedscope_scheduler::plugins::dynamic_resources::evidence::TaintEvidence;
@@ -562,15 +563,6 @@ pub struct NodeSet {
     pub n_total: usize,
     /// Whether all of them are virtual nodes, such as those of AWS Fargate.
     pub is_virtual: bool,
-}
-
-/// A top-level controller, or a pod without one. `Display` gives kubectl's short form, such as `deploy/web`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct WorkloadName {
-    /// The kind, such as `Deployment` or `Pod`.
-    pub kind: Str,
-    /// The namespace and name.
-    pub key: NamespacedName,
 }
 
 /// The pods of one workload that occupy what the pod needs.

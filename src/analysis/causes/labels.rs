@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use schedscope_api::node_selector::{NodeRequirement, required_terms};
 use schedscope_api::objects::{Node, NodeSelectorRequirement, Pod};
+use schedscope_api::workload_name::controller_of;
 use schedscope_api::workloads::{Workload, WorkloadSpec};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::plugins::names::NODE_AFFINITY;
 
 use super::assessment::Nodes;
 use super::cause::{LabelSuggestion, SelectorAuthor, SelectorMismatch, SelectorSource};
-use super::state::{ClusterState, controller_of};
+use super::state::ClusterState;
 
 /// The maximum length of a label key, in bytes.
 const MAX_NAME_LENGTH: usize = 317;

@@ -39,7 +39,6 @@ pub use resources::{TinyRequest, tiny_memory_request};
 pub use sentence::as_clause;
 pub use setting::Setting;
 pub use state::ClusterState;
-pub(crate) use state::apparent_owner;
 pub use taints::{KnownTaint, TaintClass, is_virtual_node, known_taint};
 pub(crate) use terminating::leaving_pods;
 pub use unknown::unknown_cause;

@@ -5,13 +5,13 @@ use std::fmt;
 use schedscope_api::Str;
 use schedscope_api::node_selector::required_terms;
 use schedscope_api::objects::{Pod, Taint};
+use schedscope_api::workload_name::controller_of;
 use schedscope_scheduler::framework::resource::names::PODS;
 use schedscope_scheduler::framework::{Demand, NodeInfo, Reason, ReasonCode};
 use schedscope_scheduler::full_evaluation::Rejection;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::CycleTrace;
 
-use super::state::controller_of;
 use super::taints::{TaintClass, known_taint};
 use crate::explain::amount_of;
 

@@ -2,11 +2,12 @@
 
 use schedscope_api::NamespacedName;
 use schedscope_api::objects::{IntOrString, Pod};
+use schedscope_api::workload_name::controller_of;
 use schedscope_api::workloads::WorkloadSpec;
 
 use super::cause::{Cause, ClaimProblem, RevisionConflict, Skew, SkewReason};
 use super::describe::Describer;
-use super::state::{ClusterState, controller_of};
+use super::state::ClusterState;
 
 /// The labels that identify the revision of a pod of a Deployment, an Argo Rollout and a DaemonSet.
 const REVISION_LABELS: [&str; 3] =

@@ -1,7 +1,5 @@
 //! The phrases from which the sentence of a cause is built.
 
-use std::fmt;
-
 use schedscope_api::objects::{NodeCondition, NodeSelectorRequirement, Taint};
 use schedscope_api::url::mask_urls;
 use schedscope_api::{NamespacedName, Str};
@@ -29,20 +27,6 @@ pub fn as_clause(sentence: &str) -> String {
     }
     let mut chars = sentence.chars();
     chars.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(chars).collect()
-}
-
-impl fmt::Display for WorkloadName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let kind = match &*self.kind {
-            "Deployment" => "deploy",
-            "StatefulSet" => "sts",
-            "DaemonSet" => "ds",
-            "ReplicaSet" => "rs",
-            "ReplicationController" => "rc",
-            other => other,
-        };
-        write!(f, "{}/{}", kind.to_lowercase(), self.key.name)
-    }
 }
 
 /// Writes sentences. A nested one is about the nodes that the enclosing sentence has named.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::inventory::{Inventory, PodAutoscaler};
 use schedscope_api::objects::{PersistentVolumeClaim, Pod};
+use schedscope_api::workload_name::{apparent_owner, controller_of};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::Sandbox;
@@ -49,10 +50,10 @@ impl<'a> ClusterState<'a> {
     pub fn workload_of(self, pod: &Pod) -> WorkloadName {
         match self.workloads.owners(pod).pop() {
             Some(Owner::Workload(top)) if top.workload.kind() != WorkloadKind::ReplicaSet => {
-                named(pod, top.workload.kind_name(), &top.workload.metadata.name)
+                WorkloadName::beside(pod, top.workload.kind_name(), &top.workload.metadata.name)
             }
             Some(Owner::Unknown(top)) if Some(top) != pod.metadata.controller() => {
-                named(pod, &top.kind, &top.name)
+                WorkloadName::beside(pod, &top.kind, &top.name)
             }
             _ => self.replica_owner(pod),
         }
@@ -62,7 +63,7 @@ impl<'a> ClusterState<'a> {
     /// above that may have several such workloads, whose pods do not stand in for each other.
     pub(crate) fn replica_owner(self, pod: &Pod) -> WorkloadName {
         let namespace = &pod.metadata.namespace;
-        let named = |kind: &str, name: &str| named(pod, kind, name);
+        let named = |kind: &str, name: &str| WorkloadName::beside(pod, kind, name);
         let Some(controller) = pod.metadata.controller().filter(|owner| owner.kind != "Node") else {
             return named("Pod", &pod.metadata.name);
         };
@@ -169,34 +170,5 @@ impl<'a> ClusterState<'a> {
         }
         holders.sort_by_key(|holder| std::cmp::Reverse(holder.amount));
         holders
-    }
-}
-
-/// Returns the workload of a pod as far as the pod alone shows it: a ReplicaSet is named after its owner.
-pub(crate) fn apparent_owner(pod: &Pod) -> WorkloadName {
-    let (kind, name) = controller_of(pod);
-
-    for (label, owner_kind) in
-        [("pod-template-hash", "Deployment"), ("rollouts-pod-template-hash", "Rollout")]
-    {
-        if kind == "ReplicaSet"
-            && let Some(hash) = pod.metadata.labels.get(label)
-            && let Some(owner) = name.strip_suffix(&**hash).and_then(|rest| rest.strip_suffix('-'))
-        {
-            return named(pod, owner_kind, owner);
-        }
-    }
-    named(pod, kind, name)
-}
-
-fn named(pod: &Pod, kind: &str, name: &str) -> WorkloadName {
-    WorkloadName { kind: kind.into(), key: NamespacedName::new(pod.metadata.namespace.clone(), name) }
-}
-
-/// Returns the kind and name of a pod's direct controller, or of the pod if it has none or is a static pod.
-pub(super) fn controller_of(pod: &Pod) -> (&str, &str) {
-    match pod.metadata.controller().filter(|owner| owner.kind != "Node") {
-        Some(owner) => (&owner.kind, &owner.name),
-        None => ("Pod", &pod.metadata.name),
     }
 }

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
+use schedscope_api::workload_name::controller_of;
 use schedscope_sandbox::store::node_state::has_lost_node;
 
 use super::assessment::Assessment;
 use super::cause::Cause;
 use super::outside::{self, OutsideCause};
-use super::state::{ClusterState, controller_of};
+use super::state::ClusterState;
 
 /// Returns the terminating pods whose room may become free.
 pub(crate) fn leaving_pods(cluster: ClusterState<'_>) -> Vec<Arc<Pod>> {

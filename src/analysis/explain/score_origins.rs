@@ -1,10 +1,9 @@
 //! Words where the rules behind a score come from.
 
+use schedscope_api::workload_name::apparent_owner;
 use schedscope_scheduler::framework::{ScoreOrigin, ScoreTerm};
 use schedscope_scheduler::trace::CycleTrace;
 use serde::Serialize;
-
-use crate::causes::apparent_owner;
 
 /// A rule behind a score, with its origin. Field names are the keys of its JSON form.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use schedscope_api::distribution::Distribution;
 use schedscope_api::objects::{Node, Pod};
+use schedscope_api::workload_name::apparent_owner;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, Str};
 use schedscope_sandbox::edit::{Edit, WorkloadSelector};
@@ -23,7 +24,7 @@ use super::experiment::{AcceptingExtenders, Experiment, Factor};
 use super::goal::{Defect, Goal};
 use super::replicas::{Replicas, nodes_of};
 use crate::analysis::{AnalysisError, scratch_copy};
-use crate::causes::{ClusterState, apparent_owner};
+use crate::causes::ClusterState;
 use crate::explain::binding_time;
 use crate::rollout::roll_out;
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::{Node, Pod, PodSpec};
+use schedscope_api::workload_name::apparent_owner;
 use schedscope_api::{Object, Str};
 use schedscope_sandbox::reevaluation::unbound;
 use schedscope_scheduler::effect::EffectKind;
@@ -14,7 +15,6 @@ use schedscope_scheduler::transport::ExtenderTransport;
 use schedscope_scheduler::{Scheduler, TieBreak};
 
 use super::replicas::Replicas;
-use crate::causes::apparent_owner;
 
 /// Something that influences a placement, and that an experiment can leave out.
 #[derive(Clone, Debug, PartialEq)]

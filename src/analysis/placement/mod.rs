@@ -12,6 +12,7 @@ mod query;
 mod replicas;
 mod report;
 mod rules;
+mod unmet;
 
 pub(crate) use cause::PlacementCause;
 pub(crate) use experiment::{AcceptingExtenders, Factor};
@@ -20,3 +21,4 @@ pub(crate) use query::Placement;
 pub(crate) use replicas::nodes_of;
 pub use report::PlacementReport;
 pub(crate) use report::violation;
+pub use unmet::UnmetRule;

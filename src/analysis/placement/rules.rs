@@ -27,13 +27,15 @@ pub(super) struct RuleResolver {
     scheduler: Scheduler,
     /// The domains found so far, each with a pod that can use them. Most workloads can use the same nodes.
     eligible: Vec<(Arc<Pod>, Topology, Domains)>,
+    /// The goals of preferred node affinities so far, each with a pod that has it. Each takes a pass over the nodes.
+    preferred: Vec<(Arc<Pod>, Option<Goal>)>,
 }
 
 impl RuleResolver {
     pub fn new(scheduler: &Scheduler) -> Self {
         let mut scheduler = scheduler.clone();
         scheduler.update_snapshot();
-        Self { scheduler, eligible: Vec::new() }
+        Self { scheduler, eligible: Vec::new(), preferred: Vec::new() }
     }
 
     /// Returns the goals in the spec of the replicas, the required ones first. An invalid rule has none.
@@ -46,8 +48,7 @@ impl RuleResolver {
         }
 
         if let Some(affinity) = spec.affinity.as_ref() {
-            let preferred = affinity.node_affinity.as_ref().map_or(&[][..], |it| &it.preferred);
-            goals.extend(self.preferred_nodes(&replicas.newest, preferred));
+            goals.extend(self.preferred_nodes(&replicas.newest));
 
             for (rules, is_anti) in [(&affinity.pod_anti_affinity, true), (&affinity.pod_affinity, false)] {
                 let Some(rules) = rules else { continue };
@@ -89,7 +90,19 @@ impl RuleResolver {
         })
     }
 
-    fn preferred_nodes(&mut self, pod: &Arc<Pod>, preferred: &[PreferredSchedulingTerm]) -> Option<Goal> {
+    fn preferred_nodes(&mut self, pod: &Arc<Pod>) -> Option<Goal> {
+        let is_alike =
+            |other: &Pod| preferred_terms(pod) == preferred_terms(other) && can_use_same_nodes(pod, other);
+        if let Some((_, goal)) = self.preferred.iter().find(|(other, _)| is_alike(other)) {
+            return goal.clone();
+        }
+
+        let goal = self.best_nodes(pod, preferred_terms(pod));
+        self.preferred.push((Arc::clone(pod), goal.clone()));
+        goal
+    }
+
+    fn best_nodes(&mut self, pod: &Arc<Pod>, preferred: &[PreferredSchedulingTerm]) -> Option<Goal> {
         let parsed = PreferredSchedulingTerms::new(preferred, "").ok().filter(|it| !it.terms().is_empty())?;
         let eligible = self.eligible(pod, &Topology::Node);
         let usable = self.scheduler.objects().nodes.values().filter(|node| eligible.contains(node.name()));
@@ -268,6 +281,11 @@ fn names_own_label(selector: &Selector, pod: &Pod) -> bool {
         .requirements()
         .iter()
         .all(|requirement| requirement.operator() == Operator::In && requirement.values().iter().any(is_own))
+}
+
+fn preferred_terms(pod: &Pod) -> &[PreferredSchedulingTerm] {
+    let affinity = pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
+    affinity.map_or(&[], |affinity| &affinity.preferred)
 }
 
 fn can_use_same_nodes(a: &Pod, b: &Pod) -> bool {

@@ -10,7 +10,7 @@ use super::effect::{PodEffect, PodOutcome};
 use super::report::{Verdict, WhatIfReport};
 use super::text;
 use crate::document::{Column, Detail, Document, Table, Tone};
-use crate::explain::first_and_more;
+use crate::explain::{counted, first_and_more};
 use crate::findings::{ComponentState, Outage};
 use crate::rollout;
 
@@ -70,6 +70,9 @@ pub const fn tone(verdict: Verdict) -> Tone {
 /// Returns the sentences that qualify the verdict, and are about no single pod or workload. They are not sanitized.
 pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
     let mut notes: Vec<String> = report.violated_budgets.iter().map(text::violation_message).collect();
+    notes.extend(report.unmet_rules.iter().map(|(rule, n_runs)| {
+        format!("After {n_runs} of {}, {}.", counted(report.runs.total, "run"), rule.line())
+    }));
     notes.extend(report.missed_requeue.iter().map(ToString::to_string));
     notes.extend(text::refusals(&report.growth, Document::new(detail).max_listed()));
 

@@ -32,7 +32,8 @@ use crate::analysis::{Analysis, AnalysisError};
 use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
 use crate::causes::{Cause, ClusterState, Diagnosis, diagnose_causes};
 use crate::findings::ComponentState;
-use crate::rollout::{rollouts, working_copy};
+use crate::placement::UnmetRule;
+use crate::rollout::{Rollout, rollouts, working_copy};
 use crate::warnings::{Action, Answer, Aspect, StatedOutcome, Warnings};
 
 /// Maximum number of different pods whose cause is determined. Each takes a full evaluation.
@@ -134,12 +135,16 @@ impl Experiment<'_> {
 
         let mut verdicts = vec![(Variation::default(), worst.simulated_verdict())];
         let mut workloads = vec![worst.workloads.clone()];
+        let mut unmet_rules = Vec::new();
+        count_unmet_rules(&mut unmet_rules, &worst.rollouts, &end.sandbox);
+
         let is_screened = sampling == Sampling::Screening && worst.simulated_verdict().is_positive();
         if !is_screened {
             for variation in Variation::repeats(n_cycles) {
                 let (report, run) = self.sample(variation)?;
                 verdicts.push((variation, report.simulated_verdict()));
                 workloads.push(report.workloads.clone());
+                count_unmet_rules(&mut unmet_rules, &report.rollouts, &run.sandbox);
                 if report.simulated_verdict() < worst.simulated_verdict() {
                     worst = report;
                     end = run;
@@ -148,6 +153,7 @@ impl Experiment<'_> {
         }
 
         compare_runs(&mut worst.workloads, &workloads);
+        worst.unmet_rules = unmet_rules;
         worst.runs = Runs::new(&verdicts);
         worst.missed_requeue = end.missed_requeue();
         if let Some(drain) =
@@ -235,6 +241,22 @@ impl Experiment<'_> {
             ..WhatIfReport::default()
         };
         Ok((report, changed))
+    }
+}
+
+/// Adds the rules that the finished rollouts of one run leave unmet. The first run is the example for a workload.
+fn count_unmet_rules(counts: &mut Vec<(UnmetRule, usize)>, rollouts: &[Rollout], end: &Sandbox) {
+    let finished: BTreeSet<_> =
+        rollouts.iter().filter(|it| it.is_finished()).map(|it| &it.workload).collect();
+    if finished.is_empty() {
+        return;
+    }
+
+    for rule in UnmetRule::all(ClusterState::of(end), |workload| finished.contains(workload)) {
+        match counts.iter_mut().find(|(known, _)| known.workload == rule.workload) {
+            Some((_, n_runs)) => *n_runs += 1,
+            None => counts.push((rule, 1)),
+        }
     }
 }
 

@@ -17,6 +17,7 @@ use super::growth::Growth;
 use super::measures::Totals;
 use super::runs::Runs;
 use crate::findings::{ComponentState, Outage};
+use crate::placement::UnmetRule;
 use crate::rollout::{Rollout, RolloutState};
 use crate::warnings::{Checked, Warnings};
 
@@ -93,6 +94,8 @@ pub struct WhatIfReport {
     pub growth: Growth,
     /// The workloads that the changes create or edit.
     pub rollouts: Vec<Rollout>,
+    /// The rules that those workloads do not meet after their rollouts, each with the number of such runs.
+    pub unmet_rules: Vec<(UnmetRule, usize)>,
     /// The workloads of which admission rejects more pods than without the changes.
     pub rejected: Vec<CreateRejection>,
     /// PodDisruptionBudgets that preemption violates.

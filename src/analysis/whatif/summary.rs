@@ -64,6 +64,7 @@ fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
     }
 
     sentences.extend(waiting_sentence(&report.growth));
+    sentences.extend(unmet_sentence(report));
     if report.checked_verdict().is_none()
         && let Some(reason) = report.warnings.headline()
     {
@@ -88,6 +89,16 @@ fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
     }
 
     verdict_line(report, &sentences.join(". "))
+}
+
+fn unmet_sentence(report: &WhatIfReport) -> Option<String> {
+    let rules = &report.unmet_rules;
+    let workloads: Vec<_> = rules.iter().map(|(rule, _)| rule.workload.to_string()).collect();
+    let is_certain = rules.iter().all(|(_, n_runs)| *n_runs == report.runs.total);
+
+    let verb = if is_certain { "is" } else { "can be" };
+    (!rules.is_empty())
+        .then(|| format!("A placement rule of {} {verb} unmet afterwards", listed(&workloads, MAX_NAMES)))
 }
 
 fn waiting_sentence(Growth { waiting, .. }: &Growth) -> Option<String> {

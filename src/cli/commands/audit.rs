@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::output::progress;
-use crate::cli::output::report::{Printer, print_json};
+use crate::cli::output::report::{Printer, print_json, unmet_rule_document};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 
@@ -90,6 +90,7 @@ fn document(report: &AuditReport, line: CommandLine<'_>) -> Value {
         "summary": text::summary(report),
         "findings": report.findings.iter().map(|it| finding_document(it, line)).collect::<Value>(),
         "checks": report.checks.iter().map(check_document).collect::<Value>(),
+        "unmetRules": report.unmet_rules.iter().map(unmet_rule_document).collect::<Value>(),
         "removal": removal_document(&report.removal, line),
         "notes": text::notes(report),
     })

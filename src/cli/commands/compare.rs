@@ -17,7 +17,7 @@ use schedscope_analysis::whatif::recorded::recorded_summary;
 use schedscope_analysis::whatif::{Simulation, SimulationSummary, Totals};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, SelectedVersion};
-use schedscope_recording::comparison::{RunDifference, RunOutcome};
+use schedscope_recording::comparison::{RunDifference, RunOutcome, WorkloadDifference};
 use schedscope_recording::recorder::new_file;
 use schedscope_recording::{Compression, ReadError};
 use schedscope_sandbox::Sandbox;
@@ -334,6 +334,30 @@ impl<'a> PlacementTable<'a> {
     }
 }
 
+fn workload_differences(results: &[ConfigResult]) -> Vec<WorkloadDifference> {
+    let runs: Vec<&RunOutcome> = results.iter().map(|result| &result.outcome).collect();
+    WorkloadDifference::all(&runs)
+}
+
+fn write_distributions(out: &mut Document, results: &[ConfigResult]) {
+    let differences = workload_differences(results);
+    if differences.is_empty() {
+        return;
+    }
+
+    let n_listed = out.max_listed();
+    let names = [Column::word("NAMESPACE"), Column::name("WORKLOAD")];
+    let columns = names.into_iter().chain(results.iter().map(|result| Column::word(&result.name)));
+    let rows = differences.iter().take(n_listed).map(|WorkloadDifference { workload, distributions }| {
+        let names = [workload.key.namespace.to_string(), workload.to_string()];
+        names.into_iter().chain(distributions.iter().map(ToString::to_string))
+    });
+
+    out.heading("Placed pods by node, for the workloads that are spread differently:");
+    out.table(Table::new(columns, rows));
+    out.more(0, differences.len().saturating_sub(n_listed));
+}
+
 fn write_placements(out: &mut Document, results: &[ConfigResult]) {
     let PlacementTable { n_pods, different } = PlacementTable::new(results);
     let share = format!("{} of {}", different.len(), counted(n_pods, "pod"));
@@ -412,6 +436,7 @@ fn write(out: &mut Document, results: &[ConfigResult]) {
         rows,
     ));
     if results.len() > 1 {
+        write_distributions(out, results);
         write_placements(out, results);
     }
 }
@@ -426,9 +451,14 @@ fn document(results: &[ConfigResult]) -> Value {
     });
     let different = PlacementTable::new(results).different;
     let pods = different.iter().map(|(pod, nodes)| json!({"pod": pod.to_string(), "nodes": nodes}));
+    let workloads = workload_differences(results).into_iter().map(|WorkloadDifference { workload, distributions }| {
+        json!({"namespace": workload.key.namespace, "workload": workload.to_string(), "distributions": distributions})
+    });
+
     json!({
         "schema": SCHEMA,
         "configurations": configurations.collect::<Vec<_>>(),
+        "spreadDifferently": workloads.collect::<Vec<_>>(),
         "placedDifferently": pods.collect::<Vec<_>>(),
     })
 }

@@ -4,6 +4,7 @@ use std::io::{stderr, stdout};
 use std::sync::Arc;
 
 use schedscope_analysis::document::{Detail, Document, Paragraph, Tone};
+use schedscope_analysis::placement::UnmetRule;
 use schedscope_analysis::warnings::{self, Answer, StatedOutcome, Warnings, WarningsDocument};
 use schedscope_api::SelectedVersion;
 use schedscope_api::inventory::Inventory;
@@ -220,4 +221,15 @@ pub(crate) fn print_not_evaluated(
     }
 
     Ok(exit_code::from_answer(false, &warnings))
+}
+
+/// Returns the JSON form of an unmet placement rule.
+pub fn unmet_rule_document(rule: &UnmetRule) -> serde_json::Value {
+    serde_json::json!({
+        "namespace": rule.workload.key.namespace,
+        "workload": rule.workload.to_string(),
+        "required": rule.is_required,
+        "distribution": rule.distribution,
+        "message": rule.to_string(),
+    })
 }

@@ -10,6 +10,7 @@ use schedscope_scheduler::trace::SelectionReason;
 
 use super::decision::{CycleDecision, NodeResult, NodeScoreSummary};
 use super::outcome::{NodeLoad, PodFinalState, RunOutcome, Waits};
+use super::workloads::{ReplicaPairs, WorkloadDifference};
 
 /// The difference between the outcomes of two runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,6 +19,10 @@ pub struct RunDifference {
     pub n_equal: usize,
     /// The pods that were placed differently, sorted by name.
     pub pods: Vec<PodDifference>,
+    /// How the replicas among those that only one run has correspond to each other.
+    pub pairs: ReplicaPairs,
+    /// The workloads that are spread differently.
+    pub workloads: Vec<WorkloadDifference>,
     /// The nodes whose final load differs, sorted by name.
     pub nodes: Vec<(Str, [NodeLoad; 2])>,
     /// The wait times.
@@ -28,7 +33,12 @@ impl RunDifference {
     /// Compares two outcomes. The decisions are left to the caller, which can run the scheduler again to trace them.
     pub fn new(runs: [&RunOutcome; 2]) -> Self {
         let [a, b] = runs;
-        let mut difference = Self { waits: runs.map(RunOutcome::waits), ..Self::default() };
+        let mut difference = Self {
+            pairs: ReplicaPairs::new(runs),
+            workloads: WorkloadDifference::all(&runs),
+            waits: runs.map(RunOutcome::waits),
+            ..Self::default()
+        };
 
         let pods: BTreeSet<&NamespacedName> = a.pods().chain(b.pods()).collect();
         for pod in pods {

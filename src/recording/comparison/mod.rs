@@ -7,8 +7,10 @@ mod decision;
 mod difference;
 mod outcome;
 mod recordings;
+mod workloads;
 
 pub use decision::{CycleDecision, NodeResult, NodeScoreSummary};
 pub use difference::{DifferenceCause, PodDifference, RunDifference, ScoreShift};
 pub use outcome::{NodeLoad, PodFinalState, RunOutcome, Waits};
 pub use recordings::compare;
+pub use workloads::{ReplicaPairs, WorkloadDifference};

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use schedscope_api::objects::Pod;
+use schedscope_api::workload_name::{WorkloadName, apparent_owner};
 use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, Str, Time, Uid};
 use schedscope_scheduler::framework::{PodResources, RequestOptions};
 use schedscope_scheduler::input::Input;
@@ -64,6 +65,7 @@ impl Waits {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct TrackedPod {
     uid: Uid,
+    workload: WorkloadName,
     since: Time,
     state: PodFinalState,
 }
@@ -71,7 +73,12 @@ struct TrackedPod {
 impl TrackedPod {
     fn new(pod: &Pod, since: Time) -> Self {
         let node = pod.is_assigned().then(|| pod.spec.node_name.clone());
-        Self { uid: pod.uid().clone(), since, state: PodFinalState { node, ..PodFinalState::default() } }
+        Self {
+            uid: pod.uid().clone(),
+            workload: apparent_owner(pod),
+            since,
+            state: PodFinalState { node, ..PodFinalState::default() },
+        }
     }
 
     const fn is_pending(&self) -> bool {
@@ -171,6 +178,12 @@ impl RunOutcome {
     /// Returns the node that a pod was bound to.
     pub fn node(&self, pod: &NamespacedName) -> Option<&Str> {
         self.pods.get(pod)?.state.node.as_ref()
+    }
+
+    /// Returns the pods that have a node at the end, each with its workload and its node.
+    pub(super) fn placements(&self) -> impl Iterator<Item = (&NamespacedName, &WorkloadName, &Str)> {
+        let remaining = self.pods.iter().filter(|(_, pod)| !pod.state.is_deleted);
+        remaining.filter_map(|(key, pod)| Some((key, &pod.workload, pod.state.node.as_ref()?)))
     }
 
     pub(super) fn final_state(&self, pod: &NamespacedName) -> Option<PodFinalState> {

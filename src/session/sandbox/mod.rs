@@ -359,8 +359,8 @@ impl SandboxBackend {
         let start = self.debugger.begin_move();
         let start = if self.playback.is_running() { start } else { None };
 
-        if matches!(edit, Edit::Rule(_)) {
-            // A valid rule always starts a branch, so that it can be compared with the branch without it.
+        if matches!(edit, Edit::Rule(_) | Edit::Configure { .. } | Edit::Preset(_)) {
+            // Another scheduler always starts a branch, so that it can be compared with the previous one.
             self.debugger.target().to_sandbox().edit(&edit)?;
             self.debugger.begin_branch();
         } else {

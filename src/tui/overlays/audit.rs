@@ -67,11 +67,21 @@ fn rows(report: &AuditReport) -> Vec<Row<'_>> {
 
 /// Starts with why an autoscaler keeps a removable node, which qualifies the headline.
 fn notes(report: &AuditReport) -> String {
-    let kept = report.removal.kept.split_first().map(|((node, blocker), others)| match others.len() {
-        0 => format!("{node}: {blocker}"),
-        n => format!("{node}: {blocker} The report lists {n} more."),
-    });
-    Vec::from_iter(kept.as_deref().into_iter().chain(sentences::notes(report))).join(" ")
+    let kept = report.removal.kept.iter().map(|(node, blocker)| format!("{node}: {blocker}"));
+    let unmet = report.unmet_rules.iter().map(|rule| format!("Unmet rule of {}.", rule.line()));
+
+    let mut notes = Vec::from_iter(first_of(kept));
+    notes.extend(first_of(unmet));
+    notes.extend(sentences::notes(report).into_iter().map(str::to_owned));
+    notes.join(" ")
+}
+
+fn first_of(mut sentences: impl ExactSizeIterator<Item = String>) -> Option<String> {
+    let first = sentences.next()?;
+    Some(match sentences.len() {
+        0 => first,
+        n => format!("{first} The report lists {n} more."),
+    })
 }
 
 impl Overlay for AuditOverlay {

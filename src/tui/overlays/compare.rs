@@ -7,7 +7,9 @@ use ratatui::text::Line;
 use schedscope_api::NamespacedName;
 use schedscope_api::summary::counted;
 use schedscope_debugger::branches::BranchComparison;
-use schedscope_recording::comparison::{DifferenceCause, NodeResult, PodDifference, ScoreShift};
+use schedscope_recording::comparison::{
+    DifferenceCause, NodeResult, PodDifference, ScoreShift, WorkloadDifference,
+};
 
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_table, put_wrapped};
 use crate::action::{Action, Context};
@@ -29,6 +31,8 @@ const COLUMNS: [GridColumn; 5] = [
 const REASONS: u16 = 6;
 /// Maximum number of Score plugins in an explanation.
 const MAX_SHIFTS: usize = 3;
+/// Maximum number of workloads above the table.
+const MAX_WORKLOADS: usize = 3;
 
 /// The branch comparison overlay.
 #[derive(Default)]
@@ -147,6 +151,7 @@ impl Overlay for CompareOverlay {
 
         Contents::new(title(&names), |out| {
             out.paragraph(summary(comparison));
+            out.items(1, workload_lines(comparison, usize::MAX));
             for difference in &comparison.difference.pods {
                 let row = cx.with_pane_cx(|cx| difference.row(cx));
                 let cells: Vec<String> = row.cells.iter().map(|cell| cell.line.to_string()).collect();
@@ -168,18 +173,30 @@ impl Overlay for CompareOverlay {
         let width = screen.width.saturating_sub(6);
         let n_rows = text::length(comparison.difference.pods.len()).max(1);
         let title = Line::from(title(&names));
-        let height =
-            if comparison.difference.pods.is_empty() { 4 } else { n_rows.saturating_add(REASONS + 6) };
+        let workloads = workload_lines(comparison, MAX_WORKLOADS);
+        let n_workloads = text::length(workloads.len());
+        let height = n_workloads.saturating_add(if comparison.difference.pods.is_empty() {
+            4
+        } else {
+            n_rows.saturating_add(REASONS + 6)
+        });
         let size = (width + 2, height);
         let inner = dialog(screen, size, 30, &title, buf, cx);
         if inner.height < 3 {
             return;
         }
 
-        let summary = summary(comparison);
-        let n_summary =
-            put_wrapped(Rect { height: inner.height.min(3), ..inner }, buf, &summary, 0, Role::Text, cx);
-        let top = u16::try_from(n_summary).unwrap_or(1).min(3) + 1;
+        let summary = [vec![summary(comparison)], workloads].concat().join("\n");
+        let max_lines = 3 + n_workloads;
+        let n_summary = put_wrapped(
+            Rect { height: inner.height.min(max_lines), ..inner },
+            buf,
+            &summary,
+            0,
+            Role::Text,
+            cx,
+        );
+        let top = u16::try_from(n_summary).unwrap_or(1).min(max_lines) + 1;
 
         let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
         put_hints(hints, buf, &[(Action::Close, "close")], CONTEXTS, cx);
@@ -205,13 +222,33 @@ impl Overlay for CompareOverlay {
     }
 }
 
+/// Returns a line for each of the first `limit` workloads that are spread differently.
+fn workload_lines(comparison: &BranchComparison, limit: usize) -> Vec<String> {
+    let workloads = &comparison.difference.workloads;
+
+    let mut lines = Vec::new();
+    for WorkloadDifference { workload, distributions } in workloads.iter().take(limit) {
+        if let [first, second] = &distributions[..] {
+            lines.push(format!(
+                "{workload} in {}, by node: first {first}, second {second}",
+                workload.key.namespace
+            ));
+        }
+    }
+
+    if workloads.len() > limit {
+        lines.push(format!("and {}", counted(workloads.len() - limit, "more workload")));
+    }
+    lines
+}
+
 fn summary(comparison: &BranchComparison) -> String {
-    let BranchComparison { difference, n_tie_breaks, bound: [bound_a, bound_b], .. } = comparison;
+    let BranchComparison { n_tie_breaks, bound: [bound_a, bound_b], .. } = comparison;
     let n = comparison.n_moved();
-    let total = counted(n + difference.n_equal + n_tie_breaks, "pod");
+    let total = counted(comparison.n_common(), "pod");
     let apart = [
         (*n_tie_breaks, "on an equally good node, by a random tie-break"),
-        (difference.pods.len() - n, "in only one branch"),
+        (comparison.n_unpaired(), "in only one branch"),
     ];
     let apart = apart.into_iter().filter(|(n, _)| *n > 0);
     let apart: Vec<String> = apart.map(|(n, why)| format!("{} {why}", counted(n, "pod"))).collect();

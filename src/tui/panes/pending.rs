@@ -1,5 +1,6 @@
 //! The pending pane: the table of `schedscope pending`, which is the first screen for a dump or a live cluster.
 //!
+//! The workloads that run against a placement rule follow the Pending ones.
 //! A cause is wrapped instead of truncated, so the rows differ in height.
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use schedscope_analysis::AnalysisError;
 use schedscope_analysis::causes::WorkloadName;
 use schedscope_analysis::explain::counted;
 use schedscope_analysis::pending::{PendingGroup, PendingReason, PendingReport};
+use schedscope_analysis::placement::UnmetRule;
 use schedscope_api::objects::Labels;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;
@@ -53,6 +55,8 @@ type Key = Option<(WorkloadName, usize)>;
 pub struct PendingPane {
     /// The report, by branch.
     listing: Prepared<usize, Result<Listing, AnalysisError>>,
+    /// The workloads with an unmet placement rule, by branch. The report does not wait for them.
+    unmet: Prepared<usize, Vec<Arc<Group>>>,
     table: Table<Key>,
     /// The rows on the screen with their query, or `None` if they must be selected again.
     shown: Option<(Query, Rows<Arc<Group>>)>,
@@ -132,7 +136,7 @@ impl Listing {
     }
 
     /// Returns the lines above the table: the answer, and why it may be wrong.
-    fn preamble(&self, view: &SessionView) -> Vec<(String, Role)> {
+    fn preamble(&self, n_unmet: usize, view: &SessionView) -> Vec<(String, Role)> {
         let place = match view.fork_view {
             Some(ForkView::Fork) => " in this fork",
             Some(ForkView::Past { .. }) => " at this position",
@@ -147,6 +151,7 @@ impl Listing {
             (self.n_fitting, "fits in the simulation", "fit in the simulation"),
             (self.n_fitting_alone, "more fits alone", "more fit alone and were not tried together"),
             (self.n_uncreated, "is not created", "are not created"),
+            (n_unmet, "workload has an unmet placement rule", "workloads have an unmet placement rule"),
         ];
         for (n, singular, plural) in further.into_iter().filter(|(n, ..)| *n > 0) {
             clauses.push(format!("{n} {}", if n == 1 { singular } else { plural }));
@@ -181,6 +186,21 @@ impl Group {
             at,
             cause: group.clause(),
             fits: group.reason.is_schedulable(),
+        }
+    }
+
+    fn unmet(rule: &UnmetRule, at: Time) -> Self {
+        Self {
+            // The ordinals from 0 belong to the report, which can be of an earlier view.
+            key: Some((rule.workload.clone(), usize::MAX)),
+            namespace: rule.workload.key.namespace.to_string(),
+            workload: rule.workload.to_string(),
+            counts: (0, rule.n_pods),
+            pods: vec![rule.misplaced.clone()],
+            age: None,
+            at,
+            cause: format!("scheduled, but {rule}"),
+            fits: true,
         }
     }
 
@@ -247,29 +267,48 @@ impl PendingPane {
     /// Requests the report for the latest view without waiting for it, and applies the filter.
     fn sync(&mut self, cx: &Cx<'_>) {
         let before = self.listing.get().cloned();
+        let unmet_before = self.unmet.get().cloned();
         let branch = cx.view.position.branch;
         // The pods of a fork must not be shown as those of the cluster while its report is computed.
         if self.listing.query().is_some_and(|shown| *shown != branch) {
-            self.listing = Prepared::default();
+            self.forget_reports();
         }
 
         match &cx.view.diagnoser {
             Some(diagnoser) if why_unknown(cx.view).is_none() => {
-                let stamp = ViewStamp::of_diagnoser(diagnoser);
-                self.listing.update(&branch, JobRequest { stamp, ..cx.job_request(Freshness::Any) }, |_| {
+                let request = || JobRequest {
+                    stamp: ViewStamp::of_diagnoser(diagnoser),
+                    ..cx.job_request(Freshness::Any)
+                };
+                self.listing.update(&branch, request(), |_| {
                     let diagnoser = Arc::clone(diagnoser);
                     let at = cx.view.now;
                     move || diagnoser.pending().map(|report| Listing::new(&report, at))
                 });
+                self.unmet.update(&branch, request(), |_| {
+                    let diagnoser = Arc::clone(diagnoser);
+                    let at = cx.view.now;
+                    move || {
+                        diagnoser.unmet_rules().iter().map(|rule| Arc::new(Group::unmet(rule, at))).collect()
+                    }
+                });
             }
-            _ => self.listing = Prepared::default(),
+            _ => self.forget_reports(),
         }
 
-        if self.is_current() && before.as_ref().map(Arc::as_ptr) == self.listing.get().map(Arc::as_ptr) {
+        if self.is_current()
+            && before.as_ref().map(Arc::as_ptr) == self.listing.get().map(Arc::as_ptr)
+            && unmet_before.as_ref().map(Arc::as_ptr) == self.unmet.get().map(Arc::as_ptr)
+        {
             return;
         }
-        let groups = self.groups().to_vec();
+        let groups = self.groups();
         self.shown = Some((self.table.query.clone(), self.table.arrange(groups, cx)));
+    }
+
+    fn forget_reports(&mut self) {
+        self.listing = Prepared::default();
+        self.unmet = Prepared::default();
     }
 
     /// Returns whether the rows on the screen have the current filter and order.
@@ -278,12 +317,17 @@ impl PendingPane {
     }
 
     /// Returns the groups to list. A filter must find each workload.
-    fn groups(&self) -> &[Arc<Group>] {
-        match self.listing() {
+    fn groups(&self) -> Vec<Arc<Group>> {
+        let pending = match self.listing() {
             Some(listing) if self.is_unfolded || self.table.query.find.is_on() => &listing.groups,
             Some(listing) => &listing.folded,
-            None => &[],
-        }
+            None => return Vec::new(),
+        };
+        [pending, self.unmet()].concat()
+    }
+
+    fn unmet(&self) -> &[Arc<Group>] {
+        self.unmet.get().map_or(&[], |groups| groups)
     }
 
     fn listing(&self) -> Option<&Listing> {
@@ -293,10 +337,10 @@ impl PendingPane {
     /// Returns the lines of the preamble and of all rows, which take priority over the footnote.
     fn answer_height(&self, listing: &Listing, width: u16, cx: &Cx<'_>) -> usize {
         let text_width = usize::from(width.saturating_sub(2));
-        let preamble = listing.preamble(cx.view).into_iter();
+        let preamble = listing.preamble(self.unmet().len(), cx.view).into_iter();
         let n_above: usize = preamble.map(|(text, _)| text::wrap(&text, text_width).len()).sum();
-        let n_least = if listing.groups.is_empty() { 1 } else { 4 };
-        (n_above + table::height(&COLUMNS, self.groups(), width, cx)).max(n_least)
+        let n_least = if self.groups().is_empty() { 1 } else { 4 };
+        (n_above + table::height(&COLUMNS, &self.groups(), width, cx)).max(n_least)
     }
 
     fn selected_group(&self) -> Option<&Group> {
@@ -367,7 +411,8 @@ impl Pane for PendingPane {
         let Some(listing) = self.listing() else { return Content::Lines(3) };
         let n_footnote = footnote(cx.view, width.saturating_sub(2)).len();
         let whole = self.answer_height(listing, width, cx);
-        let compact = listing.preamble(cx.view).len() + 1 + self.groups().len() + SELECTION_LINES;
+        let compact =
+            listing.preamble(self.unmet().len(), cx.view).len() + 1 + self.groups().len() + SELECTION_LINES;
         let [lines, from, small] = [whole + n_footnote, whole, compact.min(whole)].map(text::length);
         Content::Shrinking { lines, from, small }
     }
@@ -442,9 +487,9 @@ impl Pane for PendingPane {
             }
         }
 
-        for (sentence, role) in listing.preamble(cx.view) {
+        for (sentence, role) in listing.preamble(self.unmet().len(), cx.view) {
             // The table keeps at least half of the lines.
-            let room = if listing.groups.is_empty() { area.height } else { area.height / 2 };
+            let room = if self.groups().is_empty() { area.height } else { area.height / 2 };
             for line in text::wrap(&sentence, usize::from(width)).iter().take(usize::from(room)) {
                 cx.put(buf, x, area.y, width, line, role);
                 area = frame::below(area, 1);

@@ -1,6 +1,7 @@
 //! Remedies for pods that run, but not where their rules or the profile ask.
 
 use schedscope_api::distribution::Topology;
+use schedscope_api::workload_name::apparent_owner;
 use schedscope_api::workloads::{Workload, WorkloadKind};
 use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_scheduler::framework::{ScoreOrigin, ScoreTerm};
@@ -8,7 +9,6 @@ use schedscope_scheduler::plugins::names;
 
 use super::advice::Advice;
 use super::proposal::{Proposal, Remedies};
-use crate::causes::apparent_owner;
 use crate::fix::change::{Change, ReplicaSpreadEdit, Risk, SpreadEdit, TemplateEdit};
 use crate::fix::profile_edit::ProfileEdit;
 use crate::placement::{Aim, Defect, Factor, Goal, Placement, PlacementCause};

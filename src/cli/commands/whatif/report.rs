@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::cli::commands::whatif::rollout_report;
 use crate::cli::output::rejections;
+use crate::cli::output::report::unmet_rule_document;
 use crate::cli::output::totals::totals_document;
 
 /// The schema identifier of the JSON output.
@@ -28,6 +29,11 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
             "name": it.component.info().name, "before": it.before, "after": it.after, "needed": it.needed,
             "down": it.outage.is_some(), "message": text::component_message(it),
         })
+    });
+    let unmet_rules = report.unmet_rules.iter().map(|(rule, n_runs)| {
+        let mut document = unmet_rule_document(rule);
+        document["runs"] = (*n_runs).into();
+        document
     });
     let missed_requeue = report.missed_requeue.as_ref().map(|it| {
         json!({"pod": it.pod.to_string(), "seconds": it.delay.as_secs(), "plugins": it.plugins, "message": it.to_string()})
@@ -53,6 +59,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "pods": report.pods.iter().map(effect_document).collect::<Vec<_>>(),
         "newNodes": growth_document(&report.growth),
         "rollouts": rollout_report::document(&report.rollouts),
+        "unmetRules": unmet_rules.collect::<Vec<_>>(),
         "rejected": rejections::documents(&report.rejected),
         "violatedBudgets": violated.collect::<Vec<_>>(),
         "missedRequeue": missed_requeue,
