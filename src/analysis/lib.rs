@@ -42,6 +42,7 @@ pub mod autoscaling;
 pub mod capacity;
 pub mod causes;
 pub mod document;
+mod event_log;
 pub mod explain;
 pub mod findings;
 pub mod fix;

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::autoscaling::Autoscaling;
 use crate::control_plane::Component;
+use crate::lifecycle::LifecycleEvent;
 use crate::objects::{ObjectMeta, Pod, PodReadiness};
 use crate::reported::Reported;
 use crate::startup::StartupError;
@@ -267,6 +268,8 @@ pub struct Inventory {
     /// The latest Event of each reason for which a pod does not start or is not created, by the kind and key of the
     /// pod or controller.
     pub failure_events: BTreeMap<(Str, NamespacedName), Vec<FailureEvent>>,
+    /// What Events show of the recent past of pods, oldest first.
+    pub lifecycle: Arc<BTreeSet<LifecycleEvent>>,
     /// What the cluster's components report about objects of any kind.
     pub reported: Reported,
     /// The pods from a cluster that are `Pending` in the input, bound or not.

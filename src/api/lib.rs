@@ -53,6 +53,7 @@ pub mod hidden;
 pub mod inventory;
 pub mod key;
 pub mod label;
+pub mod lifecycle;
 pub mod manifest;
 pub mod names;
 pub mod node_selector;

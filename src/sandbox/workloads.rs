@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::{Node, OwnerReference, Pod};
-use schedscope_api::workloads::Workload;
+use schedscope_api::workloads::{Workload, WorkloadKind};
+use schedscope_api::{NamespacedName, Str};
 
 pub use crate::controllers::manager::workloads::progress::{RolloutPod, RolloutProgress};
 pub use crate::controllers::manager::workloads::store::WorkloadOrigin;
 use crate::controllers::manager::workloads::store::{Managed, WorkloadStore};
-use crate::controllers::manager::workloads::{new_nodes, progress};
+use crate::controllers::manager::workloads::{new_nodes, progress, single_pod};
 use crate::store::SandboxApi;
 
 /// Maximum length of a chain of owners. References in an invalid input can form a cycle.
@@ -107,6 +108,17 @@ impl<'a> Workloads<'a> {
     /// Returns the pods that the DaemonSets would create for a new node.
     pub fn daemon_pods(self, node: &Node) -> Vec<Pod> {
         new_nodes::expected_pods(self.store, node)
+    }
+
+    /// Rebuilds a deleted pod, as it was before its binding to `node`, from the template of the controller with this name.
+    /// Returns `None` if there is no such controller.
+    pub fn former_pod(self, pod: &NamespacedName, controller: &str, node: &Str) -> Option<Pod> {
+        let key = NamespacedName::new(pod.namespace.clone(), controller);
+        let kinds =
+            [WorkloadKind::ReplicaSet, WorkloadKind::DaemonSet, WorkloadKind::StatefulSet, WorkloadKind::Job];
+        let managed = kinds.into_iter().find_map(|kind| self.store.get(&(kind, key.clone())))?;
+
+        self.api.as_once_admitted(single_pod::former(managed, pod.name.clone(), node))
     }
 
     /// Returns the pods of a workload and of its ReplicaSets or Jobs, sorted by name. Terminating pods are included.

@@ -1,5 +1,6 @@
 //! Why pods run where they do. The dumps are from clusters that kube-scheduler v1.34.3 has scheduled.
 
+use super::TestDir;
 use crate::support::answer::console;
 use crate::support::process::Command;
 
@@ -18,6 +19,16 @@ fn report(case: &str, command: &str) -> String {
     String::from_utf8(output.stdout).unwrap().lines().map(words).collect()
 }
 
+/// Like [`report`], on a dump from which the objects that contain `omitted` are removed, and to which `added` is appended.
+fn edited_report(case: &str, omitted: &str, added: &str, command: &str) -> String {
+    let dump = std::fs::read_to_string(format!("tests/data/placement/{case}/cluster.yaml")).unwrap();
+    let objects: Vec<&str> = dump.lines().filter(|object| !object.contains(omitted)).collect();
+    let dump = format!("{}\n---\n{added}", objects.join("\n"));
+
+    let arguments: Vec<&str> = command.split(' ').chain(["-f", "cluster.yaml"]).collect();
+    TestDir::with(&[("cluster.yaml", &dump)]).run(&arguments).stdout
+}
+
 #[track_caller]
 fn assert_has(report: &str, texts: &[&str]) {
     for text in texts {
@@ -27,14 +38,19 @@ fn assert_has(report: &str, texts: &[&str]) {
 
 #[test]
 fn a_node_is_compared_with_the_node_that_the_pod_is_on() {
-    let report = report("skew-after-rollout", "explain web-74f9656898-vs5wp --against node-c");
+    let report = edited_report(
+        "skew-after-rollout",
+        "kind: Event",
+        "",
+        "explain web-74f9656898-vs5wp --against node-c",
+    );
     assert_has(&report, &["as if scheduled now", "PodTopologySpread would reject the pod's node, node-a"]);
 }
 
 #[test]
 fn a_dry_run_is_not_worded_as_the_reason_for_a_placement() {
-    let report = report("skew-after-rollout", "explain web-74f9656898-vs5wp -v");
-    assert_has(&report, &["As if scheduled now"]);
+    let report = edited_report("skew-after-rollout", "kind: Event", "", "explain web-74f9656898-vs5wp -v");
+    assert_has(&report, &["As if scheduled now", "The input has no Event of the binding"]);
     assert!(!report.contains("Why node-"), "{report}");
 }
 
@@ -198,4 +214,51 @@ fn another_configuration_starts_a_branch_at_the_end_of_the_history() {
     let output =
         in_console("skew-after-rollout", &[&format!("config {directory}/packing.yaml"), "compare 0 1"]);
     assert_has(&output, &["placed differently"]);
+}
+
+#[test]
+fn events_restore_the_old_revision_that_a_constraint_counted() {
+    let expected = [
+        "was bound to node-a",
+        "one of 2 tied nodes",
+        "rebuilt from Events",
+        "web-dd5786468-s78kk on node-c",
+    ];
+    let command = "explain web-74f9656898-vs5wp";
+
+    assert_has(&report("skew-after-rollout", command), &expected);
+    assert_has(&in_console("skew-after-rollout", &[command]), &expected);
+}
+
+#[test]
+fn the_kubelet_names_the_node_of_a_pod_whose_binding_has_expired() {
+    let explain = |added: &str| {
+        edited_report(
+            "skew-after-rollout",
+            "name: web-dd5786468-s78kk",
+            added,
+            "explain web-74f9656898-vs5wp",
+        )
+    };
+    let killing = "{apiVersion: v1, kind: Event, metadata: {name: k, namespace: default}, reason: Killing, \
+        involvedObject: {kind: Pod, namespace: default, name: web-dd5786468-s78kk, uid: u}, source: {host: node-c}, \
+        lastTimestamp: '2026-12-31T08:29:23Z'}";
+    assert_has(&explain(killing), &["web-dd5786468-s78kk on node-c"]);
+
+    let forged = killing.replacen("namespace: default", "namespace: tenant", 1);
+    assert_has(&explain(&forged), &["is running on node-a", "Events do not reproduce the binding"]);
+}
+
+#[test]
+fn a_victim_of_which_only_events_remain_is_explained() {
+    let expected = ["to make room for default/urgent (priority 1000 > 0)", "The preemption is reproduced"];
+
+    assert_has(&report("victim-is-only-in-an-event", "explain logs-9lbsn"), &expected);
+    assert_has(&in_console("victim-is-only-in-an-event", &["explain logs-9lbsn"]), &expected);
+}
+
+#[test]
+fn a_victim_without_a_template_gets_only_what_its_events_state() {
+    let report = edited_report("victim-is-only-in-an-event", "kind: DaemonSet", "", "explain logs-9lbsn");
+    assert_has(&report, &["was preempted on node-1", "by default/urgent", "only Events remain"]);
 }

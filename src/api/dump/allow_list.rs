@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::autoscaling::Status;
 use crate::conversion::{api_group, supported_versions};
+use crate::lifecycle::LifecycleMessage;
 use crate::reported::{RELATED_KINDS, is_shareable};
 use crate::startup::{STARTUP_EVENT_REASONS, StartupError};
 use crate::url::{Url, mask_urls};
@@ -279,7 +280,11 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
     match kind {
         "Event" if group.is_empty() => &Report(&Fields(
             "count eventTime firstTimestamp involvedObject lastTimestamp reason reportingComponent series type",
-            &[("message", &Text), ("source", &Fields("component", &[]))],
+            &[
+                ("message", &Text),
+                ("related", &Fields("kind name namespace uid", &[])),
+                ("source", &Fields("component host", &[])),
+            ],
         )),
         "Scheduler" if group == "config.openshift.io" => {
             &Fields("", &[("spec", &Fields("defaultNodeSelector mastersSchedulable profile", &[]))])
@@ -414,7 +419,10 @@ pub fn retain_allowed_configuration(configuration: &mut Value) {
 fn reduce_message(report: &mut Value, additions: Additions<'_>) {
     let Value::Object(fields) = report else { return };
     let reason = fields.get("reason").and_then(Value::as_str).unwrap_or_default();
-    let is_whole = additions.has_all_messages || is_shareable(reason);
+    let message = fields.get("message").and_then(Value::as_str).unwrap_or_default();
+    let is_whole = additions.has_all_messages
+        || is_shareable(reason)
+        || LifecycleMessage::parse(reason, message).is_some();
     let is_startup = STARTUP_EVENT_REASONS.contains(&reason);
     let is_retained = is_whole
         || is_startup && fields.get_mut("message").is_some_and(|it| retain(it, &KubeletMessage, additions));

@@ -186,3 +186,17 @@ fn loading_a_dump_restores_the_outcome_of_each_kind() {
     };
     assert_eq!(inventory, expected);
 }
+
+#[test]
+fn event_in_the_life_of_a_pod_keeps_a_message_that_has_only_names() {
+    let is_kept = |reason: &str, message: &str| {
+        retained(json!({"apiVersion": "v1", "kind": "Event", "reason": reason, "message": message}))["message"]
+            == message
+    };
+
+    assert!(is_kept("Scheduled", "Successfully assigned shop/web-0 to node-1"));
+    assert!(is_kept("SuccessfulDelete", "(combined from similar events): Deleted pod: web-x7k2p"));
+    assert!(is_kept("SuccessfulCreate", "create Pod db-0 in StatefulSet db successful"));
+    assert!(!is_kept("SuccessfulCreate", "Created pod: password=hunter2"));
+    assert!(!is_kept("SuccessfulCreate", "Created pod: web-0 with the token abc"));
+}

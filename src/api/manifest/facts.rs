@@ -8,10 +8,10 @@ use serde::Deserialize as _;
 use super::decode::{DecodeError, Decoder};
 use super::event::Events as _;
 use super::item::{Autoscaler, Item, Timestamps};
-use super::observations;
 use super::parts::split;
 use super::tree::{Anchors, Builder, Node, entries, get, get_path, items, text, text_at};
 use super::yaml::Yaml;
+use super::{lifecycle, observations};
 use crate::conversion::api_group;
 use crate::dump::{SchedulerPod, scheduler_flags};
 use crate::inventory::{FailureEvent, Lease, PodAutoscaler, SchedulingEvent, UnreadyContainer};
@@ -144,6 +144,7 @@ pub(super) fn collect(
             let last_seen = last_seen.or_else(|| time(&["metadata", "creationTimestamp"]));
             into.push(timestamps(last_seen));
             into.extend(event(nodes, root, last_seen));
+            into.extend(lifecycle::of_event(nodes, root, last_seen).map(Box::new).map(Item::LifecycleEvent));
             into.extend(observations::of_event(nodes, root, last_seen));
         }
         ("coordination.k8s.io", "Lease") => {

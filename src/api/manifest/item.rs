@@ -14,6 +14,7 @@ use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::inventory::{
     FailureEvent, Lease, PendingPod, PodAutoscaler, PodColumns, SchedulingEvent, UnreadyContainer,
 };
+use crate::lifecycle::LifecycleEvent;
 use crate::objects::ObjectMeta;
 use crate::reported::{ObjectId, ReportedObject};
 use crate::webhooks::PodWebhook;
@@ -136,6 +137,8 @@ pub(super) enum Item {
     SchedulingEvent(Box<(NamespacedName, SchedulingEvent)>),
     /// An Event about a pod that does not start or is not created, with the kind and key of its object.
     FailureEvent(Box<((Str, NamespacedName), FailureEvent)>),
+    /// An Event that is a step in the life of a pod.
+    LifecycleEvent(Box<LifecycleEvent>),
     /// What an Event or a status reports about an object of any kind.
     Reported(Box<(ObjectId, ReportedObject)>),
     /// The times of an Event or a Lease.

@@ -361,6 +361,9 @@ impl Loader {
                     None => events.push(event),
                 }
             }
+            Item::LifecycleEvent(event) => {
+                Arc::make_mut(&mut inventory.lifecycle).insert(*event);
+            }
             Item::Reported(reported) => {
                 let (id, object) = *reported;
                 inventory.reported.add(id, object);

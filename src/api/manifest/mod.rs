@@ -22,6 +22,7 @@ mod facts;
 mod interner;
 mod item;
 mod json;
+mod lifecycle;
 pub mod limits;
 mod loaded;
 mod loader;

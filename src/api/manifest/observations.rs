@@ -56,7 +56,7 @@ pub(super) fn of_event(nodes: &[Node<'_>], root: usize, at: Option<Time>) -> Opt
     Some(Item::Reported(Box::new((id, object))))
 }
 
-fn reporter<'t>(nodes: &'t [Node<'_>], event: usize) -> Option<&'t str> {
+pub(super) fn reporter<'t>(nodes: &'t [Node<'_>], event: usize) -> Option<&'t str> {
     REPORTER_FIELDS.into_iter().find_map(|path| text_at(nodes, event, path))
 }
 

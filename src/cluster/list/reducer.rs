@@ -7,6 +7,7 @@ use serde_json::Value;
 use schedscope_api::conversion::api_group;
 use schedscope_api::dump::{Additions, ResourceType, retain_allowed_fields};
 use schedscope_api::label::NameFormat;
+use schedscope_api::lifecycle::is_lifecycle_event;
 use schedscope_api::reported::{explains_kept_node, is_relevant_event};
 use schedscope_api::template_digest::TemplateDigest;
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
@@ -108,6 +109,7 @@ fn is_irrelevant_event(resource: &ResourceType, object: &Value) -> bool {
     let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
     resource.api_version == "v1"
         && resource.kind == "Event"
+        && !is_lifecycle_event(text("/reason"), text("/message"))
         && !explains_kept_node(text("/involvedObject/kind"), text("/reason"))
         && !is_relevant_event(
             text("/involvedObject/apiVersion"),

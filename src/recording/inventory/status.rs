@@ -93,6 +93,8 @@ impl RecordedStatus {
             // These are lost. Only lists of objects show them.
             finished_pods: _,
             workloads_created: _,
+            // Without the workloads, the pods of these Events could not be restored.
+            lifecycle: _,
         } = inventory.clone();
 
         for (key, pod) in &mut pending_pods {

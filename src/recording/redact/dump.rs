@@ -5,11 +5,12 @@
 
 use serde_json::Value;
 
-use schedscope_api::Kind;
 use schedscope_api::autoscaling::labels::{CAPACITY_TYPE, POOL_LABELS};
 use schedscope_api::autoscaling::{self, STATUS_CONFIG_MAP, Status};
 use schedscope_api::control_plane::Component;
 use schedscope_api::dump::{ClusterDump, DumpMetadata, ListOutcome, ResourceType};
+use schedscope_api::lifecycle::{LifecycleMessage, time_in_event_name};
+use schedscope_api::{Kind, Time};
 
 use super::fields::{self, items};
 use super::known;
@@ -167,6 +168,8 @@ fn metadata(names: &mut Names, metadata: &mut DumpMetadata) {
 fn object(names: &mut Names, object: &mut Value) -> serde_json::Result<()> {
     let kind = Kind::ALL.iter().copied().find(|kind| object["kind"] == kind.as_str());
     let verdict = scheduler_message(object).map(|text| redact_message(names, text));
+    let lifecycle = lifecycle_message(names, object);
+    let event_time = event_time_suffix(object);
     let data = object.get_mut("data").map(Value::take);
     let static_pod = static_pods().find(|(namespace, name)| {
         let node = object["spec"]["nodeName"].as_str().unwrap_or_default();
@@ -194,8 +197,29 @@ fn object(names: &mut Names, object: &mut Value) -> serde_json::Result<()> {
     {
         *text = verdict;
     }
+    if let Some(message) = lifecycle {
+        object["message"] = message.into();
+    }
+    if let Some(suffix) = event_time
+        && let Some(Value::String(name)) = object.pointer_mut("/metadata/name")
+    {
+        name.push_str(&suffix);
+    }
 
     redact_data(names, object, data)
+}
+
+/// Returns the redacted message of an Event that is a step in the life of a pod.
+fn lifecycle_message(names: &mut Names, event: &Value) -> Option<String> {
+    let message = LifecycleMessage::parse(event["reason"].as_str()?, event["message"].as_str()?)?;
+    Some(message.with_names(|name, is_uid| if is_uid { names.uid(name) } else { names.name(name) }))
+}
+
+/// Returns the end of the name of an Event if it is the time of the Event, which no other field has as precisely.
+fn event_time_suffix(event: &Value) -> Option<String> {
+    let second = Time::parse_rfc3339(event["lastTimestamp"].as_str()?)?;
+    let precise = time_in_event_name(event["metadata"]["name"].as_str()?, second)?;
+    Some(format!(".{:x}", precise.as_nanos()))
 }
 
 /// Redacts the `data` that was taken from `object` and puts it back.

@@ -62,7 +62,7 @@ const KEYWORDS: &[(&str, &str)] = &[
          DeletionByPodGC DeletionByTaintManager DeploymentPaused DeploymentResumed ErrImageNeverPull ErrImagePull \
          Error Evicted EvictionByEvictionAPI Failed FailedAttachVolume FailedBinding FailedCreate \
          FailedCreatePodSandBox FailedDelete FailedMapVolume FailedMount FailedScheduling FoundNewReplicaSet HeldByOperator \
-         ImageInspectError ImagePullBackOff Infeasible InsufficientPods InvalidImageName JobResumed JobSuspended \
+         ImageInspectError ImagePullBackOff Infeasible InsufficientPods InvalidImageName JobResumed JobSuspended Killing \
          KubeletHasDiskPressure KubeletHasInsufficientMemory KubeletHasInsufficientPID KubeletHasNoDiskPressure \
          KubeletHasSufficientMemory KubeletHasSufficientPID KubeletNotReady KubeletReady MinimumReplicasAvailable \
          MinimumReplicasUnavailable NetworkNotReady NewReplicaSetAvailable NewReplicaSetCreated NoRouteCreated \
@@ -70,7 +70,7 @@ const KEYWORDS: &[(&str, &str)] = &[
          OutOfcpu OutOfmemory OutOfpods PodCompleted PodFailed PodFailurePolicy PodInitializing Preempted \
          PreemptionByScheduler ProgressDeadlineExceeded ReadinessGatesNotReady ReleasedByOperator ReplicaSetCreateError \
          ReplicaSetUpdated RouteCreated RunContainerError Scheduled SchedulerError SchedulingGated StartError \
-         SufficientPods SyncFailed Terminated TerminationByKubelet UnexpectedAdmissionError Unschedulable",
+         SuccessfulCreate SuccessfulDelete SufficientPods SyncFailed Terminated TerminationByKubelet UnexpectedAdmissionError Unschedulable",
     ),
     ("resource", "podgroups pods"),
     ("resources", "*/* pods pods/*"),

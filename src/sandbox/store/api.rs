@@ -287,6 +287,17 @@ impl SandboxApi {
         self.insert(object, needs_admission, now)
     }
 
+    /// Returns a pod of the past as admission completes it, or `None` if it is invalid. A quota may be used up only now.
+    pub(crate) fn as_once_admitted(&self, pod: Pod) -> Option<Pod> {
+        let object = Object::from(pod);
+        let admitted = self.admission.admit(&self.objects, None, object.clone(), Time::ZERO);
+
+        match admitted.or_else(|_| self.admission.restore(&self.objects, object, Time::ZERO)) {
+            Ok(Object::Pod(pod)) => Some(Arc::unwrap_or_clone(pod)),
+            _ => None,
+        }
+    }
+
     fn insert(&mut self, object: Object, needs_admission: bool, now: Time) -> Result<Applied, ApiError> {
         let kind = object.kind();
         let key = object.key();

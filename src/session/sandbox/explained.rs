@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain::report::{
-    CycleSource, ExplainedCycle, FoundPod, HistoryError, HistoryQuery, HistoryReport, RecordedCycle,
-    explain_cycle, explain_workload,
+    CycleSource, ExplainedCycle, FoundPod, HistoryError, HistoryQuery, HistoryReport, NotRebuilt,
+    RecordedCycle, explain_cycle, explain_from_events, explain_workload,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::workloads::WorkloadKind;
@@ -25,6 +25,23 @@ pub enum HistorySubject {
     Workload(WorkloadKind, NamespacedName),
 }
 
+impl HistorySubject {
+    fn query(&self, at: Time) -> HistoryQuery {
+        let (key, against) = match self {
+            Self::Pod(key, node) => (key, node.clone()),
+            Self::Workload(_, key) => (key, None),
+        };
+
+        HistoryQuery {
+            namespace: (!key.namespace.is_empty()).then(|| key.namespace.to_string()),
+            name: key.name.to_string(),
+            at: Some(at),
+            against,
+            ..HistoryQuery::default()
+        }
+    }
+}
+
 /// What the cluster did with a [`HistorySubject`].
 #[derive(Debug)]
 pub struct Explained {
@@ -36,20 +53,33 @@ pub struct Explained {
     pub result: Result<Option<HistoryReport>, HistoryError>,
     /// The cycle of the report, or else a dry run if the subject is a bound pod.
     pub cycle: Option<ExplainedCycle>,
+    /// Why the Events of a dump or a live cluster are no substitute for the history.
+    pub not_rebuilt: Option<NotRebuilt>,
 }
 
 impl Explained {
     pub(super) fn new(debugger: &Debugger, subject: HistorySubject) -> Self {
         let at = debugger.target().now();
         let log = HistoryLog::new(debugger.history());
-        let result = report(&subject, debugger, &mut ClusterHistory::new(&log));
+        let mut result = report(&subject, debugger, &mut ClusterHistory::new(&log));
+
+        let mut not_rebuilt = None;
+        if matches!((&result, &subject), (Ok(None), HistorySubject::Pod(..)))
+            && debugger.target().inventory().is_snapshot
+        {
+            match explain_from_events(&debugger.target().clone().into_reported(), &subject.query(at)) {
+                Ok(Ok(report)) => result = Ok(Some(report)),
+                Ok(Err(reason)) => not_rebuilt = Some(reason),
+                Err(error) => result = Err(error),
+            }
+        }
 
         let cycle = match (&result, &subject) {
             (Ok(Some(HistoryReport { cycle: Some(cycle), .. })), _) => Some(cycle.clone()),
             (_, HistorySubject::Pod(key, _)) => dry_run(debugger, key),
             (_, HistorySubject::Workload(..)) => None,
         };
-        Self { subject, at, result, cycle }
+        Self { subject, at, result, cycle, not_rebuilt }
     }
 }
 
@@ -71,19 +101,13 @@ fn report(
     debugger: &Debugger,
     history: &mut ClusterHistory<'_>,
 ) -> Result<Option<HistoryReport>, HistoryError> {
-    let (HistorySubject::Pod(key, _) | HistorySubject::Workload(_, key)) = subject;
     let at = debugger.target().now();
     let periods = debugger.target().scheduler().observed_periods();
-    let query = HistoryQuery {
-        namespace: (!key.namespace.is_empty()).then(|| key.namespace.to_string()),
-        name: key.name.to_string(),
-        at: Some(at),
-        ..HistoryQuery::default()
-    };
+    let query = subject.query(at);
 
     match subject {
         HistorySubject::Workload(kind, _) => explain_workload(kind.as_str(), &query, history),
-        HistorySubject::Pod(_, node) => {
+        HistorySubject::Pod(key, node) => {
             let bound = bound_pod(debugger, key);
             if let Some(pod) = bound
                 && let Some(decision) = find_simulated_decision(debugger, pod)
@@ -91,7 +115,7 @@ fn report(
                 return with_cycle(&decision, |cycle| explain_cycle(pod, cycle, node.as_ref())).map(Some);
             }
 
-            let found = FoundPod::find(&HistoryQuery { against: node.clone(), ..query }, history)?;
+            let found = FoundPod::find(&query, history)?;
             let Some(pod) = found else { return Ok(None) };
             // A fork can have placed the pod differently.
             if bound.is_some_and(|bound| bound.spec.node_name != pod.history.pod.spec.node_name) {

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain::report::{CycleSource, ExplainedCycle};
-use schedscope_api::NamespacedName;
+use schedscope_api::{NamespacedName, ObjectStore};
 use schedscope_debugger::{CannotStep, Debugger, StepSize};
 use schedscope_sandbox::reevaluation::Reevaluation;
-use schedscope_scheduler::trace::EvaluatedState;
+use schedscope_scheduler::trace::{CycleTrace, EvaluatedState};
 
 use super::explained::{Explained, HistorySubject, bound_pod};
 use crate::error::CommandError;
@@ -27,10 +27,11 @@ pub(super) fn open(debugger: &mut Debugger, key: &NamespacedName) -> Result<Repl
             return rewind(debugger, key, trace.number);
         }
         Some(ExplainedCycle { trace, source: CycleSource::Reconstruction(_, objects) }) => {
-            let node = trace.real_node().ok_or_else(|| CannotStep::NotFound(key.clone()))?;
-            let pod = Arc::clone(&trace.pod_info.pod);
-            let reevaluation = Reevaluation::in_past(pod, node.clone(), Arc::unwrap_or_clone(objects));
-            debugger.reevaluate(reevaluation, Some(trace.started))?;
+            debugger.reevaluate(in_past(&trace, objects)?, Some(trace.started))?;
+            EvaluatedState::Reconstructed
+        }
+        Some(ExplainedCycle { trace, source: CycleSource::Events(_, objects) }) => {
+            debugger.reevaluate(in_past(&trace, objects)?, None)?;
             EvaluatedState::Reconstructed
         }
         Some(ExplainedCycle { source: CycleSource::DryRun, .. }) | None => {
@@ -41,6 +42,11 @@ pub(super) fn open(debugger: &mut Debugger, key: &NamespacedName) -> Result<Repl
     };
 
     Ok(Reply::Reevaluating { state, from })
+}
+
+fn in_past(trace: &CycleTrace, objects: Arc<ObjectStore>) -> Result<Reevaluation, CannotStep> {
+    let node = trace.real_node().ok_or_else(|| CannotStep::NotFound(trace.pod_key()))?;
+    Ok(Reevaluation::in_past(Arc::clone(&trace.pod_info.pod), node.clone(), Arc::unwrap_or_clone(objects)))
 }
 
 fn rewind(debugger: &mut Debugger, key: &NamespacedName, cycle: u64) -> Result<Reply, CommandError> {

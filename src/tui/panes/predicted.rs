@@ -7,6 +7,7 @@ use ratatui::text::Span;
 
 use schedscope_analysis::explain::DecisionMode;
 use schedscope_analysis::explain::report::CycleSource;
+use schedscope_api::NamespacedName;
 use schedscope_scheduler::trace::EvaluatedState;
 use schedscope_scheduler::view::ObjectEvent;
 use schedscope_session::SessionView;
@@ -35,8 +36,12 @@ pub(crate) fn cycle_name(view: &SessionView, number: u64) -> String {
 /// Returns the name of the displayed cycle if it has this number, and examines a decision that was already made.
 pub(crate) fn reevaluation_name(view: &SessionView, number: u64) -> Option<String> {
     let trace = view.scheduler.cycle.as_ref().filter(|trace| trace.number == number)?;
-    if let Some(CycleSource::Reconstruction(certainty, _)) = &view.cycle_source {
-        return Some(format!("real decision, {certainty}"));
+    match &view.cycle_source {
+        Some(CycleSource::Reconstruction(certainty, _)) => {
+            return Some(format!("real decision, {certainty}"));
+        }
+        Some(CycleSource::Events(certainty, _)) => return Some(format!("from Events, {certainty}")),
+        Some(CycleSource::History | CycleSource::DryRun) | None => {}
     }
 
     Some(String::from(match trace.prior_binding.as_ref()?.state {
@@ -53,6 +58,12 @@ pub(super) fn history_mark(cx: &Cx<'_>) -> Option<Span<'static>> {
 /// Returns whether the displayed branch has the watch events of a real cluster. A fork has its own.
 pub(crate) fn has_real_history(view: &SessionView) -> bool {
     !view.scheduler.observed_periods.is_empty() && view.position.is_recorded
+}
+
+/// Returns whether Events of the input name a pod that does not exist.
+pub(crate) fn is_only_in_events(view: &SessionView, pod: &NamespacedName) -> bool {
+    !view.scheduler.pods.contains_key(pod)
+        && view.input.inventory.lifecycle.iter().any(|event| event.pod.name == pod.name)
 }
 
 /// Returns whether every cycle so far is a prediction.

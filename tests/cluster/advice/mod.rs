@@ -5,6 +5,7 @@
 mod drain;
 mod fault_matrix;
 mod fix;
+mod past_scores;
 mod placement;
 mod sequences;
 mod shell;

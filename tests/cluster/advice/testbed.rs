@@ -1,6 +1,7 @@
 //! A control plane with kube-scheduler, kube-controller-manager and simulated kubelets, which the cases share.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::path::Path;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
@@ -10,7 +11,7 @@ use serde_json::{Map, Value, json};
 
 use super::shell::{CASE_DEADLINE, Shell};
 use super::state::{State, text};
-use crate::cluster::harness::{ControlPlane, Options, controller_manager, kubelets};
+use crate::cluster::harness::{ControlPlane, Options, controller_manager, kube_scheduler_1_34, kubelets};
 use crate::support::process::{Command, Process};
 use crate::support::wait::{holds_within, wait_for_with};
 
@@ -92,9 +93,23 @@ pub struct Testbed {
 impl Testbed {
     /// Starts a cluster without nodes, and waits until it has run a Deployment.
     pub fn start() -> Self {
+        Self::start_with(Options { has_scheduler: true, has_lease: true, ..Options::default() }, |_| ()).0
+    }
+
+    /// Like [`Self::start`], with kube-scheduler v1.34 as a process of its own, which logs every score.
+    pub fn with_scheduler_log(log: File) -> (Self, Process) {
+        Self::start_with(Options::default(), |cluster| {
+            let mut command = Command::new(kube_scheduler_1_34());
+            command.arg("--kubeconfig").arg(cluster.kubeconfig());
+            command.args(["--leader-elect=false", "--secure-port=0", "-v=10", "--logging-format=json"]);
+            command.stderr(log).spawn().unwrap()
+        })
+    }
+
+    fn start_with<S>(options: Options<'_>, start_scheduler: impl FnOnce(&ControlPlane) -> S) -> (Self, S) {
         let programs = [(controller_manager(), CONTROLLER_MANAGER_FLAGS), (kubelets(), &["--nodes=0"][..])];
-        let cluster =
-            ControlPlane::start(Options { has_scheduler: true, has_lease: true, ..Options::default() });
+        let cluster = ControlPlane::start(options);
+        let scheduler = start_scheduler(&cluster);
         let log = tempfile::NamedTempFile::new().unwrap();
         let [controller_manager, kubelets] = programs.map(|(program, flags)| {
             let mut command = Command::new(program);
@@ -113,7 +128,7 @@ impl Testbed {
             || std::fs::read_to_string(log.path()).unwrap(),
         );
         testbed.clear().unwrap();
-        testbed
+        (testbed, scheduler)
     }
 
     pub fn stop_scheduler(&mut self) {

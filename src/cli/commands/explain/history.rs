@@ -1,10 +1,15 @@
-//! `schedscope explain --rec`: reports what happened to a pod or a workload in a recording.
+//! Reports what happened to a pod or a workload, according to a recording or to Events.
 
 use anyhow::Context as _;
-use schedscope_analysis::explain::report::{FoundPod, HistoryQuery, HistoryReport, explain_workload};
+use schedscope_analysis::explain::report::{
+    Explanation, FoundPod, HistoryQuery, HistoryReport, NotRebuilt, explain_from_events, explain_workload,
+};
+use schedscope_api::NamespacedName;
+use schedscope_api::objects::Pod;
 use schedscope_debugger::watch_log::{HistoryLog, RecordingLog};
-use schedscope_debugger::{Debugger, PositionSpec};
+use schedscope_debugger::{Debugger, PositionSpec, Target};
 use schedscope_reconstruction::{ClusterHistory, PodEvent, PodHistory};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::parse::workload_kind;
 use schedscope_session::explain_in_replay;
 
@@ -78,6 +83,52 @@ pub(super) fn find(
     let Some((namespace, kind, name)) = workload else { return Ok(None) };
     let kind = workload_kind(kind).map_or(kind, |known| known.as_str());
     explain_workload(kind, &query_for(namespace, name), &mut history).with_context(in_recording)
+}
+
+/// Reports on the pod `text` if only Events remain of it. `query` has the values of the flags.
+pub(super) fn find_deleted(
+    cluster: &Target,
+    text: &str,
+    query: &HistoryQuery,
+) -> anyhow::Result<Option<HistoryReport>> {
+    let pod = subject::pod_name(text, query.namespace.as_deref());
+    let Some(((namespace, name), sandbox)) = pod.zip(cluster.sandbox()) else { return Ok(None) };
+
+    let query =
+        HistoryQuery { namespace: namespace.map(str::to_owned), name: name.to_owned(), ..query.clone() };
+    let is_named =
+        |key: &NamespacedName| *key.name == *name && namespace.is_none_or(|it| *key.namespace == *it);
+    if sandbox.api().objects().pods.keys().any(is_named) {
+        return Ok(None);
+    }
+    Ok(explain_from_events(sandbox, &query)?.ok())
+}
+
+/// Reports the real decision for a bound pod if Events show it, with what `present` adds. Otherwise, notes in `present`
+/// why it has a dry run instead.
+pub(super) fn find_binding(
+    cluster: &Sandbox,
+    pod: &Pod,
+    query: &HistoryQuery,
+    present: &mut Explanation,
+) -> anyhow::Result<Option<HistoryReport>> {
+    if !cluster.inventory().is_snapshot || pod.is_static() {
+        return Ok(None);
+    }
+
+    let namespace = Some(pod.metadata.namespace.to_string());
+    let query = HistoryQuery { namespace, name: pod.metadata.name.to_string(), ..query.clone() };
+    match explain_from_events(cluster, &query)? {
+        Ok(mut report) => {
+            let summary = &mut report.explanation.diagnosis;
+            summary.remarks.splice(0..0, present.diagnosis.remarks.drain(..));
+            summary.placement = present.diagnosis.placement.take();
+            return Ok(Some(report));
+        }
+        Err(reason @ NotRebuilt::NotReproduced) => present.diagnosis.remarks.push(reason.to_string()),
+        Err(reason) => present.notes.push(reason.to_string()),
+    }
+    Ok(None)
 }
 
 /// Replays the segments from a pod's first event to the one that `settled` it, or else to the end.

@@ -30,7 +30,7 @@ use crate::cli::output::print_notice;
 use crate::cli::output::provenance::Provenance;
 use crate::cli::output::report::{self, Printer};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat, TextFormat};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::sources::subject::{ResolvedPod, Subject};
 
 const NOTHING_TO_COMPARE: &str =
@@ -68,6 +68,12 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let name = args.subject.name()?;
     let against = args.against.as_deref().map(node_name);
     let format = args.output.text();
+    let query = HistoryQuery {
+        namespace: args.target.namespace.clone(),
+        since: args.since,
+        against: against.map(Str::from),
+        ..HistoryQuery::default()
+    };
 
     let mut recording = args.target.recording()?;
     let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
@@ -76,12 +82,6 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         && let Some(name) = &name
         && is_as_recorded
     {
-        let query = HistoryQuery {
-            namespace: args.target.namespace.clone(),
-            since: args.since,
-            against: against.map(Str::from),
-            ..HistoryQuery::default()
-        };
         if let Some(mut report) = recording.skipping_damage(|it| history::find(it, name, &query, program))? {
             // The decision for one pod is found without replaying the recording.
             if let Some(pod) = report.bound.as_ref().filter(|pod| !is_name_of(name, pod)) {
@@ -91,7 +91,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
                 report.explanation.diagnosis.placement =
                     placement.filter(|placement| placement.cause.is_some());
             }
-            return print_history(report, &recording.provenance(location), args, format);
+            return print_history(report, &recording.provenance(location), &ConnectionFlags::default(), args);
         }
         if args.target.whole_recording().is_some() {
             print_notice(&format!("the recording has no decision for {name}: using the state at its end"));
@@ -105,6 +105,12 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     );
 
     let target = AnalysisTarget::load_with(&args.target, recording.as_mut(), program)?;
+    if let Some(name) = &name
+        && let Some(report) = history::find_deleted(&target.cluster, name, &query)?
+    {
+        return print_history(report, &target.provenance, &target.kubectl, args);
+    }
+
     // Resolving a workload may create a pod for it.
     let loaded = target.cluster.sandbox().cloned();
     let ResolvedPod { key, is_hypothetical, .. } =
@@ -194,6 +200,14 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         explanation.diagnosis.add_placement(placement, !is_pod_named);
     }
 
+    if is_pod_named
+        && pod.is_assigned()
+        && explanation.diagnosis.cause.is_none()
+        && let Some(report) = history::find_binding(&sandbox, pod, &query, &mut explanation)?
+    {
+        return print_history(report, &target.provenance, &target.kubectl, args);
+    }
+
     let code = exit_code::from_answer(explanation.diagnosis.is_placed, &warnings);
     let Some(format) = format else {
         report::print_json(&explanation, &warnings, &target.provenance)?;
@@ -224,30 +238,32 @@ fn is_name_of(subject: &str, pod: &Pod) -> bool {
     subject.rsplit('/').next() == Some(&*pod.metadata.name)
 }
 
-/// Prints the report on what happened in a recording, and returns the exit code.
+/// Prints the report on what happened, and returns the exit code.
 fn print_history(
     found: HistoryReport,
     provenance: &Provenance,
+    kubectl: &ConnectionFlags,
     args: &ExplainArgs,
-    format: Option<TextFormat>,
 ) -> anyhow::Result<u8> {
-    let HistoryReport { explanation, warnings, is_inconclusive, pending, related, .. } = found;
+    let HistoryReport { explanation, warnings, is_inconclusive, pending, bound, related, .. } = found;
     ensure!(args.against.is_none() || explanation.against.is_some(), NOTHING_TO_COMPARE);
     let code = if is_inconclusive {
         exit_code::INCONCLUSIVE
     } else {
         exit_code::from_answer(explanation.diagnosis.is_placed, &warnings)
     };
-    let Some(format) = format else {
+    let Some(format) = args.output.text() else {
         report::print_json(&explanation, &warnings, provenance)?;
         return Ok(code);
     };
 
     let cause =
         explanation.diagnosis.cause.as_ref().map(|cause| cause.code).or(is_inconclusive.then_some(""));
+    let misplaced = bound.zip(explanation.diagnosis.placement.as_ref().and_then(|placement| placement.cause));
     let fix = pending
         .zip(cause)
-        .and_then(|(pod, cause)| next_command(args, &ConnectionFlags::default(), &pod, cause, false));
+        .or(misplaced)
+        .and_then(|(pod, cause)| next_command(args, kubectl, &pod, cause, false));
     Printer::new(&warnings, provenance, format, args.target.input.verbose)
         .with_next(fix)
         .with_next(related.and_then(|(pod, at)| explain_command(&args.target, &pod, at)))

@@ -37,6 +37,20 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, subject: &HistorySubjec
     }
 }
 
+/// Adds why a bound pod is evaluated in the present.
+pub(super) fn why_not_rebuilt(
+    page: &mut Page,
+    key: &NamespacedName,
+    subject: Option<&HistorySubject>,
+    cx: &Cx<'_>,
+) {
+    if let Some(reason) = subject.and_then(|subject| explained(subject, cx)?.not_rebuilt.as_ref())
+        && cx.view.scheduler.pods.get(key).is_some_and(|pod| pod.is_assigned() && !pod.is_static())
+    {
+        page.text(reason.to_string(), Role::Muted);
+    }
+}
+
 fn explained<'c>(subject: &HistorySubject, cx: &Cx<'c>) -> Option<&'c Explained> {
     cx.view.explained.as_deref().filter(|explained| explained.subject == *subject)
 }

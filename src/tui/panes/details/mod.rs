@@ -449,8 +449,9 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Attempt(number) => cycle::cycle(&mut page, *number, cx),
         Subject::Evaluation(pod, node) => {
             let in_history = subject.in_history(cx.view);
-            if in_history.is_none_or(|in_history| history::pod(&mut page, pod, &in_history, cx)) {
+            if in_history.as_ref().is_none_or(|in_history| history::pod(&mut page, pod, in_history, cx)) {
                 evaluation::evaluation(&mut page, pod, node.as_ref(), cx);
+                history::why_not_rebuilt(&mut page, pod, in_history.as_ref(), cx);
             }
         }
         Subject::WorkloadHistory(kind, key) => {

@@ -1,11 +1,13 @@
-//! Reports what happened to a pod or a workload in a recording: the real decisions, not the recorded predictions.
+//! Reports what happened to a pod or a workload in a recording or in Events: the real decisions, not the recorded predictions.
 
 mod events;
 mod eviction;
 mod pod;
 mod query;
+mod rebuilt;
 mod workload;
 
 pub use pod::{FoundPod, explain_cycle};
 pub use query::{CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport};
+pub use rebuilt::{NotRebuilt, explain_from_events};
 pub use workload::explain_workload;

@@ -205,7 +205,7 @@ impl FoundPod {
             MissingInput::Profile => format!("profile for {}", spec.scheduler_name),
             MissingInput::PendingPod => "state in which the pod was pending".to_owned(),
         };
-        summary.remarks.push(format!("The decision is not reproduced: the recording has no {lacks}."));
+        summary.remarks.push(format!("The decision is not reproduced: the input has no {lacks}."));
         HistoryReport { is_inconclusive: true, ..report }
     }
 

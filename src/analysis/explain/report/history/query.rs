@@ -1,5 +1,6 @@
 //! A query about the history of a cluster, and its report.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
@@ -84,6 +85,8 @@ pub enum CycleSource {
     History,
     /// Another scheduler made the decision, and these objects are its probable input.
     Reconstruction(Certainty, Arc<ObjectStore>),
+    /// The same, but the objects are rebuilt from Events, and precede the history.
+    Events(Certainty, Arc<ObjectStore>),
     /// The decision is unknown, and the pod is evaluated as if it were scheduled now.
     DryRun,
 }
@@ -119,17 +122,29 @@ impl HistoryQuery {
             |pod: &Pod| self.namespace.as_ref().is_none_or(|it| is_in(pod, it)) && is_selected(pod);
         let mut pods = history.pods(Some(&self.name), since, is_match)?;
 
-        if pods.iter().any(|it| is_in(&it.pod, "default")) {
-            pods.retain(|it| is_in(&it.pod, "default"));
+        let namespace = self.select_namespace(pods.iter().map(|it| &it.pod.metadata.namespace))?;
+        pods.retain(|it| namespace.as_ref() == Some(&it.pod.metadata.namespace));
+        Ok(pods)
+    }
+
+    /// Returns the query's namespace if it is among those that have the name, or else `default`, or else the only one.
+    pub(super) fn select_namespace<'n>(
+        &self,
+        found: impl Iterator<Item = &'n Str>,
+    ) -> Result<Option<Str>, HistoryError> {
+        let mut namespaces: BTreeSet<Str> = found.cloned().collect();
+        let preferred = namespaces.take(self.namespace.as_deref().unwrap_or("default"));
+        if preferred.is_some() || self.namespace.is_some() {
+            return Ok(preferred);
         }
 
-        let mut namespaces: Vec<Str> = pods.iter().map(|it| it.pod.metadata.namespace.clone()).collect();
-        namespaces.sort();
-        namespaces.dedup();
         if namespaces.len() > 1 {
-            return Err(HistoryError::Ambiguous { name: self.name.clone(), namespaces });
+            return Err(HistoryError::Ambiguous {
+                name: self.name.clone(),
+                namespaces: Vec::from_iter(namespaces),
+            });
         }
-        Ok(pods)
+        Ok(namespaces.pop_first())
     }
 }
 

@@ -29,6 +29,14 @@ pub(crate) fn create(
     Ok(key)
 }
 
+/// Returns a pod that a controller has had on `node`, as its template gives it now. Nothing is stored.
+pub(crate) fn former(managed: &Managed, name: Str, node: &Str) -> Pod {
+    match managed.kind() {
+        WorkloadKind::DaemonSet => daemon_sets::pod_for(managed, node, name),
+        _ => templates::pod(managed, name),
+    }
+}
+
 /// Returns the state for a version of a workload, and stores it unless there is a workload with its name.
 fn store_version(cx: &mut ControllerContext<'_>, mut workload: Workload, owner: Option<&Managed>) -> Managed {
     let key = (workload.kind(), workload.key());

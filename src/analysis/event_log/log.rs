@@ -1,0 +1,136 @@
+//! Presents the lives of pods as a log of watch events.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use schedscope_api::inventory::Inventory;
+use schedscope_api::objects::{Node, Pod};
+use schedscope_api::workload_name::controller_of;
+use schedscope_api::{Object, Time};
+use schedscope_reconstruction::{LogError, Segment, WatchLog};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::input::Input;
+
+use super::life::{PodLife, StopTime, arrival};
+
+/// A log with one segment, which starts before the oldest Event and ends with the objects of the input.
+pub(crate) struct EventLog<'a> {
+    initial: Scheduler,
+    start: Time,
+    inputs: Vec<(Time, Input)>,
+    inventory: &'a Inventory,
+}
+
+impl<'a> EventLog<'a> {
+    /// Creates the log that leads to `present`, a scheduler that has the objects of the input and has made no decision.
+    pub fn new(
+        present: &Scheduler,
+        inventory: &'a Inventory,
+        lives: &[PodLife],
+        stop_time: StopTime,
+    ) -> Self {
+        let first = lives.iter().map(|life| life.created.unwrap_or(life.first_seen)).min();
+        let mut log = Self {
+            initial: present.clone(),
+            start: first.unwrap_or_default(),
+            inputs: Vec::new(),
+            inventory,
+        };
+        log.initial.disable_metrics();
+        log.initial.set_tracing(false);
+
+        for node in present.objects().nodes.values() {
+            if node.metadata.creation_timestamp > Some(log.start) {
+                log.defer(Object::Node(Arc::clone(node)), usable_since(node, lives));
+            }
+        }
+
+        let with_events: BTreeSet<_> =
+            lives.iter().filter(|life| life.exists).map(|life| &life.uid).collect();
+        for pod in present.objects().pods.values() {
+            let object = Object::Pod(Arc::clone(pod));
+            if with_events.contains(pod.uid()) {
+                log.change_initial(Input::Deleted(object));
+            } else {
+                log.defer(object, arrival(pod));
+            }
+        }
+
+        for life in lives {
+            log.add_versions(life.versions(stop_time));
+        }
+        log.inputs.sort_by_key(|(at, _)| *at);
+        log
+    }
+
+    fn change_initial(&mut self, input: Input) {
+        self.initial.handle(self.initial.now(), input);
+    }
+
+    /// Makes an object of the input appear only at its time.
+    fn defer(&mut self, object: Object, at: Option<Time>) {
+        if let Some(at) = at.filter(|at| *at > self.start) {
+            self.change_initial(Input::Deleted(object.clone()));
+            self.inputs.push((at, Input::Added(object)));
+        }
+    }
+
+    fn add_versions(&mut self, versions: Vec<(Time, Option<Arc<Pod>>)>) {
+        let mut previous = None;
+        for (at, version) in versions {
+            let version = version.map(Object::Pod);
+            let input = match (std::mem::replace(&mut previous, version.clone()), version) {
+                (None, Some(new)) => Input::Added(new),
+                (Some(old), Some(new)) => Input::Updated { old, new },
+                (Some(old), None) => Input::Deleted(old),
+                (None, None) => continue,
+            };
+
+            if at < self.start {
+                self.change_initial(input);
+            } else {
+                self.inputs.push((at, input));
+            }
+        }
+    }
+}
+
+/// Returns when a new node became ready. It can also have become ready again, after pods had selected it.
+fn usable_since(node: &Node, lives: &[PodLife]) -> Option<Time> {
+    let ready = node.status.conditions.iter().find(|it| it.type_ == "Ready" && it.status == "True");
+    let ready = ready.and_then(|condition| condition.last_transition_time);
+
+    // The pods of a DaemonSet do not wait for the node to be ready.
+    let has_selected = |life: &&PodLife| {
+        life.node == *node.name() && life.pod.as_ref().is_some_and(|pod| controller_of(pod).0 != "DaemonSet")
+    };
+    let was_used = lives.iter().filter(has_selected).any(|life| life.bound.is_some() && life.bound < ready);
+
+    let created = node.metadata.creation_timestamp;
+    if was_used { created } else { ready.max(created) }
+}
+
+impl WatchLog for EventLog<'_> {
+    fn segments(&self) -> Vec<Segment> {
+        let end = self.inputs.last().map_or(self.start, |(at, _)| *at);
+        vec![Segment { start: self.start, end, follows_gap: false }]
+    }
+
+    fn events(
+        &self,
+        _segments: RangeInclusive<usize>,
+        _name: Option<&str>,
+    ) -> Result<Vec<(Time, Input)>, LogError> {
+        Ok(self.inputs.clone())
+    }
+
+    fn initial_state(&self, _segment: usize) -> Result<Scheduler, LogError> {
+        Ok(self.initial.clone())
+    }
+
+    fn inventory(&self, _at: Time) -> Inventory {
+        // The last rejection of a pod is no verdict on an earlier state.
+        Inventory { scheduling_events: BTreeMap::new(), ..self.inventory.clone() }
+    }
+}
