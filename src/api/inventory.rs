@@ -288,6 +288,8 @@ pub struct Inventory {
     pub changing_controllers: BTreeSet<(Str, NamespacedName)>,
     /// The HorizontalPodAutoscalers, by the kind and key of their targets.
     pub pod_autoscalers: BTreeMap<(Str, NamespacedName), PodAutoscaler>,
+    /// The `spec.minMember` of each PodGroup that is a custom resource.
+    pub min_members: BTreeMap<NamespacedName, usize>,
     /// The node groups of Karpenter and cluster-autoscaler.
     pub autoscaling: Arc<Autoscaling>,
     /// The Leases in `kube-system` that the input has, by name.

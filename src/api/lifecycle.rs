@@ -38,8 +38,13 @@ pub struct LifecycleEvent {
 pub enum LifecycleStep {
     /// The controller with this name created the pod.
     Created(Str),
-    /// A scheduler found no node, with this message.
-    Rejected(Str),
+    /// A scheduler found no node.
+    Rejected {
+        /// Its message.
+        message: Str,
+        /// Whether the Event also stands for later attempts.
+        is_repeated: bool,
+    },
     /// A scheduler bound the pod.
     Bound {
         /// The node.
@@ -53,7 +58,7 @@ pub enum LifecycleStep {
     Preempted(Preemption),
     /// The controller with this name deleted the pod.
     Deleted(Str),
-    /// The kubelet of this node stopped a container. It also does that to restart one.
+    /// The kubelet of this node stopped a container, and not to restart it.
     Stopped(Str),
 }
 
@@ -126,7 +131,8 @@ impl<'m> LifecycleMessage<'m> {
 
 /// Returns whether an otherwise routine Event is a step in the life of a pod.
 pub fn is_lifecycle_event(reason: &str, message: &str) -> bool {
-    reason == "Killing" || LifecycleMessage::parse(reason, message).is_some()
+    reason == "Killing" && !message.contains("will be restarted")
+        || LifecycleMessage::parse(reason, message).is_some()
 }
 
 /// Returns the time with which the name of an Event ends, as hexadecimal nanoseconds, if it is within `second`.

@@ -29,7 +29,7 @@ pub type Open<'a, R> = &'a mut dyn FnMut() -> Result<R, ReadError>;
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// An I/O error.
-    #[error("{0}")]
+    #[error(transparent)]
     Io(#[from] io::Error),
     /// The file is not a recording.
     #[error("it is not a recording: {0}")]

@@ -24,6 +24,11 @@ impl TrialScheduler {
         Self { scheduler }
     }
 
+    /// Returns the clone with the inputs so far.
+    pub const fn scheduler(&self) -> &Scheduler {
+        &self.scheduler
+    }
+
     /// Passes an input to the clone.
     pub fn handle(&mut self, input: Input) {
         self.scheduler.handle(self.scheduler.now(), input);

@@ -251,7 +251,11 @@ fn the_kubelet_names_the_node_of_a_pod_whose_binding_has_expired() {
 
 #[test]
 fn a_victim_of_which_only_events_remain_is_explained() {
-    let expected = ["to make room for default/urgent (priority 1000 > 0)", "The preemption is reproduced"];
+    let expected = [
+        "to make room for default/urgent (priority 1000 > 0)",
+        "The preemption is reproduced",
+        "web-7745bdf5b-bsx4s (0, spared), logs-9lbsn (0, victim)",
+    ];
 
     assert_has(&report("victim-is-only-in-an-event", "explain logs-9lbsn"), &expected);
     assert_has(&in_console("victim-is-only-in-an-event", &["explain logs-9lbsn"]), &expected);
@@ -261,4 +265,86 @@ fn a_victim_of_which_only_events_remain_is_explained() {
 fn a_victim_without_a_template_gets_only_what_its_events_state() {
     let report = edited_report("victim-is-only-in-an-event", "kind: DaemonSet", "", "explain logs-9lbsn");
     assert_has(&report, &["was preempted on node-1", "by default/urgent", "only Events remain"]);
+}
+
+#[test]
+fn a_binding_that_no_hint_reacts_to_is_the_cause_and_no_disagreement() {
+    let report = report("requeue-missed-by-hint", "explain deploy/web");
+    assert_has(&report, &["has fit since data/db", "no queueing hint of InterPodAffinity", "periodic flush"]);
+    assert!(!report.contains("disagrees"), "{report}");
+}
+
+#[test]
+fn a_binding_that_the_hint_reacts_to_is_not_blamed_on_it() {
+    let dump = std::fs::read_to_string("tests/data/placement/requeue-missed-by-hint/cluster.yaml").unwrap();
+    let dump = dump.replacen("namespaceSelector:", "namespaces: [data]\n        namespaceSelector:", 1);
+
+    let report =
+        TestDir::with(&[("dump.yaml", &dump)]).run(&["explain", "deploy/web", "-f", "dump.yaml"]).stdout;
+    assert!(report.contains("disagrees") && !report.contains("queueing hint"), "{report}");
+}
+
+#[test]
+fn a_pod_that_the_flush_has_retried_is_reported_with_its_wait() {
+    let dump = std::fs::read_to_string("tests/data/placement/requeue-missed-by-hint/later.yaml").unwrap();
+    let report =
+        TestDir::with(&[("dump.yaml", &dump)]).run(&["explain", "deploy/web", "-f", "dump.yaml"]).stdout;
+    assert_has(&report, &["waited 5m2", "matches the periodic flush"]);
+}
+
+#[test]
+fn a_starved_pod_is_pending_although_it_fits() {
+    let scenario =
+        std::fs::read_to_string("tests/data/placement/starved-in-the-queue/scenario.yaml").unwrap();
+    let directory = TestDir::with(&[("scenario.yaml", &scenario)]);
+    directory.run(&["run", "--scenario", "scenario.yaml", "--record", "a.rec"]);
+    let ask = |command, position| directory.run(&[command, "small", "--rec", position]).stdout;
+
+    assert_has(&ask("explain", "a.rec@25s"), &["would be placed"]);
+    assert_has(&ask("explain", "a.rec@160s"), &["is Pending", "no attempt for 2m", "(priority 1000)"]);
+    assert_has(&ask("fix", "a.rec@160s"), &["podMaxBackoffSeconds"]);
+    assert_has(&directory.run(&["pending", "--rec", "a.rec@160s"]).stdout, &["no attempt for 2m"]);
+}
+
+#[test]
+fn waiting_is_no_advice_in_a_preemption_loop() {
+    let case = "preemption-loop-of-two-schedulers";
+    let expected = ["has preempted 6 pods", "the scheduler \"packer\""];
+
+    assert_has(&report(case, "fix ds/agent"), &[&expected[..], &["Waiting does not help"]].concat());
+    assert_has(&in_console(case, &["show pending"]), &expected);
+    assert_has(
+        &edited_report(case, "reason: Scheduled", "", "explain ds/agent"),
+        &["preemption is under way"],
+    );
+}
+
+#[test]
+fn the_group_of_another_gang_scheduler_is_reported_as_it_is() {
+    let command = "explain train-1 -f group.yaml --config config.yaml --ignore-unknown-plugins";
+    assert_has(
+        &report("coscheduling-group-partly-bound", command),
+        &["PodGroup train needs 2 members", "only train-0 is bound"],
+    );
+}
+
+#[test]
+fn a_count_in_a_breakpoint_excludes_the_rest_of_the_cycle() {
+    let output = console(&["sandbox"], &["break bound >= 2", "run to cycle == 5"]);
+    assert!(output.contains("stopped: breakpoint 1") && !output.contains("at Pop of"), "{output}");
+}
+
+#[test]
+fn a_pod_that_has_finished_since_held_its_resources_then() {
+    let job = "{apiVersion: v1, kind: Pod, metadata: {name: job, namespace: default, uid: j, creationTimestamp: '2026-12-31T07:00:00Z'}, \
+        spec: {nodeName: node-b, containers: [{name: main, image: app, resources: {requests: {cpu: '8'}}}]}, \
+        status: {phase: Succeeded, conditions: [{type: Ready, status: 'False', lastTransitionTime: '2026-12-31T08:29:24Z'}]}}";
+
+    let report = edited_report(
+        "skew-after-rollout",
+        "name: job",
+        job,
+        "explain web-74f9656898-vs5wp --against node-b",
+    );
+    assert_has(&report, &["rebuilt from Events", "Insufficient cpu"]);
 }

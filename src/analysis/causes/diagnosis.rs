@@ -262,6 +262,7 @@ fn without_evidence(
     };
     mark_unknown(cluster, pod, &mut diagnosis);
 
+    let fits = matches!(diagnosis.outcome, DiagnosisOutcome::Fits { .. });
     if let Some(cause) = outside::find(cluster, pod) {
         let previous = diagnosis.replace_root(Cause::Outside(cause));
         if evaluation.is_some() {
@@ -271,6 +272,8 @@ fn without_evidence(
         // The scheduler does not attempt the pod, so it emits no message.
         diagnosis.message = None;
         diagnosis.preemption = None;
+    } else if let Some(cause) = outside::find_delay(cluster, pod, fits) {
+        diagnosis.replace_root(Cause::Outside(cause));
     }
     diagnosis
 }

@@ -88,10 +88,10 @@ impl PodLife {
                 self.created = Some(at.min(self.first_seen));
                 self.controller = Some(controller.clone());
             }
-            LifecycleStep::Rejected(message) if self.bound.is_none() => {
+            LifecycleStep::Rejected { message, .. } if self.bound.is_none() => {
                 self.rejections.push(Rejection { at, message: message.clone(), nominated: None });
             }
-            LifecycleStep::Rejected(_) => {}
+            LifecycleStep::Rejected { .. } => {}
             LifecycleStep::Bound { node, version, .. } => {
                 self.bound = Some(at);
                 self.node = node.clone();

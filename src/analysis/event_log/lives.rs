@@ -15,7 +15,8 @@ use super::life::{PodLife, Rejection};
 /// How far apart two reports of one moment can be.
 const MAX_SKEW: Duration = Duration::from_secs(2);
 
-/// Returns the pods that have Events, sorted by name and then by time. `objects` are those of the input.
+/// Returns the pods that have Events or have finished lately. Pods with one name are adjacent, oldest first.
+/// `objects` are those of the input.
 pub(crate) fn lives(inventory: &Inventory, objects: &ObjectStore, workloads: Workloads<'_>) -> Vec<PodLife> {
     let mut by_name: BTreeMap<&NamespacedName, Vec<&LifecycleEvent>> = BTreeMap::new();
     for event in inventory.lifecycle.iter() {
@@ -24,7 +25,18 @@ pub(crate) fn lives(inventory: &Inventory, objects: &ObjectStore, workloads: Wor
     let finished: BTreeMap<NamespacedName, &Arc<Pod>> =
         inventory.finished_pods.iter().map(|pod| (pod.key(), pod)).collect();
 
+    // A Job can outlast the Event of its binding.
+    let start = inventory.lifecycle.first().map(|event| event.at).unwrap_or_default();
     let mut lives = Vec::new();
+    for (key, pod) in finished.iter().filter(|(key, pod)| pod.is_assigned() && !by_name.contains_key(key)) {
+        let mut life =
+            PodLife { key: key.clone(), uid: pod.uid().clone(), first_seen: start, ..PodLife::default() };
+        adopt(&mut life, pod);
+        if life.deleted > Some(start) && !objects.pods.contains_key(key) {
+            lives.push(life);
+        }
+    }
+
     for (key, events) in by_name {
         let current = objects.pods.get(key).or_else(|| finished.get(key).copied());
         for mut life in namesakes(&events, current) {

@@ -8,8 +8,11 @@ use std::sync::Arc;
 use schedscope_api::objects::{Pod, PodDisruptionBudget};
 use schedscope_api::{NamespacedName, Selector, Str, Time};
 use schedscope_scheduler::framework::NodeInfo;
-use schedscope_scheduler::framework::preemption::Candidate;
+use schedscope_scheduler::framework::preemption::{Candidate, Reprieve};
 use schedscope_scheduler::view::View;
+
+/// Maximum number of pods that are named on each side of the first victim.
+const N_NEIGHBORS: usize = 3;
 
 /// A pod that a higher-priority pod could preempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,6 +67,33 @@ pub fn evictable(view: &View, node: &NodeInfo, below: i32) -> Vec<Evictable> {
         .collect();
     pods.sort_by(|a, b| (a.priority, &a.pod).cmp(&(b.priority, &b.pod)));
     pods
+}
+
+/// Returns a sentence about the order in which the pods of a candidate were spared, unless there was no choice.
+pub(super) fn reprieve_order(candidate: &Candidate) -> Option<String> {
+    let tried = &candidate.victims.tried;
+    let first_victim = tried.iter().position(|it| it.rejection.is_some())?;
+    if tried.iter().all(|it| it.rejection.is_some()) {
+        return None;
+    }
+
+    let describe = |Reprieve { pod, violates_budget, rejection }: &Reprieve| {
+        let budget = if *violates_budget { ", protected" } else { "" };
+        let result = if rejection.is_some() { "victim" } else { "spared" };
+        format!("{} ({}{budget}, {result})", pod.pod.metadata.name, pod.pod.priority())
+    };
+    let start = first_victim.saturating_sub(N_NEIGHBORS);
+    let end = tried.len().min(first_victim + N_NEIGHBORS + 1);
+
+    let mut parts = Vec::from_iter((start > 0).then(|| format!("{start} spared")));
+    parts.extend(tried[start..end].iter().map(describe));
+    parts.extend((end < tried.len()).then(|| format!("{} more", tried.len() - end)));
+
+    let budgets = if tried.iter().any(|it| it.violates_budget) { "PodDisruptionBudget, then " } else { "" };
+    Some(format!(
+        "Pods are spared while the preemptor fits, by {budgets}priority, then earliest start: {}.",
+        parts.join(", ")
+    ))
 }
 
 /// The values by which preemption candidates are ranked, in order of precedence.

@@ -11,6 +11,8 @@ use schedscope_api::{NamespacedName, Str};
 
 use super::chain::{Chain, Cycle};
 use super::comparisons::{NodePlatform, VolumeHolder};
+use super::custom_gangs::IncompleteGang;
+use super::late_binding::LateBinding;
 use super::pods_ahead;
 use super::providers::{Need, Provider, is_ready};
 use super::stateful_sets::outdated_pod;
@@ -59,6 +61,10 @@ pub enum Finding {
     ClaimListedTwice(Str),
     /// If the cordon that is the pod's cause is lifted, these Pending pods, which are ahead of it, take its room.
     RoomTaken(Vec<NamespacedName>),
+    /// The pod belongs to a group that another gang scheduler has not placed.
+    IncompleteGang(IncompleteGang),
+    /// The pod has a node, but got it late.
+    LateBinding(LateBinding),
     /// The input has a warning Event about the cause without its message.
     MessageOmitted,
 }
@@ -100,6 +106,10 @@ fn setting_of(pod: &Pod, cause: &Cause) -> Option<Setting> {
 pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Vec<Finding> {
     let mut found = Vec::from_iter(outdated_pod(cluster, pod, diagnosis.cause()));
     found.extend(room_taken(cluster, pod, diagnosis));
+    found.extend(IncompleteGang::find(cluster, pod).map(Finding::IncompleteGang));
+    if pod.is_assigned() && diagnosis.cause().is_none() {
+        found.extend(LateBinding::find(cluster.inventory, pod).map(Finding::LateBinding));
+    }
 
     if !cluster.inventory.is_snapshot {
         return found;
@@ -271,6 +281,8 @@ impl Display for Finding {
             Self::Provider(need, provider) => provider.describe(need, f),
             Self::Cycle(cycle) => cycle.fmt(f),
             Self::Wait(wait) => wait.fmt(f),
+            Self::IncompleteGang(gang) => gang.fmt(f),
+            Self::LateBinding(binding) => binding.fmt(f),
             Self::StuckTerminating(pod, cause) => {
                 write!(f, "Pod {pod} is stuck Terminating: {}", as_clause(&cause.to_string()))
             }

@@ -3,7 +3,9 @@
 mod chain;
 mod comparisons;
 pub(crate) mod control_plane;
+mod custom_gangs;
 mod finding;
+mod late_binding;
 mod pods_ahead;
 mod providers;
 mod reports;

@@ -9,7 +9,7 @@ use schedscope_sandbox::workloads::Owner;
 
 use crate::causes::{Cause, ClusterState, Diagnosis, OutsideCause, diagnose, outside};
 
-/// A pod that makes no progress in a real cluster, or waits for other pods to terminate.
+/// A pod that makes no progress in a real cluster, or has a wait that a simulation would skip.
 pub(crate) struct Stuck {
     pub pod: Arc<Pod>,
     /// The diagnosis in the observed state, which always has a cause.
@@ -25,8 +25,12 @@ impl Stuck {
             || is_stuck_running(cluster, pod);
 
         let diagnosis = diagnose(cluster, pod);
-        let awaits_termination = matches!(diagnosis.cause()?, Cause::AwaitsTermination { .. });
-        (is_reported || awaits_termination).then(|| Self { pod: Arc::clone(pod), diagnosis })
+        let is_delayed = matches!(
+            diagnosis.cause()?,
+            Cause::AwaitsTermination { .. }
+                | Cause::Outside(OutsideCause::RequeueSkipped(_) | OutsideCause::Starved(_))
+        );
+        (is_reported || is_delayed).then(|| Self { pod: Arc::clone(pod), diagnosis })
     }
 
     /// Returns whether the pod is also stuck after a simulation without changes. If it is not, the model lacks

@@ -203,6 +203,7 @@ fn find_fitting(
             seen.insert(*identity)
                 && RecordedVerdict::of(pod, base.inventory()).is_none()
                 && outside::find(cluster, pod).is_none()
+                && outside::find_delay(cluster, pod, true).is_none()
         })
         .unzip();
     if candidates.is_empty() {

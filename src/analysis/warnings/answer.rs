@@ -27,6 +27,7 @@ use super::recorded::{
 };
 use super::unread::Unwatched;
 use super::warning::{GapEffect, LikelyReason, Severity, WarningSubject};
+use crate::causes::outside::SkippedRequeue;
 
 /// Maximum number of pending pods that are evaluated to confirm that pods are missing.
 const MAX_SAMPLES: usize = 8;
@@ -534,6 +535,14 @@ impl<'a> Review<'a> {
         if pod.pod_group_name().is_some()
             && outcome == StatedOutcome::Unschedulable
             && !comparison.is_confirmed
+        {
+            comparison.agreement = VerdictAgreement::NotCompared;
+        }
+
+        // The message is about an earlier state, in which the simulation rejects the pod too.
+        if comparison.agreement == VerdictAgreement::Disagrees(VerdictDifference::Fits)
+            && let Some(loaded) = self.scheduler
+            && SkippedRequeue::in_cluster(loaded, self.answer.sandbox.inventory(), &pod.key()).is_some()
         {
             comparison.agreement = VerdictAgreement::NotCompared;
         }

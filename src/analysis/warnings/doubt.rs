@@ -303,6 +303,7 @@ const fn is_unsimulated(cause: &OutsideCause) -> bool {
         OutsideCause::Provisioning { .. }
             | OutsideCause::Held { .. }
             | OutsideCause::Unexplained { .. }
+            | OutsideCause::Starved(_)
             | OutsideCause::VolumeAttach { .. }
             | OutsideCause::VolumeMount { .. }
             | OutsideCause::Image { .. }

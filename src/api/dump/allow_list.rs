@@ -66,6 +66,7 @@ const ANNOTATIONS: &[&str] = &[
     "rollout.argoproj.io/revision",
     "sandbox.schedscope.dev/",
     "scheduler.alpha.kubernetes.io/node-selector",
+    "scheduling.k8s.io/group-name",
     "storage.alpha.kubernetes.io/migrated-plugins",
     "storageclass.beta.kubernetes.io/is-default-class",
     "storageclass.kubernetes.io/is-default-class",
@@ -295,6 +296,9 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
         _ if api_version == crate::webhooks::API_VERSION => &Fields("", &[("webhooks", &WEBHOOK)]),
         "HorizontalPodAutoscaler" if group == "autoscaling" => {
             &Fields("", &[("spec", &Fields("maxReplicas minReplicas scaleTargetRef", &[]))])
+        }
+        "PodGroup" if RELATED_KINDS.contains(&(group, kind)) => {
+            &Fields("", &[("spec", &Fields("minMember", &[])), ("status", &CUSTOM_STATUS)])
         }
         "NodePool" if group == "karpenter.sh" => &NODE_POOL,
         // The spec of a node class has the nodes' user data.

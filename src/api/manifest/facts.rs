@@ -157,6 +157,7 @@ pub(super) fn collect(
         ("autoscaling", "HorizontalPodAutoscaler") => {
             into.extend(autoscaler(nodes, root, format!("{version}/{kind}"), default_namespace));
         }
+        (_, "PodGroup") => into.extend(min_member(nodes, root, default_namespace)),
         ("", "ConfigMap") => into.extend(embedded_configurations(nodes, root)),
         ("kubescheduler.config.k8s.io", CONFIGURATION_KIND) => {
             if let Ok(value) = serde_json::Value::deserialize(Decoder::new(nodes, root)) {
@@ -216,6 +217,14 @@ fn autoscaler(nodes: &[Node<'_>], root: usize, type_name: String, default_namesp
         },
         is_stored: is_stored(nodes, root),
     })))
+}
+
+fn min_member(nodes: &[Node<'_>], root: usize, default_namespace: &str) -> Option<Item> {
+    let namespace = text_at(nodes, root, &["metadata", "namespace"]).unwrap_or(default_namespace);
+    let key = NamespacedName::new(namespace, text_at(nodes, root, &["metadata", "name"])?);
+    let number =
+        i32::deserialize(Decoder::new(nodes, get_path(nodes, root, &["spec", "minMember"])?)).ok()?;
+    Some(Item::MinMember(Box::new((key, usize::try_from(number).ok()?))))
 }
 
 /// Returns an Event that reports why a pod is not created, is not scheduled or does not start.

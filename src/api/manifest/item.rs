@@ -143,6 +143,8 @@ pub(super) enum Item {
     Reported(Box<(ObjectId, ReportedObject)>),
     /// The times of an Event or a Lease.
     Timestamps(Box<Timestamps>),
+    /// A PodGroup that is a custom resource, with its `spec.minMember`.
+    MinMember(Box<(NamespacedName, usize)>),
     /// A Lease in `kube-system`, with its name.
     Lease(Box<(Str, Lease)>),
     /// The webhooks of one configuration that have to admit new pods.

@@ -2,7 +2,9 @@
 
 use super::observations::{is_from_autoscaler, reporter};
 use super::tree::{Node, get, text_at};
-use crate::lifecycle::{LifecycleEvent, LifecycleMessage, LifecycleStep, Preemption, time_in_event_name};
+use crate::lifecycle::{
+    LifecycleEvent, LifecycleMessage, LifecycleStep, Preemption, is_lifecycle_event, time_in_event_name,
+};
 use crate::url::mask_urls;
 use crate::{NamespacedName, Time};
 
@@ -31,9 +33,10 @@ pub(super) fn of_event(nodes: &[Node<'_>], root: usize, last_seen: Option<Time>)
     let step = match (reason, is_about_pod) {
         ("SuccessfulCreate", false) => LifecycleStep::Created(name.into()),
         ("SuccessfulDelete", false) => LifecycleStep::Deleted(name.into()),
-        ("FailedScheduling", true) if !is_from_autoscaler(nodes, root) => {
-            LifecycleStep::Rejected((*mask_urls(text)).into())
-        }
+        ("FailedScheduling", true) if !is_from_autoscaler(nodes, root) => LifecycleStep::Rejected {
+            message: (*mask_urls(text)).into(),
+            is_repeated: field(&["series", "lastObservedTime"]).is_some(),
+        },
         ("Scheduled", true) => LifecycleStep::Bound {
             node: word("{node}")?.into(),
             scheduler: reporter(nodes, root).unwrap_or_default().into(),
@@ -50,7 +53,9 @@ pub(super) fn of_event(nodes: &[Node<'_>], root: usize, last_seen: Option<Time>)
                     .into(),
             })
         }
-        ("Killing", true) => LifecycleStep::Stopped(HOST_FIELDS.into_iter().find_map(field)?.into()),
+        ("Killing", true) if is_lifecycle_event(reason, text) => {
+            LifecycleStep::Stopped(HOST_FIELDS.into_iter().find_map(field)?.into())
+        }
         _ => return None,
     };
 

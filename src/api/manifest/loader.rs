@@ -364,6 +364,7 @@ impl Loader {
             Item::LifecycleEvent(event) => {
                 Arc::make_mut(&mut inventory.lifecycle).insert(*event);
             }
+            Item::MinMember(group) => inventory.min_members.extend([*group]),
             Item::Reported(reported) => {
                 let (id, object) = *reported;
                 inventory.reported.add(id, object);

@@ -301,11 +301,28 @@ impl<'a> EvalContext<'a> {
                 _ => return None,
             },
             Field::Hint => Value::Text(row?.hint?),
-            Field::Bound => number(counts.bound),
-            Field::Failed => number(counts.failed),
+            Field::Bound => {
+                let is_ahead = matches!(self.later_outcome(), Some(CycleOutcome::Bound { .. }));
+                number(counts.bound.saturating_sub(is_ahead.into()))
+            }
+            Field::Failed => {
+                let is_ahead = matches!(
+                    self.later_outcome(),
+                    Some(CycleOutcome::Unschedulable { .. } | CycleOutcome::Error { .. })
+                );
+                number(counts.failed.saturating_sub(is_ahead.into()))
+            }
             Field::Evicted => number(counts.preempted),
             Field::Feasible | Field::Margin => return None,
         })
+    }
+
+    /// Returns the outcome of a cycle that has run past the phase in question, and that the counts include too early.
+    fn later_outcome(&self) -> Option<&'a CycleOutcome> {
+        match self.subject {
+            Subject::Phase(trace, phase) if phase < trace.phase.min(Phase::Bind) => Some(&trace.outcome),
+            _ => None,
+        }
     }
 
     fn node(&self) -> Option<&'a str> {

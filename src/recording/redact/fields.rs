@@ -66,6 +66,7 @@ const NAME_ANNOTATIONS: &[&str] = &[
     "pv.kubernetes.io/migrated-to",
     "pv.kubernetes.io/provisioned-by",
     "resource.kubernetes.io/pod-claim-name",
+    "scheduling.k8s.io/group-name",
     "storage.alpha.kubernetes.io/migrated-plugins",
     "volume.beta.kubernetes.io/storage-class",
     "volume.beta.kubernetes.io/storage-provisioner",

@@ -258,11 +258,7 @@ fn convert(
     if is_supported && unknown == UnknownPlugins::Reject && !omitted.is_empty() {
         let list = omitted.iter().take(MAX_LISTED).map(|(name, offset)| Diagnostic {
             step: LoadStage::Build,
-            text: format!(
-                "unknown plugin {}: it does not exist in kube-scheduler {}",
-                quoted(name),
-                options.gates.release().version().without_patch()
-            ),
+            text: format!("unknown plugin {}: the simulated kube-scheduler does not have it", quoted(name)),
             places: vec![Place::find(text, *offset)],
         });
         let source = options.source.to_owned();

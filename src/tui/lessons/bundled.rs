@@ -33,6 +33,7 @@ const BASICS: &[(&str, &str)] = files! {
     "hints"
     "sampling"
     "reading"
+    "placement"
 };
 
 /// The files of the course on how the framework runs plugins.

@@ -5,6 +5,9 @@ use schedscope_api::objects::NodeCondition;
 use schedscope_api::startup::StartupError;
 use schedscope_api::{Duration, NamespacedName, Str};
 
+use super::preemption_loop::PreemptionLoop;
+use super::queue::{SkippedRequeue, Starvation};
+
 /// How long a component may not act before it is suspected. It covers a change of leader.
 pub(crate) const MAX_SILENCE: Duration = Duration::from_secs(120);
 /// The time within which kube-scheduler retries an unschedulable pod without an event: 5 minutes, checked every 30 s.
@@ -70,6 +73,12 @@ pub enum OutsideCause {
         /// How long it has been ready.
         waited: Duration,
     },
+    /// The pod fits, but the change that let it fit has not requeued it.
+    RequeueSkipped(SkippedRequeue),
+    /// The pod fits, but other pods take every scheduling cycle.
+    Starved(Starvation),
+    /// The pod preempts again and again.
+    PreemptionLoop(PreemptionLoop),
     /// The scheduler has selected a node, and binds the pod once a volume is provisioned there.
     #[strum(serialize = "volume-provisioning")]
     Provisioning {
@@ -306,6 +315,9 @@ impl OutsideCause {
         "scheduler-paused",
         "unexplained",
         "not-retried",
+        "requeue-skipped",
+        "starved",
+        "preemption-loop",
         "volume-provisioning",
         "volume-in-use",
         "volume-attach-failed",

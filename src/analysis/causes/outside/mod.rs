@@ -3,7 +3,9 @@
 pub(super) mod cause;
 mod creation;
 mod gates;
+mod preemption_loop;
 pub(crate) mod provisioner;
+mod queue;
 mod readiness;
 mod schedulers;
 mod startup;
@@ -15,14 +17,18 @@ mod volumes;
 use schedscope_api::objects::Pod;
 
 use super::state::ClusterState;
+use crate::warnings::RecordedVerdict;
+use preemption_loop::PreemptionLoop;
+use queue::Starvation;
 
 pub(crate) use cause::CreateFailureKind;
-pub(crate) use cause::MAX_SILENCE;
 pub use cause::{
     CreateFailure, Gate, GateOwner, HolderRole, KnownGate, OutsideCause, TerminationBlock, VolumeInUse,
 };
+pub(crate) use cause::{MAX_SILENCE, PERIODIC_RETRY};
 pub use creation::{MissingPods, missing_pods, top_controller, unexplained_missing_pods};
 pub(crate) use creation::{inactive_controller, reported_rejection};
+pub(crate) use queue::SkippedRequeue;
 pub(crate) use schedulers::{MAX_EVALUATIONS, is_overdue, last_attempts, unattempted_pod};
 pub(crate) use volumes::unready_condition;
 
@@ -35,5 +41,30 @@ pub(crate) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
             .or_else(|| update::find(cluster, pod))
     } else {
         gates::find(pod).or_else(|| schedulers::find(cluster, pod))
+    }
+}
+
+/// Returns why a pod without a node does not get what its next cycle would give it. `fits` is whether that is a node.
+pub(crate) fn find_delay(cluster: ClusterState<'_>, pod: &Pod, fits: bool) -> Option<OutsideCause> {
+    let ClusterState { scheduler, inventory, sandbox, .. } = cluster;
+    if !pod.is_assigned()
+        && !pod.status.nominated_node_name.is_empty()
+        && let Some(found) = PreemptionLoop::find(inventory, pod)
+    {
+        return Some(OutsideCause::PreemptionLoop(found));
+    }
+
+    // A member of a group can fit alone, and still be rejected for a reason.
+    if !fits || pod.pod_group_name().is_some() {
+        return None;
+    }
+
+    let in_cluster = || {
+        RecordedVerdict::of(pod, inventory)?;
+        SkippedRequeue::in_cluster(&sandbox.as_loaded()?.scheduler, inventory, &pod.key())
+    };
+    match SkippedRequeue::in_queue(scheduler, pod).or_else(in_cluster) {
+        Some(skipped) => Some(OutsideCause::RequeueSkipped(skipped)),
+        None => Starvation::in_queue(scheduler, pod).map(OutsideCause::Starved),
     }
 }

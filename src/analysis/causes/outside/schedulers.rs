@@ -11,6 +11,7 @@ use schedscope_scheduler::hold;
 
 use super::cause::{MAX_SILENCE, OutsideCause, PERIODIC_RETRY};
 use super::provisioner::{is_driver_missing, provisioner_of};
+use super::queue::Starvation;
 use crate::causes::labels::nearest;
 use crate::causes::state::ClusterState;
 use crate::findings::control_plane::lease_expiry;
@@ -234,7 +235,11 @@ fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<Ou
     })?;
 
     if last_attempt(cluster, name) > Some(created) {
-        return Some(OutsideCause::Unexplained { name: name.clone(), has_binding_failed: false });
+        let unexplained = OutsideCause::Unexplained { name: name.clone(), has_binding_failed: false };
+        return Some(
+            Starvation::in_cluster(cluster.scheduler, inventory, pod, waited)
+                .map_or(unexplained, OutsideCause::Starved),
+        );
     }
 
     let is_ready = |pod: &Pod| pod.readiness() == PodReadiness::Ready;

@@ -58,6 +58,9 @@ impl Display for OutsideCause {
                 "The pod fits on {node}, which has been ready for {}, but the scheduler has not retried it",
                 format_age(*waited)
             ),
+            Self::RequeueSkipped(skipped) => write!(f, "{skipped}"),
+            Self::Starved(starvation) => write!(f, "{starvation}"),
+            Self::PreemptionLoop(preemptions) => write!(f, "{preemptions}"),
             Self::ControllerInactive { kind, change } => {
                 let what = match change {
                     Unprocessed::Creation => "the workload",

@@ -24,6 +24,7 @@ use crate::analysis::AnalysisError;
 use crate::causes::{Cause, ClusterState, diagnose_evaluated};
 use crate::explain::filter_summary::{FilterSummary, pre_filter_rejection};
 use crate::explain::plugin_result::explain_evaluated;
+use crate::explain::preemption_victims::reprieve_order;
 use crate::explain::{
     DecisionMode, PodLocation, backoff_left, cycle_status_line, describe_pod, gang, gang_headline, listed,
     locate_pod, one_change_away, preemption, rejection_counts, requests,
@@ -453,6 +454,7 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
             .flat_map(|candidate| &candidate.victims.pods)
             .map(|info| VictimReport { pod: info.pod.key().to_string(), priority: info.pod.priority() })
             .collect(),
+        reprieve_order: selected.and_then(reprieve_order),
         budget_violations: selected.map_or(0, |candidate| candidate.victims.num_pdb_violations),
         criterion: evidence.criterion.map(|criterion| criterion.as_str()),
         candidates: evidence

@@ -496,6 +496,7 @@ fn write_scores(out: &mut Document, first: &str, second: &str, points: &[PluginS
 fn write_preemption(out: &mut Document, preemption: &PreemptionReport) {
     out.heading("Preemption");
     out.item(1, &preemption.sentence);
+    out.items(1, preemption.reprieve_order.clone());
 
     let others: Vec<String> = (preemption.candidates.iter())
         .filter(|candidate| Some(&candidate.node) != preemption.node.as_ref())

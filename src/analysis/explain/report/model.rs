@@ -491,6 +491,9 @@ pub struct PreemptionReport {
     pub node: Option<String>,
     /// The pods that would be evicted from that node, most important first.
     pub victims: Vec<VictimReport>,
+    /// The order in which the pods of that node are spared, as a sentence, if some are.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reprieve_order: Option<String>,
     /// Number of victims that violate a PodDisruptionBudget.
     pub budget_violations: i64,
     /// The criterion that selected the node among several candidates.

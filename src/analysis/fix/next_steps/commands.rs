@@ -123,6 +123,9 @@ fn for_outside(cause: &OutsideCause, subject: &NamespacedName) -> ShellCommand {
         OutsideCause::Terminating { node, block: TerminationBlock::NodeUnreachable }
         | OutsideCause::NodeNotReady { node, .. }
         | OutsideCause::NotReady { node, is_node_ready: false } => describe_node(node),
+        OutsideCause::PreemptionLoop(_) => {
+            get("events").switch("-A").flag("--field-selector", "reason=Preempted")
+        }
         OutsideCause::NodeMissing { .. } => get("nodes"),
         OutsideCause::Provisioning { is_driver_missing: true, .. } => get("csinodes"),
         OutsideCause::Provisioning { claim, .. } => describe("persistentvolumeclaim", claim),

@@ -94,6 +94,21 @@ pub(super) fn for_inaction(cause: &OutsideCause, pod: &NamespacedName) -> Option
         OutsideCause::NotRetried { .. } => {
             "Recreate the pod, or restart the scheduler, which should retry every pod within five minutes.".to_owned()
         }
+        OutsideCause::RequeueSkipped(_) => {
+            return Some(Instruction::owner("Wait for that retry. A pod that a controller recreates is attempted at once."));
+        }
+        OutsideCause::Starved(_) => {
+            "Make the unschedulable pods fit, or scale down their workload. To have them retried less often, raise \
+             podMaxBackoffSeconds in the scheduler's configuration."
+                .to_owned()
+        }
+        OutsideCause::PreemptionLoop(preemptions) => match &preemptions.other_scheduler {
+            Some(other) => format!(
+                "Waiting does not help: a scheduler keeps room only for its own nominated pods. Run {other} as a profile \
+                 of this pod's scheduler, or give the two schedulers separate nodes."
+            ),
+            None => "A nomination keeps no room from pods of higher priority. Add capacity, or raise this pod's priority.".to_owned(),
+        },
 
         OutsideCause::ControllerInactive { .. } => {
             "Check that kube-controller-manager is running and holds its Lease, and read its logs.".to_owned()

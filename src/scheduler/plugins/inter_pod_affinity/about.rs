@@ -20,7 +20,7 @@ const HINTS: &[HintMeaning] = &[
         resource: EventResource::Pod,
         actions: ActionType::ALL,
         queue: "the pod matches the affinity, or no longer matches the anti-affinity",
-        skip: "the pod is not scheduled, or matches no (anti-)affinity term",
+        skip: "the pod is not scheduled, or does not match the (anti-)affinity terms; this hint does not resolve namespaceSelector",
     },
     HintMeaning {
         resource: EventResource::Node,

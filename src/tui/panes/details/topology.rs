@@ -37,7 +37,7 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
         );
     }
     if location.is_on_node() {
-        page.text("The pod is on a node and is counted there. For the next identical pod:", Role::Text);
+        page.text("The pod is on a node. For the next identical pod:", Role::Text);
     }
 
     for view in &spreads {
@@ -52,9 +52,15 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
 fn spread(page: &mut Page, view: &SpreadView) {
     let kind = if view.is_hard { "DoNotSchedule" } else { "ScheduleAnyway" };
     page.heading(format!("spread over {}, maxSkew {} ({kind})", view.key, view.max_skew));
-    let selector = if view.selector.is_empty() { "no pod" } else { view.selector.as_str() };
-    let itself = if view.counts_itself { "this pod matches" } else { "this pod does not match" };
-    page.text(format!("Counts pods with {selector}; {itself}."), Role::Muted);
+    if view.selector.is_empty() {
+        page.text(
+            "The constraint has no labelSelector, so it counts no pod and has no effect.",
+            Role::Warning,
+        );
+    } else {
+        let itself = if view.counts_itself { "this pod matches" } else { "this pod does not match" };
+        page.text(format!("Counts pods with {}; {itself}.", view.selector), Role::Muted);
+    }
 
     if let Some(min) = view.too_few_domains {
         page.text(format!("Fewer domains than minDomains {min}: the global minimum is 0."), Role::Warning);

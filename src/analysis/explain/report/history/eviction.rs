@@ -5,6 +5,7 @@ use schedscope_scheduler::framework::preemption::Criterion;
 use schedscope_scheduler::trace::CycleOutcome;
 
 use super::events::{certainty_report, when};
+use crate::explain::preemption_victims::reprieve_order;
 use crate::explain::report::model::{CertaintyReport, EvictionReport};
 use crate::explain::report::summary::sentence;
 use crate::explain::{counted, listed};
@@ -68,6 +69,8 @@ fn reasons(event: &PodEvent, preemption: &Reconstruction) -> Vec<String> {
             Criterion::Random => format!("{node} was among the least disruptive of {candidates}."),
             _ => format!("{node} was selected from {candidates} by: {}.", criterion.as_str()),
         }));
+
+        remarks.extend(evidence.selected_candidate().and_then(reprieve_order));
 
         let mut tried = evidence.selected_candidate().into_iter().flat_map(|it| &it.victims.tried);
         if let Some(status) =

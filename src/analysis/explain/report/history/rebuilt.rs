@@ -2,10 +2,10 @@
 
 use std::fmt;
 
+use schedscope_api::ObjectStore;
 use schedscope_api::objects::Pod;
 use schedscope_api::workload_name::apparent_owner;
-use schedscope_api::{ObjectStore, Time};
-use schedscope_reconstruction::{ClusterHistory, PodEventKind};
+use schedscope_reconstruction::{ClusterHistory, PodEvent, PodEventKind};
 use schedscope_sandbox::Sandbox;
 
 use super::pod::FoundPod;
@@ -15,6 +15,7 @@ use crate::explain::report::build::empty_report;
 use crate::explain::report::model::{CertaintyReport, EvictionReport, Explanation, PodStatus};
 use crate::explain::report::summary::Summary;
 use crate::explain::{counted, listed};
+use crate::warnings::{Answer, StatedOutcome};
 
 /// Maximum number of pods that a sentence names.
 const MAX_NAMED: usize = 3;
@@ -26,6 +27,8 @@ pub enum NotRebuilt {
     NoEvent,
     /// The node to compare with was created after the binding.
     LaterNode,
+    /// No profile is responsible for the pod.
+    OtherScheduler,
     /// No rebuilt state leads to its node.
     NotReproduced,
 }
@@ -35,6 +38,7 @@ impl fmt::Display for NotRebuilt {
         f.write_str(match self {
             Self::NoEvent => "The input has no Event of the binding. Events expire after an hour by default.",
             Self::LaterNode => "The other node was not part of the real decision.",
+            Self::OtherScheduler => "The scheduler that bound the pod is not simulated.",
             Self::NotReproduced => {
                 "Events do not reproduce the binding. Nodes may have changed since, or the scheduler has another configuration."
             }
@@ -63,6 +67,12 @@ pub fn explain_from_events(
         return Ok(Err(NotRebuilt::NoEvent));
     };
 
+    let has_profile =
+        life.pod.as_ref().is_some_and(|pod| input.scheduler.has_profile(&pod.spec.scheduler_name));
+    if life.exists && life.preempted.is_none() && !has_profile {
+        return Ok(Err(NotRebuilt::OtherScheduler));
+    }
+
     let other_node = query.against.as_ref().and_then(|name| objects.node(name));
     if life.exists && other_node.is_some_and(|node| node.metadata.creation_timestamp > life.bound) {
         return Ok(Err(NotRebuilt::LaterNode));
@@ -79,15 +89,21 @@ pub fn explain_from_events(
         };
 
         // When the pod left its node is only assumed.
-        found.history.events.retain(|event| event.kind != PodEventKind::Terminating);
-        if let Some(end) = found.history.events.iter_mut().find(|event| event.is_end()) {
-            end.gap_start = if life.deleted.is_some() { None } else { life.bound };
-            end.at = life.deleted.or(input.inventory.captured_at).unwrap_or(end.at);
+        let events = &mut found.history.events;
+        events.retain(|event| event.kind != PodEventKind::Terminating);
+        if let Some(end) = events.pop_if(|event| event.is_end())
+            && let Some(at) = life.deleted.filter(|_| other_end(life).is_none())
+        {
+            events.push(PodEvent { at, ..end });
         }
 
         if let Some(mut report) = found.explain(&mut history, None)?
             && is_reproduced(&report)
         {
+            report.explanation.diagnosis.remarks.extend(other_end(life).map(|end| format!("It {end}.")));
+            // The rebuilt state lacks pods on purpose, so only the input shows whether that is complete.
+            report.warnings =
+                Answer::for_pod(cluster, found.history.pod, StatedOutcome::Unchanged).warnings();
             state_basis(&mut report, &lives);
             return Ok(Ok(report));
         }
@@ -120,6 +136,14 @@ fn is_reproduced(report: &HistoryReport) -> bool {
     }
 }
 
+/// Describes a pod that no scheduler sees and that is not known to be deleted, as the predicate of a sentence.
+fn other_end(life: &PodLife) -> Option<String> {
+    match &life.pod {
+        Some(pod) if pod.is_terminal() => Some(format!("has finished with the phase {}", pod.status.phase)),
+        _ => (!life.exists && life.deleted.is_none()).then(|| "is not in the input".to_owned()),
+    }
+}
+
 /// States what the reconstruction rests on.
 fn state_basis(report: &mut HistoryReport, lives: &[PodLife]) {
     // A dump has no position at which to ask about another pod.
@@ -144,7 +168,7 @@ fn state_basis(report: &mut HistoryReport, lives: &[PodLife]) {
         .map(|then| format!("{} on {}", then.metadata.name, then.spec.node_name))
         .collect();
     if !replicas.is_empty() {
-        remarks.push(format!("It still has {}, deleted since.", listed(&replicas, MAX_NAMED)));
+        remarks.push(format!("It still has {}, unlike the input.", listed(&replicas, MAX_NAMED)));
     }
 
     let n = deleted.filter(|life| life.is_uncertain_at(trace.started)).count();
@@ -165,10 +189,8 @@ fn as_reported(life: &PodLife, lives: &[PodLife]) -> HistoryReport {
         None => "not reproduced, because only Events remain of the pod",
     };
 
-    let mut headline = match life.deleted.map(Time::to_rfc3339) {
-        Some(time) => format!("Pod {key} ended at {time}."),
-        None => format!("Pod {key} no longer exists."),
-    };
+    let end = other_end(life).or_else(|| Some(format!("was deleted at {}", life.deleted?.to_rfc3339())));
+    let mut headline = format!("Pod {key} {}.", end.unwrap_or_default());
     let eviction = life.preempted.as_ref().map(|(at, preemption)| {
         let by_uid = lives.iter().find(|other| other.uid == preemption.preemptor_uid).map(|other| &other.key);
         let preemptor = preemption.preemptor.as_ref().or(by_uid).map(ToString::to_string);
