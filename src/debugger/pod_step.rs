@@ -49,11 +49,7 @@ pub(crate) fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<R
         return Ok(Readiness::InCycle);
     }
 
-    let scheduled = if pod.is_assigned() {
-        Some(pod)
-    } else {
-        scheduler.assumed_pods().find(|assumed| assumed.uid() == pod.uid())
-    };
+    let scheduled = if pod.is_assigned() { Some(pod) } else { scheduler.assumed_pod(pod) };
     if let Some(scheduled) = scheduled {
         return Err(CannotStep::Scheduled { pod: key.clone(), node: scheduled.spec.node_name.clone() });
     }

@@ -138,7 +138,12 @@ impl Scheduler {
         self.queue.n_in_flight_events()
     }
 
-    /// Returns the assumed pods.
+    /// Returns a pod with the node on which it is assumed, or `None` if it is not assumed.
+    pub fn assumed_pod(&self, pod: &Pod) -> Option<&Arc<Pod>> {
+        self.cache.assumed_pods().map(|info| &info.pod).find(|assumed| assumed.uid() == pod.uid())
+    }
+
+    /// Returns the assumed pods, by node. This visits every pod.
     pub fn assumed_pods(&self) -> impl Iterator<Item = &Arc<Pod>> {
         let pods = self.cache.nodes().flat_map(|node| node.pods()).map(|info| &info.pod);
         pods.filter(|pod| self.cache.is_assumed_pod(pod))

@@ -135,7 +135,7 @@ impl Experiment {
             self.handle(Input::Command(Command::ScheduleOne));
         }
 
-        let assumed = self.scheduler.assumed_pods().find(|assumed| assumed.uid() == pod.uid())?;
+        let assumed = self.scheduler.assumed_pod(pod)?;
         Some(assumed.spec.node_name.clone())
     }
 

@@ -76,7 +76,7 @@ fn retry(debugger: &mut Debugger, key: &NamespacedName) -> RetryResult {
     };
     if pod.is_assigned() {
         RetryResult::Bound { node: pod.spec.node_name.clone(), n_overtaken }
-    } else if let Some(assumed) = scheduler.assumed_pods().find(|assumed| assumed.uid() == pod.uid()) {
+    } else if let Some(assumed) = scheduler.assumed_pod(pod) {
         RetryResult::Assumed { node: assumed.spec.node_name.clone(), n_overtaken }
     } else if pod.status.nominated_node_name.is_empty() {
         RetryResult::Pending
