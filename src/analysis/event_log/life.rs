@@ -83,11 +83,13 @@ impl PodLife {
 
     pub(super) fn record(&mut self, event: &LifecycleEvent) {
         let at = event.at;
+
         match &event.step {
             LifecycleStep::Created(controller) => {
                 self.created = Some(at.min(self.first_seen));
                 self.controller = Some(controller.clone());
             }
+
             LifecycleStep::Rejected { message, .. } if self.bound.is_none() => {
                 self.rejections.push(Rejection { at, message: message.clone(), nominated: None });
             }
@@ -97,10 +99,11 @@ impl PodLife {
                 self.node = node.clone();
                 self.version = *version;
             }
+
             LifecycleStep::Preempted(preemption) => {
-                self.preempted.get_or_insert_with(|| (at, preemption.clone()));
+                let (first, _) = self.preempted.get_or_insert_with(|| (at, preemption.clone()));
                 self.node = preemption.node.clone();
-                self.deleted = self.preempted.as_ref().map(|(first, _)| *first);
+                self.deleted = Some(*first);
             }
             LifecycleStep::Deleted(controller) => {
                 self.deleted = Some(at);

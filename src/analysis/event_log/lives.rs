@@ -63,7 +63,10 @@ fn namesakes(events: &[&LifecycleEvent], current: Option<&Arc<Pod>>) -> Vec<PodL
 
     let mut by_uid: BTreeMap<&Uid, PodLife> = BTreeMap::new();
     for event in of_pod {
-        let uid = current.filter(|_| event.uid.is_empty()).map_or(&event.uid, |pod| pod.uid());
+        let uid = match current {
+            Some(pod) if event.uid.is_empty() => pod.uid(),
+            _ => &event.uid,
+        };
         by_uid
             .entry(uid)
             .or_insert_with(|| PodLife { uid: uid.clone(), ..PodLife::new(event) })
@@ -164,9 +167,11 @@ fn link_preemptions(lives: &mut [PodLife]) {
             }
         }
 
-        let replaced = preemptor.bound.filter(|_| preemptor.node == preemption.node).map(just_before);
-        let victim = &mut lives[victim];
-        victim.gone_by = victim.gone_by.into_iter().chain(replaced).min();
+        if preemptor.node == preemption.node {
+            let replaced = preemptor.bound.map(just_before);
+            let victim = &mut lives[victim];
+            victim.gone_by = victim.gone_by.into_iter().chain(replaced).min();
+        }
     }
 }
 

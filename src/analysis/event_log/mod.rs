@@ -1,6 +1,6 @@
 //! Rebuilds the watch events of the last hour from the Events of a dump or a live cluster.
 //!
-//! Only pods and the creation of nodes are taken back. All other objects and fields stay as they are in the input.
+//! Only changes to pods and the creation of nodes are undone. All other objects and fields stay as they are in the input.
 
 mod life;
 mod lives;

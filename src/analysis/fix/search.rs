@@ -203,7 +203,7 @@ fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
 struct Rank {
     is_inconclusive: bool,
     /// A rollout that its old revision blocks is blocked again next time, unless the way it rolls out changes.
-    /// Likewise, pods that reach the right nodes only by chance may have to be restarted again.
+    /// Likewise, pods that reach the right nodes only in some runs may have to be restarted again.
     is_workaround: bool,
     /// No risk to the workload itself justifies the downtime of another.
     stops_other_workload: bool,

@@ -92,7 +92,8 @@ pub fn explain_from_events(
         let events = &mut found.history.events;
         events.retain(|event| event.kind != PodEventKind::Terminating);
         if let Some(end) = events.pop_if(|event| event.is_end())
-            && let Some(at) = life.deleted.filter(|_| other_end(life).is_none())
+            && other_end(life).is_none()
+            && let Some(at) = life.deleted
         {
             events.push(PodEvent { at, ..end });
         }
