@@ -549,8 +549,10 @@ impl Shell {
 
         let is_step = matches!(action, Action::StepCycle | Action::StepPhase) && self.overlays.is_empty();
         let is_bound = |pod| self.model.view.scheduler.pods.get(pod).is_some_and(|pod| pod.is_assigned());
-        let steps_cluster =
-            live::steps_cluster(&self.model.view) && !self.workspace.pod.as_ref().is_some_and(is_bound);
+        // The first row can be a bound pod that has not started, which must not keep the scheduler from its next cycle.
+        let opens_bound_pod =
+            action == Action::StepPhase && self.workspace.pod.as_ref().is_some_and(is_bound);
+        let steps_cluster = live::steps_cluster(&self.model.view) && !opens_bound_pod;
         if is_step && self.workspace.arrangement.is_in_table && steps_cluster {
             self.go_to_pane(PaneId::Cycle);
         }

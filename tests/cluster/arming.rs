@@ -66,6 +66,9 @@ fn the_history_shows_and_pauses_the_live_scheduler_and_never_steps_it() {
 
     terminal.send(":show pending\rn");
     wait_for("the step on the overview binds the pod", || is_bound(&cluster, "two"));
+
+    terminal.send(":pods\r").wait_text("READY");
+    terminal.send("s").wait_text("PAST of").wait_text("default/one \u{b7} prio 0");
 }
 
 #[test]
