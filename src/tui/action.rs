@@ -23,8 +23,8 @@ pub enum Context {
     Cycle,
     /// The matrix pane.
     Matrix,
-    /// The waiting pane.
-    Waiting,
+    /// The branches pane.
+    Branches,
     /// The nodes pane.
     Nodes,
     /// The details pane.
@@ -60,7 +60,7 @@ impl Context {
         Self::Queues,
         Self::Cycle,
         Self::Matrix,
-        Self::Waiting,
+        Self::Branches,
         Self::Nodes,
         Self::Details,
         Self::Log,
@@ -163,7 +163,6 @@ actions! {
     BreakHere "break" [Stepper] "Set a breakpoint on the selected pod, node, plugin or cell";
     Breakpoints "breakpoints" [Stepper] palette true "List the breakpoints and watches with their hit counts";
     Fork "fork" [Stepper] palette true "Create a branch here; a replay or a live cluster becomes a sandbox";
-    Branches "branch" [Stepper] palette true "List the branches with their fork points, changes and results";
     ToggleRecording "record" [Stepper] "Record the session from here on, or stop recording";
 
     SelectNext "select-next" [List] "Select the next row";
@@ -182,6 +181,7 @@ actions! {
     PickNode "cycle pick" [Matrix Nodes] hint 3 "pick node" "Continue the paused cycle with the selected node";
     NextMode "mode" [Matrix Nodes Details Log Timeline Inspector Agreement] hint 11 "mode" "Show the pane's next mode";
     NextSort "sort" [List Matrix Nodes] "Sort by the next column; an upper-case letter sorts by the column with that initial";
+    CompareBranch "compare-branch" [Branches] hint 3 "compare" "Compare the selected branch with the current one";
     NextMatch "next-match" [Search] hint 1 "next match" "Go to the next line that matches the search";
     PreviousMatch "previous-match" [Search] hint 3 "previous" "Go to the previous line that matches the search";
     SortByColumn "pane sort-by-column" [Matrix] palette true "Sort the matrix by the selected column, or reverse it";
@@ -199,19 +199,12 @@ actions! {
     Drain "drain" [Global] hint 6 "drain" "Drain the selected node, after confirmation";
     AddPod "create pod" [Global] palette true "Add a pod from a template";
 
-    FocusNext "next-pane" [Global] hint 12 "pane" "Go to the next pane";
-    FocusPrevious "previous-pane" [Global] "Go to the previous pane";
-    FocusPending "show pending" [Global] "List the Pending pods by workload, each with its cause";
-    FocusQueues "show queues" [Global] "Go to the queues";
-    FocusCycle "show cycle" [Global] "Go to the scheduling cycle";
-    FocusMatrix "show matrix" [Global] "Go to the matrix of nodes and plugins";
-    FocusWaiting "show waiting" [Global] "Go to the waiting pods and binding cycles";
-    FocusNodes "show nodes" [Global] "Go to the nodes";
-    FocusDetails "show details" [Global] "Go to the details of the selected item";
-    FocusLog "show log" [Global] "Go to the events and log lines";
-    FocusTimeline "show timeline" [Global] "Go to the timeline";
-    FocusInspector "show inspector" [Global] "Go to the inspector: CycleState, cache, snapshot, queue and plugins";
-    FocusAgreement "show agreement" [Global] "On a live cluster: go to predictions, actual decisions and writes";
+    FocusNext "next-pane" [Global] "Go to the next pane of the view";
+    FocusPrevious "previous-pane" [Global] "Go to the previous pane of the view";
+    ShowOverview "show overview" [Global] "Show what is wrong in the cluster, and the map";
+    ShowStep "show step" [Global] "Show the queues, the waiting pods, the cycle and the matrix";
+    ShowInspect "show inspect" [Global] "Show CycleState, the calls, the cache, the heaps and the plugins";
+    ShowHistory "show history" [Global] "Show the timeline, the log and the branches";
     ReviewPlan "confirm" [Global] palette true "On a live cluster: accept or decline the waiting plan";
     OpenFinder "find" [Global] palette true "Find a pod, node or plugin by part of its name";
     Zoom "zoom" [Global] hint 16 "zoom" "Zoom the focused pane to full screen, or restore it";
@@ -224,7 +217,6 @@ actions! {
     Quit "quit" [Global] hint 0 "quit" "Quit";
 
     Close "close" [Overlay PlanPrompt] hint 0 "close" "Close the overlay";
-    CompareBranch "compare-branch" [Overlay] "Compare the selected branch with the current one";
     ToggleBreak "toggle-break" [Overlay] "Enable or disable a breakpoint";
     DeleteBreak "delete-break" [Overlay] "Delete a breakpoint or a watch";
     ShowReport "show-report" [Overlay] "Show the whole report of a what-if, an audit or the fixes, as -v prints it";
@@ -252,11 +244,10 @@ actions! {
 impl Action {
     /// Returns whether only the focused pane handles the action.
     pub(crate) fn is_pane_action(self) -> bool {
-        use Context::{Cycle, Details, List, Log, Matrix, Nodes, Queues};
-        self.info()
-            .contexts
-            .iter()
-            .any(|context| matches!(context, List | Queues | Cycle | Matrix | Nodes | Details | Log))
+        use Context::{Branches, Cycle, Details, List, Log, Matrix, Nodes, Queues};
+        self.info().contexts.iter().any(|context| {
+            matches!(context, List | Queues | Cycle | Matrix | Nodes | Details | Log | Branches)
+        })
     }
 
     /// Returns whether the action applies outside overlays and text input.

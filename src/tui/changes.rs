@@ -36,14 +36,14 @@ pub struct Changes {
     pub pods: BTreeSet<NamespacedName>,
     /// Nodes that were added or changed, or whose pods changed.
     pub nodes: BTreeSet<Str>,
-    /// The phases that the step ran.
-    pub phases: BTreeSet<Phase>,
+    /// The phase that the step reached.
+    pub phase: Option<Phase>,
 }
 
 impl Changes {
     /// Returns whether nothing changed.
     pub fn is_empty(&self) -> bool {
-        self.pods.is_empty() && self.nodes.is_empty() && self.phases.is_empty()
+        self.pods.is_empty() && self.nodes.is_empty() && self.phase.is_none()
     }
 
     /// Returns when the highlight ends, or `None` if nothing changed.
@@ -70,7 +70,7 @@ impl Changes {
             at,
             pods: changed_pods(before, after),
             nodes: changed_nodes(before, after),
-            phases: new_phases(before, after),
+            phase: new_phase(before, after),
         }
     }
 }
@@ -138,16 +138,11 @@ fn changed_nodes(before: &View, after: &View) -> BTreeSet<Str> {
         .collect()
 }
 
-fn new_phases(before: &View, after: &View) -> BTreeSet<Phase> {
-    let Some(cycle) = &after.cycle else { return BTreeSet::new() };
-    let old = before.cycle.as_ref().filter(|old| old.number == cycle.number);
-    if old.is_some_and(|old| old.phase == cycle.phase) {
-        return BTreeSet::new();
-    }
-    Phase::ALL
-        .into_iter()
-        .filter(|phase| *phase <= cycle.phase && old.is_none_or(|old| *phase > old.phase))
-        .collect()
+fn new_phase(before: &View, after: &View) -> Option<Phase> {
+    let cycle = after.cycle.as_ref()?;
+    let is_same =
+        before.cycle.as_ref().is_some_and(|old| (old.number, old.phase) == (cycle.number, cycle.phase));
+    (!is_same).then_some(cycle.phase)
 }
 
 #[cfg(test)]

@@ -11,9 +11,11 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, Time};
 use schedscope_session::{ForkView, RunState, SessionView, Speed};
 
+use crate::action::{Action, Context};
+use crate::console_view::ConsoleView;
 use crate::input;
+use crate::keymap::Keymap;
 use crate::mode;
-use crate::panes::PaneId;
 use crate::panes::predicted::{is_all_predicted, observes_in};
 use crate::theme::{Role, Theme};
 use crate::widgets::glyphs::Glyphs;
@@ -383,54 +385,36 @@ fn clock(elapsed: Duration) -> String {
     format!("{:02}:{:02}:{:02}", secs / 3600, secs / 60 % 60, secs % 60)
 }
 
-/// Draws the tabs and returns their areas. If space is short, the last tabs have only their keys.
+/// Draws a tab for each view, and returns their areas.
 pub(crate) fn tabs(
     area: Rect,
     buf: &mut Buffer,
-    visible: &[PaneId],
-    focus: PaneId,
+    current: ConsoleView,
+    keymap: &Keymap,
     cx: &ChromeCx<'_>,
-) -> Vec<(PaneId, Rect)> {
-    let mut all = PaneId::of(cx.view.live.is_some()).to_vec();
-    all.retain(|id| !id.label().is_empty() || *id == focus);
-    // The tab of the inspector is not worth cutting the names of the others.
-    if all.iter().map(|id| id.label().len() + id.as_str().len() + 2).sum::<usize>() > usize::from(area.width)
-    {
-        all.retain(|id| *id != PaneId::Inspector || *id == focus);
-    }
+) -> Vec<(ConsoleView, Rect)> {
+    const WIDE_TABS_FROM: u16 = 50;
 
-    // A form is the gap between tabs, and the number of tabs with names if those are short.
-    let label = |at: usize, id: PaneId, n_named: Option<usize>| {
-        let name = match n_named {
-            Some(n_named) if at >= n_named && id != focus => "",
-            Some(_) if id == PaneId::Timeline => "time",
-            _ => id.as_str(),
-        };
-        format!("{} {name}", id.label()).trim().to_owned()
-    };
-    let fits = |(gap, n_named): &(u16, Option<usize>)| {
-        let widths =
-            all.iter().enumerate().map(|(at, id)| label(at, *id, *n_named).len() + usize::from(*gap));
-        widths.sum::<usize>() + 2 <= usize::from(area.width) + usize::from(*gap)
-    };
-    let mut forms = [(2, None), (1, None)].into_iter().chain((0..=all.len()).rev().map(|n| (1, Some(n))));
-    let (gap, n_named) = forms.find(fits).unwrap_or((1, Some(0)));
-
+    let gap = if area.width >= WIDE_TABS_FROM { 3 } else { 1 };
     let mut areas = Vec::new();
     let mut x = area.x + 1;
-    for (at, id) in all.iter().copied().enumerate() {
-        let role = if id == focus {
-            Role::TabFocused
-        } else if visible.contains(&id) {
-            Role::Title
-        } else {
-            Role::Tab
-        };
 
-        let end = cx.put(buf, x, area.y, area.right().saturating_sub(x), &label(at, id, n_named), role);
-        areas.push((id, Rect { x, y: area.y, width: end.saturating_sub(x), height: 1 }));
+    for view in ConsoleView::ALL {
+        let key = keymap.key_for(view.action(), &[Context::Global]).unwrap_or_default();
+        let label = format!("{key} {}", view.title());
+        let role = if view == current { Role::TabFocused } else { Role::Tab };
+
+        let end = cx.put(buf, x, area.y, area.right().saturating_sub(x), label.trim_start(), role);
+        areas.push((view, Rect { x, y: area.y, width: end.saturating_sub(x), height: 1 }));
         x = end.saturating_add(gap);
     }
 
+    if let Some(key) = keymap.key_for(Action::FocusNext, &[Context::Global]) {
+        let hint = format!("{key} next pane ");
+        let width = text::length(text::width(&hint));
+        if width <= area.right().saturating_sub(x) {
+            cx.put(buf, area.right() - width, area.y, width, &hint, Role::Tab);
+        }
+    }
     areas
 }

@@ -125,7 +125,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "whatif" "drain [NODE] | audit | ..." [Change] "Simulate a change to the cluster"
         => change::what_if;
     "describe" "[KIND/NAME]" [Kind] "Describe an object, a plugin or a profile" => analysis::describe;
-    "show" "PANE|input" [Pane] "Show a pane or the input's warnings" => console::show;
+    "show" "VIEW|PANE|input" [Pane] "Show a view, a pane or the input's warnings" => console::show;
     "pods" "[NAMESPACE]" [] "List the pods" => console::list;
     "deploy" "[NAMESPACE]" [] "List the Deployments" => console::list;
     "get" "KIND [NAMESPACE]" [] "List sts, ds, rs, jobs, cronjobs or pvc; KIND alone works too" => console::list;
@@ -192,7 +192,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "group" "[LABEL [LABEL]]" [NodeLabel NodeLabel] "Group the map by node labels, or by pool and zone"
         => console::group;
     "pane" "fold|unfold|follow|copy|..." [PaneAction] "Act on the focused pane" => console::pane;
-    "set" "SETTING VALUE" [Setting Setting] "Set theme, layout, ascii, mouse or reduced-motion" => console::set;
+    "set" "SETTING VALUE" [Setting Setting] "Set theme, ascii, mouse or reduced-motion" => console::set;
     "help" "[WORD]" [Term] "Show the keys, or define a term" => console::help;
 };
 

@@ -1,4 +1,4 @@
-//! Parse errors in the user's keymap, layout and settings files.
+//! Parse errors in the user's keymap and settings files.
 
 use std::ops::Range;
 

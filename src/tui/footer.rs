@@ -193,6 +193,9 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
     let is_live = view.live.is_some() && view.fork_view.is_none();
 
     match action {
+        Action::Open | Action::CompareBranch if footer.contexts.contains(&Context::Branches) => {
+            view.branches.len() > 1
+        }
         Action::Open => footer.overlay_hints.is_none() && footer.selected.is_some(),
         Action::Back => footer.can_escape || footer.can_return_to_cluster,
         Action::StepCycle | Action::StepPhase if footer.steps_selected_pod => can_control && is_pending,

@@ -1,11 +1,12 @@
 //! Computes pane positions as a pure function of the screen size, the focus and what the panes contain.
 //!
-//! There are two screens: the overview of the cluster, and the stepper. On both, panes are stacked in columns and
+//! In every [`ConsoleView`], panes are stacked in columns and
 //! share their horizontal borders. A pane gets the lines that its [`Content`] can fill, and an empty one is only its
 //! title line. Every size of at least 40 columns by 10 rows shows the outcome of a step.
 
 use ratatui::layout::Rect;
 
+use crate::console_view::ConsoleView;
 use crate::panes::{Content, PaneId};
 use crate::widgets::share::{Demand, grow, share};
 
@@ -20,120 +21,65 @@ const FOCUSED_EMPTY: u16 = 3;
 const USEFUL: u16 = 4;
 /// The lines that the pane with the result of the current phase gets before further panes are shown.
 const RESULT: u16 = 9;
-/// Minimum width at which two panes that require long lines are side by side.
-const WIDE_FROM: u16 = 170;
-
-/// A named selection of panes that are shown together.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::IntoStaticStr)]
-#[strum(serialize_all = "kebab-case")]
-pub enum LayoutPreset {
-    /// As many panes as fit.
-    #[default]
-    Operate,
-    /// The queues above a large cycle pane and matrix, for a projector.
-    Teach,
-}
-
-impl LayoutPreset {
-    /// All presets.
-    pub const ALL: [Self; 2] = [Self::Operate, Self::Teach];
-
-    /// Returns the preset's name.
-    pub fn as_str(self) -> &'static str {
-        self.into()
-    }
-
-    /// Returns a one-line description.
-    pub const fn description(self) -> &'static str {
-        match self {
-            Self::Operate => "As many panes as fit",
-            Self::Teach => "The cycle and the matrix, enlarged",
-        }
-    }
-
-    /// Parses a preset name.
-    pub fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|preset| preset.as_str() == name)
-    }
-}
+/// Minimum width at which the Step view has two columns.
+const TWO_COLUMNS_FROM: u16 = 110;
+/// Minimum width at which the left one of these is wide enough for the cycle.
+const WIDE_FROM: u16 = 180;
 
 /// The user's choices that affect the layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Arrangement {
-    /// The layout preset.
-    pub preset: LayoutPreset,
-    /// The focused pane.
-    pub focus: PaneId,
+pub(crate) struct Arrangement {
+    pub(crate) view: ConsoleView,
+    pub(crate) focus: PaneId,
     /// Whether the focused pane fills the screen.
-    pub is_zoomed: bool,
+    pub(crate) is_zoomed: bool,
     /// Whether the user has stepped since last going to the queues. On a small screen, the queues then give up
     /// their space to the cycle and the matrix.
-    pub is_stepping: bool,
-    /// Whether the screen is the overview of the cluster, or else the stepper.
-    pub is_overview: bool,
+    pub(crate) is_stepping: bool,
     /// Whether the focus is on the pending table, on a list of resources, or on the details of one of its rows.
-    pub is_in_table: bool,
-    /// The pane without a place of its own that the user went to. It stays while its details are open.
-    guest: Option<PaneId>,
+    pub(crate) is_in_table: bool,
 }
 
 impl Arrangement {
-    /// The initial arrangement.
-    pub const START: Self = Self {
-        preset: LayoutPreset::Operate,
+    pub(crate) const START: Self = Self {
+        view: ConsoleView::Step,
         focus: PaneId::Queues,
         is_zoomed: false,
         is_stepping: false,
-        is_overview: false,
         is_in_table: false,
-        guest: None,
     };
 
-    /// Focuses a pane and makes it visible.
+    /// Focuses a pane, and opens its view.
     pub(crate) fn focus_on(&mut self, id: PaneId) {
+        self.view = ConsoleView::of(id).unwrap_or(self.view);
         self.focus = id;
         self.is_stepping = false;
         self.is_in_table =
             matches!(id, PaneId::Pending | PaneId::Resources) || id == PaneId::Details && self.is_in_table;
-        match id {
-            PaneId::Pending => self.is_overview = true,
-            // These fill the screen.
-            PaneId::Resources | PaneId::Inspector => {}
-            // These are on both screens.
-            PaneId::Nodes | PaneId::Details => {}
-            PaneId::Timeline if self.is_overview => {}
-            PaneId::Queues | PaneId::Cycle | PaneId::Matrix => (self.is_overview, self.guest) = (false, None),
-            _ => (self.is_overview, self.guest) = (false, Some(id)),
-        }
     }
 
-    /// Returns whether the focused pane fills the screen.
+    pub(crate) fn is_overview(&self) -> bool {
+        self.view == ConsoleView::Overview
+    }
+
+    /// Returns whether the focused pane covers the others of its view.
     fn has_one_pane(&self) -> bool {
-        let is_page = self.focus == PaneId::Details && (self.is_overview || self.is_in_table);
-        self.is_zoomed || is_page || matches!(self.focus, PaneId::Resources | PaneId::Inspector)
-    }
-
-    /// Switches to a preset.
-    pub(crate) const fn set_preset(&mut self, preset: LayoutPreset) {
-        self.preset = preset;
-        self.is_zoomed = false;
-        self.is_stepping = true;
+        let is_page = self.focus == PaneId::Details && self.view != ConsoleView::Step;
+        self.is_zoomed || is_page || self.focus == PaneId::Resources
     }
 }
 
 /// The properties of a session that affect the layout.
 #[derive(Clone, Copy)]
-pub struct SessionContents<'a> {
+pub(crate) struct SessionContents<'a> {
     /// Returns what a pane contains if its inner area has this width.
-    pub of_pane: &'a dyn Fn(PaneId, u16) -> Content,
-    /// Whether the result of the current cycle is a preemption, which the map shows and the matrix does not.
-    pub is_preempting: bool,
+    pub(crate) of_pane: &'a dyn Fn(PaneId, u16) -> Content,
     /// Whether something is selected that the details can preview.
-    pub has_selection: bool,
-    /// Whether the session watches a live cluster, so that the agreement pane is shown if it fits.
-    pub is_live: bool,
-    /// Whether the session replays a recording, so that the timeline is shown if it fits.
-    pub is_replay: bool,
+    pub(crate) has_selection: bool,
+    /// Whether a lesson is open, whose answers a preview would reveal.
+    pub(crate) has_lesson: bool,
+    /// Whether the session watches a live cluster, which adds the agreement and the informers.
+    pub(crate) is_live: bool,
 }
 
 /// A pane's position on the screen.
@@ -166,7 +112,7 @@ impl PanePosition {
 
 /// The computed screen areas.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Layout {
+pub(crate) enum Layout {
     /// The screen is below the minimum size.
     TooSmall,
     /// The screen is large enough for panes.
@@ -183,18 +129,25 @@ pub enum Layout {
 }
 
 /// Computes the layout for an area.
-pub fn layout(area: Rect, arrangement: &Arrangement, contents: &SessionContents<'_>) -> Layout {
+pub(crate) fn layout(area: Rect, arrangement: &Arrangement, contents: &SessionContents<'_>) -> Layout {
     if area.width < MIN_WIDTH || area.height < MIN_HEIGHT {
         return Layout::TooSmall;
     }
     let line = |y| Rect { y, height: 1, ..area };
     let body = Rect { y: area.y + 2, height: area.height - 3, ..area };
     let planner = Planner { arrangement, contents };
-    let panes = match (arrangement.preset, area.width, area.height) {
+    let is_large = body.width >= TWO_COLUMNS_FROM && body.height >= 2 * RESULT;
+
+    let panes = match arrangement.view {
         _ if arrangement.has_one_pane() => column(body, &[planner.slot(arrangement.focus, body, 1)]),
-        _ if arrangement.is_overview => planner.overview(body),
-        (LayoutPreset::Operate, 120.., 30..) => planner.two_columns(body),
-        _ => planner.one_column(body),
+        ConsoleView::Overview => planner.overview(body),
+        ConsoleView::Step if is_large && body.width >= WIDE_FROM && !contents.has_lesson => {
+            planner.step_on_wide_screen(body)
+        }
+        ConsoleView::Step if is_large => planner.step_in_two_columns(body),
+        ConsoleView::Step => planner.step_in_one_column(body),
+        ConsoleView::Inspect => planner.inspect(body),
+        ConsoleView::History => planner.history(body),
     };
     Layout::Panes { status: line(area.y), tabs: line(area.y + 1), panes, footer: line(area.bottom() - 1) }
 }
@@ -232,11 +185,6 @@ impl Slot {
     const fn is_empty(self) -> bool {
         matches!(self.content, Content::Empty(_))
     }
-
-    /// Returns the height of a column that has only this pane.
-    const fn height(self) -> u16 {
-        if self.demand.lines == 0 { 1 } else { self.demand.lines.saturating_add(2) }
-    }
 }
 
 /// Selects the panes for each screen and size.
@@ -267,154 +215,103 @@ impl Planner<'_> {
         self.slot(pane, column, if pane == self.arrangement.focus { 2 * weight } else { weight })
     }
 
-    /// Stacks the Pending workloads, the map and the timeline. The details preview the selection if there is room.
+    /// Stacks the Pending workloads and the map. The details preview the selection in the lines that these leave.
     fn overview(&self, body: Rect) -> Vec<PanePosition> {
-        use PaneId::{Details, Nodes, Pending, Timeline};
-
+        use PaneId::{Details, Nodes, Pending};
         let pending = self.growing_slot(Pending, body, 2);
         let nodes = self.growing_slot(Nodes, body, 3);
-        let timeline = self.growing_slot(Timeline, body, 2);
 
-        let stack = || {
-            let beside_map = body.height.saturating_sub(USEFUL + 4).max(USEFUL);
-            let limit = if self.arrangement.focus == Pending { beside_map } else { body.height / 3 };
-            let pending = pending.at_least(pending.answer(body).min(limit));
-
-            // The chart gets only the lines that the answers leave.
-            let all = [pending, nodes.at_least(nodes.answer(body)), timeline];
-            let slots: &[Slot] = if fits(body, &all) {
-                &all
-            } else if timeline.is_optional && !timeline.is_empty() {
-                &[pending, nodes]
-            } else {
-                &[pending, nodes, timeline]
-            };
-            tight_column(body, &fitting(body, slots, &[Timeline, Nodes, Pending]))
-        };
-        if !self.contents.has_selection {
-            return stack();
-        }
-
-        if body.width >= WIDE_FROM && body.height >= 3 * RESULT && !timeline.is_empty() {
-            let above = pending.demand.lines.saturating_add(nodes.height()).saturating_add(1);
-            let (top, bottom) = split_rows(body, above.min(body.height * 2 / 3));
-            let (left, right) = split_columns(bottom, 60);
-            let beside = [(Timeline, left), (Details, right)].map(|(pane, area)| self.alone(pane, area));
-            return [column(top, &[pending, nodes]), beside.concat()].concat();
-        }
-
-        // The preview gets only the lines that the table and the map leave.
-        let details = self.slot(Details, body, 2);
-        let whole = |slot: Slot| slot.at_least(u16::MAX);
-        let with_preview = [whole(pending), whole(nodes), details, timeline.at_least(RESULT)];
-        if fits(body, &with_preview) {
+        let with_preview =
+            [pending.at_least(u16::MAX), nodes.at_least(u16::MAX), self.slot(Details, body, 2)];
+        if self.contents.has_selection && fits(body, &with_preview) {
             return column(body, &with_preview);
         }
-        stack()
+
+        let beside_map = body.height.saturating_sub(USEFUL + 3).max(USEFUL);
+        let limit = if self.arrangement.focus == Pending { beside_map } else { body.height / 3 };
+        let pending = pending.at_least(pending.answer(body).min(limit));
+        tight_column(body, &fitting(body, &[pending, nodes], &[Nodes, Pending]))
     }
 
-    fn alone(&self, pane: PaneId, area: Rect) -> Vec<PanePosition> {
-        column(area, &[self.slot(pane, area, 1)])
+    /// Places the queues and the cycle beside the matrix and the details.
+    fn step_on_wide_screen(&self, body: Rect) -> Vec<PanePosition> {
+        use PaneId::{Cycle, Details, Matrix, Queues};
+        let (left, right) = split_columns(body, 42);
+
+        // A fixed height keeps the pipeline below it in place.
+        let queues = Slot { demand: Demand { lines: u16::MAX, weight: 1 }, ..self.slot(Queues, left, 1) };
+        let left_slots = [queues, self.slot(Cycle, left, 1)];
+        let right_slots = [self.slot(Matrix, right, 1), self.slot(Details, right, 1)];
+        [column(left, &left_slots), column(right, &right_slots)].concat()
     }
 
-    /// Places panes side by side at the bottom. Returns the remaining area and their places.
-    fn strip(&self, body: Rect, panes: &[PaneId]) -> (Rect, Vec<PanePosition>) {
-        let areas = match panes {
-            [_, _] => <[Rect; 2]>::from(split_columns(body, 60)),
-            _ => [body; 2],
-        };
-        let limit = body.height / if panes.contains(&self.arrangement.focus) { 3 } else { 6 };
-        let slots = panes.iter().zip(areas).map(|(pane, area)| self.slot(*pane, area, 1).at_most(limit));
-        let slots: Vec<Slot> = slots.collect();
-        let height = slots.iter().map(|slot| slot.height()).max().unwrap_or(0);
-        let (rest, Rect { y, .. }) = split_rows(body, body.height - height);
-        let places =
-            slots.into_iter().zip(areas).flat_map(|(slot, area)| column(Rect { y, height, ..area }, &[slot]));
-        (rest, places.collect())
-    }
+    /// Places the queues and the details beside the cycle and the matrix.
+    fn step_in_two_columns(&self, body: Rect) -> Vec<PanePosition> {
+        use PaneId::{Cycle, Details, Matrix, Queues};
+        let (left, right) = split_columns(body, 38);
+        let mut left_slots = vec![self.slot(Queues, left, 1).at_least(RESULT)];
+        let mut right_slots = vec![self.slot(Cycle, right, 1), self.slot(Matrix, right, 2)];
 
-    /// Places the queues and the details beside the cycle, the matrix and the map.
-    fn two_columns(&self, body: Rect) -> Vec<PanePosition> {
-        use PaneId::{Agreement, Cycle, Details, Log, Matrix, Nodes, Queues, Timeline};
-        let is_large = body.width >= WIDE_FROM && body.height >= 4 * RESULT;
-        let below: &[PaneId] = match (is_large, self.contents.is_replay) {
-            (true, _) => &[Timeline, Log],
-            (false, true) => &[Timeline],
-            (false, false) => &[],
-        };
-
-        let (body, strip) = self.strip(body, below);
-        let (left, right) = split_columns(body, 37);
-
-        // The details that the user has opened need long lines more than the map does.
-        let (narrow, wide) =
-            if self.arrangement.focus == Details { (Nodes, Details) } else { (Details, Nodes) };
-
-        let has_agreement = is_large && self.contents.is_live;
-        let mut left_slots = vec![self.slot(Queues, left, 5), self.slot(narrow, left, 2)];
-        if has_agreement {
-            left_slots.push(self.slot(Agreement, left, 3));
+        if self.arrangement.focus == Details {
+            // A page that the user has opened needs long lines.
+            right_slots.push(self.slot(Details, right, 4));
+        } else if !self.contents.has_lesson {
+            left_slots.push(self.slot(Details, left, 1));
         }
-
-        let is_placed = |pane: &PaneId| below.contains(pane) || has_agreement && *pane == Agreement;
-        let result = self.arrangement.guest.filter(|guest| !is_placed(guest)).unwrap_or(Matrix);
-        let right_slots =
-            [self.slot(Cycle, right, 2), self.slot(result, right, 5), self.growing_slot(wide, right, 4)];
-        [column(left, &left_slots), column(right, &right_slots), strip].concat()
+        [column(left, &left_slots), column(right, &right_slots)].concat()
     }
 
-    /// Stacks the queues, the cycle, the pane with the result of its phase, and the map if it fits as well.
-    fn one_column(&self, body: Rect) -> Vec<PanePosition> {
-        use PaneId::{Cycle, Matrix, Nodes, Queues};
-        let Arrangement { focus, is_stepping, preset, .. } = *self.arrangement;
-
+    /// Stacks the queues, the cycle and the matrix. The details take the place of two of them.
+    fn step_in_one_column(&self, body: Rect) -> Vec<PanePosition> {
+        use PaneId::{Cycle, Details, Matrix, Queues};
         let queues = self.slot(Queues, body, 4);
         let cycle = self.slot(Cycle, body, 2);
         let matrix = self.slot(Matrix, body, 8);
-        let map = self.slot(Nodes, body, 8);
 
         let stack = |slots: &[Slot], order: &[PaneId]| column(body, &fitting(body, slots, order));
-        let result = if matrix.is_empty() || self.contents.is_preempting { map } else { matrix };
         // A few nodes keep their names.
-        let small = |slot: Slot| match slot.content {
-            Content::Shrinking { from, .. } if from <= USEFUL + 2 => slot.at_least(from.max(3)),
-            _ => slot.at_least(3),
+        let small_matrix = match matrix.content {
+            Content::Shrinking { from, .. } if from <= USEFUL + 2 => matrix.at_least(from.max(3)),
+            _ => matrix.at_least(3),
         };
 
-        match focus {
-            Queues if cycle.is_empty() || !is_stepping => {
-                // A lesson is about its cluster, so there the map is worth more than the last pods.
-                let queues = queues.at_least(if preset == LayoutPreset::Teach { USEFUL } else { 2 * RESULT });
-                stack(&[queues, cycle, small(result)], &[Cycle, result.pane])
+        match self.arrangement.focus {
+            Details if cycle.is_empty() => column(body, &[self.slot(Details, body, 1)]),
+            Details => column(body, &[cycle.at_most(cycle.minimum), self.slot(Details, body, 1)]),
+            Queues if cycle.is_empty() || !self.arrangement.is_stepping => {
+                // A lesson is about its cluster, so there the nodes are worth more than the last pods.
+                let queues = queues.at_least(if self.contents.has_lesson { USEFUL } else { 2 * RESULT });
+                stack(&[queues, cycle, small_matrix], &[Cycle, Matrix])
             }
-            Cycle if cycle.is_empty() => stack(&[queues.at_least(2), cycle, small(map)], &[Queues]),
-            Matrix if cycle.is_empty() => stack(&[queues.at_least(2), matrix, small(map)], &[Queues]),
-            _ if body.width >= 110 && body.height >= 2 * RESULT && !cycle.is_empty() => self.grid(body),
-            Queues | Cycle | Matrix => {
+            _ if cycle.is_empty() => stack(&[queues.at_least(2), cycle, small_matrix], &[Cycle, Queues]),
+            _ => {
                 // A fixed height keeps the pipeline below it in place.
                 let queues = queues.at_most((body.height / 6).max(2)).at_least(u16::MAX);
-                let result = if focus == Matrix { matrix } else { result };
-                let result = result.at_least(if body.height < 2 * RESULT { USEFUL } else { RESULT });
-                match result.pane {
-                    Nodes => stack(&[queues, cycle, result], &[Queues, Nodes]),
-                    _ => stack(&[queues, cycle, result, map.at_least(RESULT)], &[Nodes, Queues, Matrix]),
-                }
+                let matrix = matrix.at_least(if body.height < 2 * RESULT { USEFUL } else { RESULT });
+                tight_column(body, &fitting(body, &[queues, cycle, matrix], &[Queues, Matrix]))
             }
-            _ if cycle.is_empty() => self.alone(focus, body),
-            _ => column(body, &[cycle.at_most(cycle.minimum), self.slot(focus, body, 1)]),
         }
     }
 
-    /// Places the queues beside the map, above the cycle beside the matrix.
-    fn grid(&self, body: Rect) -> Vec<PanePosition> {
-        use PaneId::{Cycle, Matrix, Nodes, Queues};
-        let (top, bottom) = split_rows(body, (body.height / 2).min(body.height - RESULT - 2).min(2 * RESULT));
-        let (queues, map) = split_columns(top, 48);
-        let (cycle, result) = split_columns(bottom, 48);
-        let focus = self.arrangement.focus;
-        let other = if matches!(focus, Queues | Nodes | Cycle) { Matrix } else { focus };
-        let panes = [(Queues, queues), (Nodes, map), (Cycle, cycle), (other, result)];
-        panes.into_iter().flat_map(|(pane, area)| self.alone(pane, area)).collect()
+    /// Gives the screen to the inspector or the informers. The other one keeps its title.
+    fn inspect(&self, body: Rect) -> Vec<PanePosition> {
+        let mut slots = self.slots_of_view(body);
+        for slot in slots.iter_mut().filter(|slot| slot.pane != self.arrangement.focus) {
+            *slot = slot.at_most(0);
+        }
+        column(body, &slots)
+    }
+
+    fn history(&self, body: Rect) -> Vec<PanePosition> {
+        use PaneId::{Agreement, Branches, Log, Timeline};
+        column(body, &fitting(body, &self.slots_of_view(body), &[Branches, Agreement, Log, Timeline]))
+    }
+
+    fn slots_of_view(&self, body: Rect) -> Vec<Slot> {
+        let available = PaneId::of(self.contents.is_live);
+        let panes = self.arrangement.view.panes().iter();
+        let shown = panes.filter(|pane| available.contains(pane) || **pane == self.arrangement.focus);
+        shown.map(|pane| self.growing_slot(*pane, body, 1)).collect()
     }
 }
 
@@ -484,10 +381,6 @@ fn tight_column(area: Rect, slots: &[Slot]) -> Vec<PanePosition> {
         _ => *slot,
     });
     column(area, &shrunk.collect::<Vec<_>>())
-}
-
-fn split_rows(area: Rect, top: u16) -> (Rect, Rect) {
-    (Rect { height: top, ..area }, Rect { y: area.y + top, height: area.height - top, ..area })
 }
 
 fn split_columns(area: Rect, left_percent: u32) -> (Rect, Rect) {

@@ -46,6 +46,7 @@ pub mod action;
 pub mod changes;
 pub mod chrome;
 pub mod commands;
+pub mod console_view;
 pub mod event_loop;
 mod exit;
 pub mod export;
@@ -86,7 +87,7 @@ use theme::ColorDepth;
 /// Console options.
 #[derive(Clone, Debug)]
 pub struct TuiOptions {
-    /// The theme, layout and keymap.
+    /// The theme and the keymap.
     pub appearance: Appearance,
     /// The source from which the appearance is reloaded when files change.
     pub source: Option<Arc<dyn SettingsSource>>,

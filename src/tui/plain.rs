@@ -21,6 +21,7 @@ use schedscope_session::{LiveCommand, RunState, SessionCommand, SessionHandle, S
 
 use crate::action::{Action, Context};
 use crate::commands::command_names;
+use crate::console_view::ConsoleView;
 use crate::event_loop::editor::Editor;
 use crate::event_loop::files;
 use crate::event_loop::sequences::typed_text;
@@ -31,7 +32,7 @@ use crate::overlays::plan_prompt;
 use crate::panes::log::outcome_text;
 use crate::panes::predicted::{decision_in, reevaluation_name};
 use crate::panes::{PaneId, Subject};
-use crate::shell::{ExpectedInput, Shell, ShellEffect, pane_named};
+use crate::shell::{ExpectedInput, Shell, ShellEffect};
 use crate::signals::{Signal, Signals, suspend};
 use crate::suggest::nearest;
 use crate::widgets::glyphs::ASCII;
@@ -196,6 +197,15 @@ impl Plain {
         let selected = self.shell.selected().cloned();
         let is_command = !matches!(self.shell.expected_input(), Some(ExpectedInput::Text));
         let words: Vec<&str> = line.trim_start_matches(':').split_whitespace().collect();
+        // Plain mode prints panes, so a view stands for its first one.
+        let pane = match words[..] {
+            ["branch"] => Some(PaneId::Branches),
+            ["show", name] => ConsoleView::parse(name).map(|view| view.panes()[0]),
+            _ => None,
+        };
+        if is_command && let Some(pane) = pane {
+            return Box::pin(self.handle_line(&format!("show {}", pane.as_str()))).await;
+        }
 
         let shows_causes = matches!(
             words[..],
@@ -213,7 +223,7 @@ impl Plain {
         }
         self.print_updates()?;
         self.print_overlays()?;
-        if is_command && matches!(words[..], ["show", name, ..] if pane_named(name).is_some()) {
+        if is_command && matches!(words[..], ["show", name, ..] if PaneId::parse(name).is_some()) {
             self.show(&words[1..])?;
         } else if self.shell.n_details_opened() > n_opened {
             self.show(&[PaneId::Details.as_str()])?;
@@ -272,7 +282,7 @@ impl Plain {
             (_, ["where"]) => print(&status_summary(self.shell.view()))?,
             (_, ["show", "input"]) => return Ok(Some(self.shell.run_line(command))),
             // The pane is printed once the session has answered its query.
-            (_, ["show", name, ..]) if let Some(id) = pane_named(name) => {
+            (_, ["show", name, ..]) if let Some(id) = PaneId::parse(name) => {
                 self.shell.focus_pane(id);
                 return Ok(Some(self.shell.take_effects()));
             }
@@ -452,7 +462,7 @@ impl Plain {
             [] => (self.shell.focused().as_str(), String::new()),
             [name, rest @ ..] => (*name, rest.join(" ")),
         };
-        let Some(id) = pane_named(name) else {
+        let Some(id) = PaneId::parse(name) else {
             let names = PaneId::ALL.map(PaneId::as_str);
             return print(&format!(
                 "Unknown pane {name:?}{}; valid panes: {}.",

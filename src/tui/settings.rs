@@ -6,13 +6,10 @@ use std::fmt;
 use std::path::PathBuf;
 
 use serde::Deserialize;
-use thiserror::Error;
 
 use crate::file_error::{FileError, position};
 use crate::keymap::Keymap;
 use crate::keymap::load::{KeymapSource, built_in};
-use crate::layout::LayoutPreset;
-use crate::suggest::nearest_or_all;
 use crate::theme::library::Themes;
 use crate::theme::{ColorDepth, Theme};
 
@@ -30,18 +27,8 @@ pub struct Settings {
     pub mouse: Option<bool>,
     /// Whether transient highlights are disabled.
     pub reduced_motion: Option<bool>,
-    /// The layout's name.
-    pub layout: Option<String>,
     /// Whether the command history is saved between runs.
     pub history: Option<bool>,
-}
-
-/// An invalid value in `settings.toml`.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum SettingError {
-    /// `layout` names no layout.
-    #[error("unknown layout {0:?}{hint}", hint = nearest_or_all(.0, LayoutPreset::ALL.map(LayoutPreset::as_str)))]
-    UnknownLayout(String),
 }
 
 impl Settings {
@@ -61,20 +48,9 @@ impl Settings {
         let table = toml::de::DeTable::parse(text).ok()?;
         Some(position(text, &table.get_ref().get(key)?.span()).0)
     }
-
-    /// Returns the configured layout, if any.
-    ///
-    /// # Errors
-    /// Returns an error if the name is unknown.
-    pub fn layout(&self) -> Result<Option<LayoutPreset>, SettingError> {
-        let parse = |name: &String| {
-            LayoutPreset::parse(name).ok_or_else(|| SettingError::UnknownLayout(name.clone()))
-        };
-        self.layout.as_ref().map(parse).transpose()
-    }
 }
 
-/// The console's theme, layout and keymap, merged from the command line and all files.
+/// The console's theme and keymap, merged from the command line and all files.
 #[derive(Clone, Debug)]
 pub struct Appearance {
     /// The configured theme.
@@ -91,8 +67,6 @@ pub struct Appearance {
     pub is_ascii: bool,
     /// Whether transient highlights are disabled.
     pub is_motion_reduced: bool,
-    /// The configured layout, if any.
-    pub layout: Option<LayoutPreset>,
     /// Warnings about ignored theme entries, one line each.
     pub warnings: Vec<String>,
 }
@@ -113,7 +87,6 @@ impl Appearance {
             keymap_source: KeymapSource::default(),
             is_ascii,
             is_motion_reduced: true,
-            layout: None,
             warnings: Vec::new(),
         }
     }

@@ -30,12 +30,11 @@ use schedscope_session::{
 use crate::action::{Action, Context};
 use crate::chrome::SessionRole;
 use crate::commands::{CommandCx, ConsoleFeatures, FileKind, LessonCommand, ParsedCommand, Setting};
+use crate::console_view::ConsoleView;
 use crate::keymap::{Key, KeyTarget, Keymap};
-use crate::layout::LayoutPreset;
 use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
 use crate::overlays::arm::Arm;
-use crate::overlays::branches::BranchesOverlay;
 use crate::overlays::breakpoints::BreakpointsOverlay;
 use crate::overlays::confirm::Confirm;
 use crate::overlays::filter::Filter;
@@ -46,6 +45,7 @@ use crate::overlays::palette::Palette;
 use crate::overlays::plan_prompt::{self, PlanPrompt};
 use crate::overlays::{Contents, Overlay, OverlayCx, OverlayOutcome};
 use crate::panes::inspector::InspectorPane;
+use crate::panes::matrix::MatrixOrMap;
 use crate::panes::{Outcome, Pane, PaneId, Request, Subject};
 use crate::prepared::{Job, Jobs};
 use crate::resource_list::ResourceList;
@@ -139,11 +139,9 @@ impl Shell {
         view: Arc<SessionView>,
         appearance: Appearance,
     ) -> Self {
-        let model = Model::new(view, appearance);
-        let mut workspace = Workspace::new(panes, &model);
-        if let Some(preset) = model.appearance.configured_layout {
-            workspace.arrangement.set_preset(preset);
-        }
+        let mut model = Model::new(view, appearance);
+        model.introduce_recording();
+        let workspace = Workspace::new(panes, &model);
 
         Self {
             model,
@@ -160,7 +158,7 @@ impl Shell {
 
     /// Opens a course. Returns the effects that bring the session to its current question.
     pub fn open_course(&mut self, course: Course) -> Vec<ShellEffect> {
-        self.workspace.arrangement.set_preset(LayoutPreset::Teach);
+        self.workspace.arrangement.is_stepping = true;
         let step = course.step();
         self.lesson = Some(LessonPanel::new(course));
         self.apply_lesson_outcome(LessonOutcome::Step(Box::new(step)));
@@ -305,14 +303,12 @@ impl Shell {
         self.model.history.is_changed().then(|| self.model.history.lines())
     }
 
-    /// Applies reloaded settings. Choices made in the console are kept; a theme or layout only if the
+    /// Applies reloaded settings. Choices made in the console are kept; a theme only if the
     /// configured name is unchanged.
     pub(crate) fn reload_appearance(&mut self, mut appearance: Appearance) {
         self.overlays.close_message(SETTINGS_ERRORS_TITLE);
         let warnings = mem::take(&mut appearance.warnings);
-        if let Some(preset) = self.model.appearance.reload(appearance) {
-            self.workspace.arrangement.set_preset(preset);
-        }
+        self.model.appearance.reload(appearance);
         match warnings.first() {
             None => self.notify(NoticeLevel::Info, "Reloaded settings, keys and themes."),
             Some(first) => self.notify(NoticeLevel::Warning, first),
@@ -437,7 +433,11 @@ impl Shell {
         if let Some(outcome) = self.lesson.as_mut().and_then(|lesson| lesson.click(position)) {
             return self.apply_lesson_outcome(outcome);
         }
-        if let Some(id) = self.screen.tab_at(position).or_else(|| self.screen.frame_at(position)) {
+
+        if let Some(view) = self.screen.tab_at(position) {
+            self.go_to_view(view);
+        }
+        if let Some(id) = self.screen.frame_at(position) {
             self.go_to_pane(id);
         }
         if let Some(id) = self.screen.contents_at(position) {
@@ -515,6 +515,11 @@ impl Shell {
     fn go_to_pane(&mut self, id: PaneId) {
         self.model.drop_dismissed_notice();
         self.workspace.go_to_pane(id, &self.model);
+    }
+
+    fn go_to_view(&mut self, view: ConsoleView) {
+        self.model.drop_dismissed_notice();
+        self.workspace.go_to_view(view, &self.model);
     }
 
     fn open_details(&mut self, subject: Subject) {
@@ -750,12 +755,14 @@ impl Shell {
             ParsedCommand::Open(subject) => self.open_details(subject),
             ParsedCommand::Show(id) => self.go_to_pane(id),
             ParsedCommand::Group(grouping) => {
-                self.workspace.with_pane(PaneId::Nodes, &self.model, |pane, _| pane.set_grouping(grouping));
+                for id in [PaneId::Nodes, PaneId::Matrix] {
+                    self.workspace.with_pane(id, &self.model, |pane, _| pane.set_grouping(grouping.clone()));
+                }
                 self.go_to_pane(PaneId::Nodes);
             }
             ParsedCommand::Theme(name) => self.use_theme(&name),
             ParsedCommand::Set(setting) => self.change_setting(setting),
-            ParsedCommand::Layout(preset) => self.workspace.arrangement.set_preset(preset),
+            ParsedCommand::ShowView(view) => self.go_to_view(view),
             ParsedCommand::Lesson(command) => self.execute_lesson_command(command),
             ParsedCommand::Glossary(Some(term)) => self.explain_term(&term),
             ParsedCommand::Glossary(None) => self.explain_selection(),
@@ -782,7 +789,9 @@ impl Shell {
         match (action, self.steps_one_pod()) {
             (Action::StepCycle, true) => return self.step_selected_pod(StepSize::Cycle),
             (Action::StepPhase, true) => return self.step_selected_pod(StepSize::Phase),
-            (Action::StepCycle | Action::StepPhase, false) => self.workspace.arrangement.is_overview = false,
+            (Action::StepCycle | Action::StepPhase, false) if self.workspace.arrangement.is_overview() => {
+                self.go_to_view(ConsoleView::Step)
+            }
             _ => {}
         }
         if let Some(command) = actions::session_command(action) {
@@ -821,7 +830,6 @@ impl Shell {
             Action::Back => self.back(),
             Action::Zoom => self.workspace.arrangement.is_zoomed ^= true,
 
-            Action::Branches => self.overlays.open(BranchesOverlay::default()),
             Action::Breakpoints => self.overlays.open(BreakpointsOverlay::default()),
             Action::StartFilter => self.overlays.open(Filter::new(self.workspace.filter(self.focused()))),
             Action::OpenPalette => self.overlays.open(Palette::new(ConsoleFeatures {
@@ -870,10 +878,9 @@ impl Shell {
             let leaves_inspector = self.focused() == PaneId::Inspector && self.lesson.is_none();
             if leaves_inspector || matches!(self.focused(), PaneId::Details | PaneId::Resources) {
                 self.jump_back();
-            } else if self.workspace.arrangement.is_overview {
+            } else if self.workspace.arrangement.is_overview() {
                 self.workspace.preview.is_closed = true;
-            } else if self.focused() != PaneId::Nodes {
-                // On the map, this key leaves the cycle, so it must not also return to it.
+            } else {
                 self.workspace.following = Following::Cycle;
             }
             if let Some(lesson) = &mut self.lesson {
@@ -912,9 +919,7 @@ impl Shell {
         if self.model.can_return_to_cluster() {
             self.send(NavigateCommand::ToBranch(0));
         }
-        if self.focused() != PaneId::Nodes {
-            self.go_to_pane(PaneId::Matrix);
-        }
+        self.go_to_pane(PaneId::Matrix);
         self.workspace.following = Following::Cycle;
         self.overlays.open(prompt);
     }
@@ -1002,12 +1007,23 @@ impl Shell {
         self.workspace.preview.is_in_lesson = true;
         let look = step.look.as_deref().unwrap_or_default();
         let (pane, panel) = look.split_once('/').unwrap_or((look, ""));
-        if let Some(id) = pane_named(pane) {
-            if id == PaneId::Inspector {
+        match PaneId::parse(pane) {
+            Some(PaneId::Inspector) => {
                 self.workspace.replace_pane(Box::new(InspectorPane::showing(panel, step.evidence.clone())));
+                self.focus_pane(PaneId::Inspector);
             }
-            self.focus_pane(id);
+            // The overview would give the cause of every Pending pod.
+            Some(PaneId::Nodes) => {
+                self.workspace.replace_pane(Box::new(MatrixOrMap::showing_map()));
+                self.focus_pane(PaneId::Matrix);
+            }
+            Some(id) => {
+                self.workspace.replace_pane(Box::new(MatrixOrMap::default()));
+                self.focus_pane(id);
+            }
+            None => {}
         }
+
         if let Some(pod) = &step.pod {
             self.select(Subject::Pod(pod.clone()));
         }
@@ -1082,10 +1098,6 @@ impl Shell {
     pub(crate) fn overlay_contents(&mut self) -> Option<Contents> {
         self.with_overlay(|overlay, cx| overlay.contents(cx))
     }
-}
-
-pub(crate) fn pane_named(name: &str) -> Option<PaneId> {
-    PaneId::ALL.into_iter().find(|id| id.as_str() == name)
 }
 
 #[cfg(test)]

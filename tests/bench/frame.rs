@@ -316,7 +316,7 @@ fn cases() -> Vec<Case> {
         ("queues", "1"),
         ("cycle", "2"),
         ("matrix", "3"),
-        ("waiting", "4"),
+        ("branches", "4"),
         ("nodes", "5"),
         ("log", "7"),
         ("timeline", "8"),

@@ -24,7 +24,7 @@ fn report_has_the_cause_the_funnel_and_the_next_command_and_the_message_on_reque
 Pod shop/indexer-5f6d7-aaaaa is Pending: nodeSelector example.com/pool=memroy matches no node (did you mean \"memory\"?).
 
 2 nodes
- └─ 2  node selector or affinity not matched (n1, n2)  NodeAffinity  would fit otherwise
+ └─ 2  affinity/selector mismatch (n1, n2)  NodeAffinity  would fit otherwise
 
 Source: cluster.yaml; Kubernetes v1.36.8 (assumed); default scheduler configuration
 Next: schedscope fix pod/indexer-5f6d7-aaaaa -n shop -f cluster.yaml

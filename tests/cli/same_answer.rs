@@ -187,7 +187,7 @@ fn failing_webhook_whose_configuration_is_missing_may_reject_any_pod() {
 #[test]
 fn export_of_an_observed_recording_shows_no_prediction_as_a_state() {
     let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/recordings/observed-1.34.rec.zst");
-    let done = TestDir::new().run(&["recording", "export", "--svg", "--at", "60%", "--keys", "0", recording]);
+    let done = TestDir::new().run(&["recording", "export", "--svg", "--at", "60%", "--keys", "1", recording]);
     assert!(done.stdout.contains("scheduled") && !done.stdout.contains("Assumed"), "{done:?}");
 }
 

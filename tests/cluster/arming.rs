@@ -51,7 +51,7 @@ fn the_history_shows_and_pauses_the_live_scheduler_and_never_steps_it() {
     cluster.create_pod("one", "default-scheduler", "10m");
     let mut terminal = open(&cluster, &["--operate"]);
     terminal.wait_text("newly bound 1");
-    terminal.send("2b").wait_text("PAST of").wait_text("live ARMED").wait_text("live running");
+    terminal.send(":show cycle\rb").wait_text("PAST of").wait_text("live ARMED").wait_text("live running");
     assert!(!header(&terminal).contains("paused"), "{}", header(&terminal));
 
     terminal.send(":pause\r").wait_text("live paused");

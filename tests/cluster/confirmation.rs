@@ -95,7 +95,12 @@ fn victims_are_shown_before_they_are_touched_and_are_counted_once() {
     assert_eq!(cluster.pods(), before);
     terminal.send("E").wait_text("bind default/urgent to n0").wait_text("preempted 2");
     assert_eq!((cluster.pods().len(), bound(&cluster)), (1, 0));
-    terminal.escape().send("8").wait_text("2 in total").wait_text("would preempt").wait_text("2 predicted");
+    terminal
+        .escape()
+        .send(":show timeline\r")
+        .wait_text("2 in total")
+        .wait_text("would preempt")
+        .wait_text("2 predicted");
 }
 
 #[test]

@@ -114,7 +114,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     terminal.wait_text("would bind to n0").wait_text("predicted 1");
     wait_for_withheld_binding(&audit, "one");
     assert_eq!(node_of(&cluster, "one"), None);
-    terminal.send("9").wait_text("agree").wait_text("open 1");
+    terminal.send(":show agreement\r").wait_text("agree").wait_text("open 1");
 
     // The arming dialog shows the target and requires the context name.
     terminal.send(":arm\r").wait_text("Type test to arm.").wait_text("admin (reported by the API server)");

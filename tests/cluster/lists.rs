@@ -201,7 +201,7 @@ fn drain_and_cordon_of_a_live_node_are_what_ifs() {
     let objects = || (cluster.list("v1", "Node", "nodes", None), cluster.pods());
     let before = objects();
     let mut live = open(&cluster, &[]);
-    live.send("5").wait_text("r drain");
+    live.send(":show nodes\r").wait_text("r drain");
     live.send("u").wait_text("what if: cordon n0").wait_text("go to that branch");
     live.escape().wait_gone("what if:");
     live.send("r").wait_text("what if: drain n0").wait_text("default/bare: lost");

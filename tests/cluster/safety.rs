@@ -208,7 +208,7 @@ fn credentials_never_appear_in_output_even_on_errors() {
         // Stop the API server to trigger every error path.
         cluster.stop();
         terminal.send(":show informers\r").wait_text("lagging");
-        terminal.send("7").redraw();
+        terminal.send(":show log\r").redraw();
         assert_discreet(&format!("{name}: the screen"), terminal.text().as_bytes());
         terminal.send("q");
         assert_eq!(terminal.wait_exit(), 0);

@@ -105,7 +105,7 @@ fn assert_has(screen: &str, texts: &[&str]) {
 #[test]
 fn recorded_cycles_are_called_predictions() {
     let mut console = Console::new(observed_cluster());
-    let screen = console.input(":goto end\n2");
+    let screen = console.input(":goto end\n:show cycle\n");
     assert_has(&screen, &["OBSERVED", "predicted cycle 2", "default/odd"]);
     assert!(!screen.contains("bound to large") && !screen.contains("newly bound"), "{screen}");
 }
@@ -116,7 +116,7 @@ fn a_predicted_victim_is_not_reported_as_preempted() {
     cluster.create(&pod("low", "15", ", uid: low", ", nodeName: large"));
     cluster.create(&pod("high", "15", ", uid: high", ", priority: 100"));
     cluster.step();
-    let screen = Console::new(cluster).input(":goto end\n2");
+    let screen = Console::new(cluster).input(":goto end\n:show cycle\n");
     assert_has(&screen, &["predicted cycle 3", "would be nominated to large"]);
     assert!(!screen.contains("preempted 1"), "{screen}");
 }
@@ -141,7 +141,8 @@ fn the_timeline_keeps_what_the_cluster_did_apart_from_predictions() {
     });
     cluster.report(Kind::Pod, Report::Applied(evicted.into()));
 
-    let screen = Console::with_backend(open_replay(&recording(cluster), true)).input(":goto end\n8z");
+    let screen =
+        Console::with_backend(open_replay(&recording(cluster), true)).input(":goto end\n:show timeline\nz");
     for (label, remark) in
         [("│ bound ", "3 observed"), ("│ evicted ", "1 observed"), ("│ would fail ", " predicted")]
     {
@@ -154,7 +155,7 @@ fn the_timeline_keeps_what_the_cluster_did_apart_from_predictions() {
 fn explain_shows_the_real_decision_until_the_next_move() {
     let mut console = Console::new(observed_cluster());
     assert_has(&console.input(":goto end\n:explain odd\n"), &["Pod default/odd was bound to small"]);
-    assert_has(&console.input("3"), &["matrix · real decision, not reproduced"]);
+    assert_has(&console.input(":show matrix\n"), &["matrix · real decision, not reproduced"]);
     let screen = console.input(":goto 1\n");
     assert!(screen.contains("predicted cycle 1") && !screen.contains("real decision"), "{screen}");
 }
@@ -164,7 +165,7 @@ fn a_deleted_pod_and_its_workload_are_explained() {
     let mut console = Console::new(observed_cluster());
     let screen = console.input(":goto end\n:explain db-0\n");
     assert_has(&screen, &["Pod default/db-0 was bound to large", "It was deleted at"]);
-    assert_has(&console.input("3"), &["matrix · real decision, reproduced"]);
+    assert_has(&console.input(":show matrix\n"), &["matrix · real decision, reproduced"]);
     assert_has(&console.input(":explain sts/db\n"), &["db-0 Bound to large", "db-0 Finished or deleted"]);
     assert_has(
         &console.input(":explain nothing\n"),
@@ -178,7 +179,7 @@ fn a_real_tie_is_attributed_to_the_scheduler_of_the_cluster() {
     cluster.create(&pod("web", "1", ", uid: web", ""));
     cluster.step();
     cluster.bind("web", "b");
-    let screen = Console::new(cluster).input(":goto end\n:explain web\n3");
+    let screen = Console::new(cluster).input(":goto end\n:explain web\n:show matrix\n");
     assert!(screen.contains("the cluster's scheduler chose") && !screen.contains("seeded"), "{screen}");
 }
 
@@ -222,7 +223,10 @@ fn a_time_of_day_selects_the_position() {
 #[test]
 fn the_inspector_marks_a_predicted_cycle_and_its_unsent_binding() {
     let mut console = Console::new(observed_cluster());
-    assert_has(&console.input(":goto 1\ni"), &["inspector · predicted cycle 1, default/db-0"]);
+    assert_has(
+        &console.input(":goto 1\n:show inspector\n"),
+        &["inspector · predicted cycle 1, default/db-0"],
+    );
     console.input("b");
     let screen = (0..200).map(|_| console.input("S")).find(|screen| screen.contains("Binding of db-0"));
     assert_has(&screen.unwrap_or_else(|| console.input("")), &["not sent: create Binding of db-0 to large"]);
@@ -291,16 +295,16 @@ fn a_fork_starts_without_the_predicted_placements_and_counts_only_its_own_bindin
     assert_has(&console.input(":goto end\n"), &["predicted 4", "pending 2"]);
     assert_has(&console.input(":fork\n"), &["newly bound 0", "pending 2"]);
     assert_eq!(console.shell.view().scheduler.pods.values().filter(|pod| !pod.is_assigned()).count(), 2);
-    let screen = console.input("n2");
+    let screen = console.input("n:show cycle\n");
     assert_has(&screen, &["newly bound 1", "pending 1", "cycle 5"]);
     assert!(!screen.contains("predicted cycle 5"), "{screen}");
-    assert_has(&console.input(":branch\n"), &["0 bound, 0 failed", "1 bound, 0 failed"]);
+    assert_has(&console.input(":branch\n"), &["BOUND FAILED", " 0 0 │", " 1 0 │"]);
 }
 
 #[test]
 fn stepping_through_a_predicted_cycle_binds_no_pod() {
     let mut console = Console::new(with_dead_scheduler(observed_cluster()));
-    console.input(":goto 3\ni");
+    console.input(":goto 3\n:show inspector\n");
     for _ in Phase::ALL {
         assert_has(&console.input("s"), &["OBSERVED", "pending 2"]);
         let nodes = &console.shell.view().internals.as_ref().unwrap().nodes;
@@ -320,7 +324,10 @@ fn a_drain_is_not_safe_while_the_scheduler_is_dead() {
 #[test]
 fn a_fork_in_a_predicted_cycle_continues_with_the_same_pod() {
     let mut console = Console::new(with_dead_scheduler(observed_cluster()));
-    assert_has(&console.input(":goto 3\n2ssss"), &["[Filter]", "predicted cycle 4", "default/stuck-1"]);
+    assert_has(
+        &console.input(":goto 3\n:show cycle\nssss"),
+        &["[Filter]", "predicted cycle 4", "default/stuck-1"],
+    );
     let screen = console.input(":cycle pick small\nn");
     let pods = &console.shell.view().scheduler.pods;
     let node = |name| &*pods.get(&NamespacedName::new("default", name)).unwrap().spec.node_name;
@@ -362,7 +369,7 @@ fn a_recording_knows_in_which_periods_it_only_observed() {
     let session = RecordedSession::of_segments(segments).unwrap();
     let debugger = Debugger::of_recording(&session, &in_tree_registry(), HistoryLimits::default());
     let mut console = Console::with_backend(SandboxBackend::with_debugger(debugger.unwrap()));
-    let screen = console.input(":goto 3\n2");
+    let screen = console.input(":goto 3\n:show cycle\n");
     assert!(screen.contains("newly bound 1") && !screen.contains("predicted"), "{screen}");
     assert_has(&console.input(":goto end\n"), &["OBSERVED", "predicted cycle 4", "newly bound 1"]);
 }
@@ -444,7 +451,7 @@ fn the_real_node_is_marked_where_another_one_wins() {
 #[test]
 fn the_calls_of_a_real_decision_can_be_stepped() {
     let mut console = Console::new(changed_since_the_bindings());
-    let screen = console.input(":goto end\n:explain db-0\n2SSS");
+    let screen = console.input(":goto end\n:explain db-0\n:show cycle\nSSS");
     assert_has(&screen, &["inspector · on the reconstructed state, default/db-0", "PreFilter"]);
 }
 
@@ -456,7 +463,7 @@ fn a_pod_without_an_observed_decision_is_evaluated_as_if_scheduled_now() {
         &screen,
         &["As if scheduled now", "later would lead the pod's node, large", "NodeResourcesFit"],
     );
-    assert_has(&console.input("3"), &["matrix · as if scheduled now", "●large"]);
+    assert_has(&console.input(":show matrix\n"), &["matrix · as if scheduled now", "●large"]);
     assert_has(&console.input("s"), &["as if scheduled now · default/filler", "[Pop]", "branch 1"]);
 }
 

@@ -174,7 +174,7 @@ fn startup_errors_are_reported_before_terminal_setup() {
 fn linux_console_gets_only_code_page_437_characters() {
     let mut terminal = PtyCommand::new(&[]).env("TERM", "linux").size(200, 60).start();
     terminal.wait_console();
-    terminal.send("nnnn5").wait_text("esc shows the load").wait_text("x DefaultPreemption");
+    terminal.send("nnnn\t\tm").wait_text("nodes 12 ").wait_text("x DefaultPreemption");
     let written = String::from_utf8_lossy(&terminal.bytes()).into_owned();
     let others: String =
         written.chars().filter(|c| !c.is_ascii() && !"─│┌┐└┘├┤┴║░▒▓█■▲►▼◄○•«»·→≈≡".contains(*c)).collect();

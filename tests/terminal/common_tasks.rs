@@ -57,9 +57,9 @@ fn a_pending_pod_of_the_sample_is_explained_in_four_keys() {
     terminal.wait_console();
     // Go to the marker of the first failure, focus the queues and open the pod.
     terminal.send("'").wait_text("cycle 1");
-    let n = 1 + press(&mut terminal, &["1", "\r"]);
+    let n = 1 + press(&mut terminal, &["2", "\r"]);
     assert!(n <= 4);
-    terminal.wait_text("3 Insufficient cpu (NodeResourcesFit)");
+    terminal.wait_text("3 Insufficient cpu  NodeResourcesFit");
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn seek_to_a_preemption_and_step_through_it() {
     let mut terminal = PtyCommand::new(&["replay", "preemption-pdb"]).start();
     terminal.wait_console();
     terminal.send(":next preemption\r").wait_text("cycle 1");
-    press(&mut terminal, &["2"]);
+    press(&mut terminal, &["\t"]);
     terminal.wait_text("1 victim");
     // Rewind to before the preemption and step through it phase by phase.
     terminal.send("b").wait_gone("1 victim");
@@ -86,7 +86,7 @@ fn seek_to_a_preemption_and_step_through_it() {
 fn one_of_five_thousand_nodes_is_found_by_a_part_of_its_name() {
     let directory = tempfile::tempdir().unwrap();
     let mut terminal = console(directory.path(), 5_000, (120, 36));
-    terminal.send("5").wait_text("node-0000");
+    terminal.send(":show nodes\r").wait_text("node-0000");
     terminal.send("/4321").wait_text("node-4321").wait_text("1 of 5000");
     terminal.send("\r\r").wait_text("node node-4321");
     // Clear the filter, then find a node by name without using the pane.
@@ -101,7 +101,7 @@ fn one_of_five_thousand_nodes_is_found_by_a_part_of_its_name() {
 }
 
 #[test]
-fn term_is_looked_up_and_the_layout_is_read_from_the_settings() {
+fn term_is_looked_up() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().display().to_string();
     let mut terminal = PtyCommand::new(&["--settings", &path]).start();
@@ -110,12 +110,6 @@ fn term_is_looked_up_and_the_layout_is_read_from_the_settings() {
     terminal.send("\x1b").wait_gone("podInitialBackoffSeconds");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
-    std::fs::write(directory.path().join("settings.toml"), "layout = \"teach\"\n").unwrap();
-    let mut again = PtyCommand::new(&["--settings", &path]).start();
-    again.wait_console().wait_text("cycle 0");
-    again.send("n").wait_text("╮╭ matrix");
-    again.send("q");
-    assert_eq!(again.wait_exit(), 0);
 }
 
 #[cfg(target_os = "linux")]

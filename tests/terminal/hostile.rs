@@ -88,7 +88,7 @@ fn file_names_and_arguments_are_sanitized() {
 
 /// Visits the console's panes and checks each screen.
 fn visit_panes(terminal: &mut Terminal) {
-    for keys in ["n", "1jjj", "2", "jjjj", "3", "m", "m", "4", "5", "jj", "\r", "6", "jj", "7", "m", "m"] {
+    for keys in ["n", "2jjj", "\t", "jjjj", "\t", "m", "m", "3", "1\t", "jj", "\r", "jj", "4\t", "m", "m"] {
         check(terminal.send(keys).redraw());
         // Check again after the session has responded.
         terminal.sync();
@@ -116,13 +116,13 @@ fn console_sanitizes_hostile_manifests() {
     terminal.send(":run\r").wait_text("idle: nothing");
     visit_panes(&mut terminal);
     // Check each pane zoomed to the full screen.
-    for pane in ["1", "2", "3", "4", "5", "6", "7"] {
+    for pane in ["22", "\t", "\t", "\t", "1", "\t", "3", "4"] {
         terminal.send(pane).send("z").redraw();
         check(&terminal);
         terminal.send("z").redraw();
     }
     // Confirmation prompts, completions and notices also quote names.
-    terminal.send("1").send("\x04").wait_text("Delete ");
+    terminal.send(":show queues\r").send("\x04").wait_text("Delete ");
     check(&terminal);
     terminal.escape().send(":delete pod ns").wait_text("delete pod ns");
     check(&terminal);

@@ -142,7 +142,7 @@ fn start(fault: &str) -> pty::Terminal {
 fn panic_while_drawing_is_reported_on_the_restored_terminal() {
     let mut terminal = start("pane");
     // The faulty pane is drawn once it has the focus.
-    terminal.send("7");
+    terminal.send(":show log\r");
     // The test harness exits with 101, like a program that panics.
     assert_eq!(terminal.wait_exit(), 101);
     terminal.wait_text(TEXT).wait_text("panics.rs");
@@ -156,7 +156,7 @@ fn session_panic_is_displayed_and_the_console_keeps_running() {
     terminal.wait_text("the session has ended").assert_taken();
     // The last view can still be browsed.
     terminal.send("\x1b").wait_gone(TEXT);
-    terminal.send("5").wait_text("nodes");
+    terminal.send(":show nodes\r").wait_text("nodes");
     terminal.send("n").redraw();
     terminal.assert_taken();
     terminal.send("q").wait_text("<exit");

@@ -11,7 +11,7 @@ fn replay(name: &str, columns: u16, rows: u16) -> Terminal {
 #[test]
 fn a_bundled_recording_is_played_stepped_and_searched() {
     let mut terminal = replay("preemption-pdb", 160, 40);
-    terminal.wait_text("replay").wait_text("preemption-pdb").wait_text("timeline");
+    terminal.wait_text("replay").wait_text("preemption-pdb");
     terminal.wait_text("three full nodes");
     terminal.send("\'").wait_text("· victim selected").wait_text("cycle 1");
     assert!(terminal.text().contains("' next marker"), "the note hides the key:\n{}", terminal.text());
@@ -31,7 +31,7 @@ fn a_bundled_recording_is_played_stepped_and_searched() {
 fn on_a_small_screen_the_timeline_is_a_tab() {
     let mut terminal = replay("flush-only", 80, 24);
     terminal.wait_text("' next marker").wait_text("q quit");
-    terminal.send("8").wait_text("timeline").wait_text("affinity rule");
+    terminal.send("4").wait_text("timeline").wait_text("affinity rule");
     terminal.send("j").wait_text("cycle 1");
     terminal.send(":speed max\r").wait_text("max");
     terminal.send(":run\r").wait_text("the recording ends here");
@@ -67,7 +67,7 @@ fn the_screen_is_exported_as_an_image_that_replaces_no_file() {
     let mut terminal = replay("preemption-pdb", 160, 40);
     terminal.send(&*command).wait_text("exported the screen");
     let image = std::fs::read_to_string(&file).unwrap();
-    assert!(image.contains("<svg") && image.contains("timeline") && !image.contains(":export"), "{image}");
+    assert!(image.contains("<svg") && image.contains("activeQ") && !image.contains(":export"), "{image}");
     terminal.send(&*command).wait_text("cannot export the screen");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), image);
 }

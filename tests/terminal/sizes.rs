@@ -18,10 +18,9 @@ fn rapid_resizing_ends_with_the_correct_screen() {
             terminal.send("\t");
         }
     }
-    // The pane shown in a shared slot depends on the size at the time it was selected.
     terminal.resize(120, 36);
     // The keys are repeated because the program may still be using an earlier size.
-    wait_for("the screen as it was", || terminal.send("31").redraw().text() == before);
+    wait_for("the screen as it was", || terminal.send("\t2").redraw().text() == before);
     terminal.send("n").wait_text("cycle 1");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
@@ -60,7 +59,7 @@ fn zero_and_extreme_terminal_sizes_are_tolerated() {
 fn eighty_by_twenty_four_starts_with_the_queues_and_tabs() {
     let terminal = PtyCommand::new(&[]).size(80, 24).start();
     terminal.wait_console().wait_text("activeQ");
-    for name in ["cycle", "matrix", "waiting", "nodes", "log"] {
+    for name in ["waiting", "1 Overview", "2 Step", "3 Inspect", "4 History"] {
         terminal.wait_text(name);
     }
 }

@@ -79,7 +79,7 @@ fn teacher_steps_through_a_cycle_and_runs_a_lesson() {
         let mut terminal = PtyCommand::new(&flags).size(80, 24).env("COLORTERM", "truecolor").start();
         terminal.wait_console();
         assert!(backgrounds.contains(&background(&terminal)), "{theme}: {}", background(&terminal));
-        terminal.send(":set layout teach\r").wait_text("2 cycle");
+
         // Each key steps one phase. Stepping back restores the previous screen.
         terminal.send("s").wait_text("next: PreFilter");
         terminal.send("s").wait_text("next: Filter");
@@ -212,7 +212,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
         .wait_text("paused")
         .wait_text("2 of 4 fit");
     // Inspect the plugin's cycle state.
-    terminal.send("i").wait_text("next panel");
+    terminal.send("3").wait_text("next panel");
     terminal.send("/n_nodes\r").wait_text("n_nodes: 4");
     terminal.escape().wait_text("API SERVER");
     terminal.escape().wait_text("2 of 4 fit");
@@ -221,7 +221,10 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
     terminal.send("s").wait_text("2 of 4 fit");
     terminal.send("s").wait_text("next: Score");
     // The cell selected by the breakpoint shows the plugin's message.
-    terminal.send("3\r").wait_text("node-1 × EvenNumbers").wait_text("node(s) had an odd number");
+    terminal
+        .send(":show matrix\r\r")
+        .wait_text("node-1 × EvenNumbers")
+        .wait_text("node(s) had an odd number");
     terminal
         .send(":describe plugin EvenNumbers\r")
         .wait_text("EvenNumbers at Filter")
@@ -248,7 +251,7 @@ fn an_earlier_filter_does_not_hide_the_cell_at_which_a_breakpoint_stops() {
     let mut terminal = PtyCommand::new(&[]).size(200, 60).start();
     terminal.wait_console();
     terminal.send("n").wait_text("matrix · ");
-    terminal.send("3/no-such-node\r").wait_text("No scored node matches");
-    terminal.send("1:break plugin == TaintToleration && code == UnschedulableAndUnresolvable\r ");
+    terminal.send("\t\t/no-such-node\r").wait_text("No scored node matches");
+    terminal.send("2:break plugin == TaintToleration && code == UnschedulableAndUnresolvable\r ");
     terminal.wait_text("× TaintToleration").wait_gone("no-such-node");
 }

@@ -15,6 +15,9 @@ use schedscope_scheduler::trace::CycleTrace;
 use super::taints::{TaintClass, known_taint};
 use crate::explain::amount_of;
 
+/// The name of a rejection by `TaintToleration`. Where the taint is known, it follows these words.
+pub const UNTOLERATED_TAINT: &str = "untolerated taint";
+
 /// One reason why a node cannot run a pod. Of a node's obstacles, the first in this order is the most fundamental.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Obstacle {
@@ -100,6 +103,26 @@ impl Obstacle {
         matches!(self, Self::Lacks(_) | Self::TooSmall(_) | Self::PodLimit | Self::Insufficient(_))
     }
 
+    /// Returns the obstacle that a reason is on any node.
+    const fn of_code(code: ReasonCode) -> Option<Self> {
+        Some(match code {
+            ReasonCode::NodeCordoned => Self::Cordoned,
+            ReasonCode::HostPortTaken => Self::HostPort,
+            ReasonCode::NodeAffinityMismatch => Self::Selector,
+            ReasonCode::SpreadLabelMissing => Self::TopologyLabel,
+            ReasonCode::SpreadSkew => Self::Skew,
+            ReasonCode::ExistingPodsAntiAffinity => Self::ExistingAntiAffinity,
+            ReasonCode::PodAntiAffinity => Self::AntiAffinity,
+            ReasonCode::PodAffinity => Self::Affinity,
+            ReasonCode::VolumeNodeConflict | ReasonCode::VolumeZoneConflict => Self::VolumeTopology,
+            ReasonCode::NoVolumeToBind | ReasonCode::NotEnoughStorage => Self::NoVolume,
+            ReasonCode::ReadWriteOncePodInUse => Self::ClaimInUse,
+            ReasonCode::TooManyVolumes => Self::AttachLimit,
+            ReasonCode::DevicesUnavailable => Self::Devices,
+            _ => return None,
+        })
+    }
+
     /// Returns the obstacle that an untolerated taint is.
     pub(super) fn of_taint(taint: &Taint) -> Self {
         match known_taint(taint).map(|known| known.class) {
@@ -116,12 +139,12 @@ impl fmt::Display for Obstacle {
         match self {
             Self::Claim => f.write_str("PersistentVolumeClaim not usable"),
             Self::OtherNode => f.write_str("not the node of this DaemonSet pod"),
-            Self::Selector => f.write_str("node selector or affinity not matched"),
+            Self::Selector => f.write_str("affinity/selector mismatch"),
             Self::Lacks(resource) => write!(f, "no {resource}"),
             Self::VolumeTopology => f.write_str("no access to the volume"),
             Self::NoVolume => f.write_str("no volume to bind or provision"),
             Self::Devices => f.write_str("no devices for the ResourceClaim"),
-            Self::Lifecycle(_, taint) | Self::Dedicated(_, taint) => write!(f, "untolerated taint {taint}"),
+            Self::Lifecycle(_, taint) | Self::Dedicated(_, taint) => write!(f, "{UNTOLERATED_TAINT} {taint}"),
             Self::Cordoned => f.write_str("cordoned"),
             Self::TooSmall(resource) => write!(f, "too small for the {resource} request"),
             Self::ClaimInUse => f.write_str("ReadWriteOncePod claim in use"),
@@ -130,12 +153,22 @@ impl fmt::Display for Obstacle {
             Self::AntiAffinity => f.write_str("excluded by the pod's anti-affinity"),
             Self::ExistingAntiAffinity => f.write_str("excluded by another pod's anti-affinity"),
             Self::Affinity => f.write_str("pod affinity not satisfied"),
-            Self::PodLimit => f.write_str("pod limit reached"),
-            Self::Insufficient(resource) => write!(f, "not enough free {resource}"),
+            Self::PodLimit => f.write_str("Too many pods"),
+            Self::Insufficient(resource) => write!(f, "Insufficient {resource}"),
             Self::AttachLimit => f.write_str("volume attach limit reached"),
             Self::Skew => f.write_str("maxSkew exceeded"),
             Self::Plugin(_, message) => f.write_str(message),
         }
+    }
+}
+
+/// Returns the name of a reason in tables, counts and legends, which is that of its [`Obstacle`]. The plugin's own
+/// message differs between releases, and is too long for a column.
+pub fn reason_name(plugin: &str, reason: &Reason) -> String {
+    match reason.code(plugin) {
+        _ if reason.as_str().is_empty() => format!("rejected by {plugin}"),
+        ReasonCode::UntoleratedTaint => UNTOLERATED_TAINT.to_owned(),
+        code => Obstacle::of_code(code).map_or_else(|| reason.abbreviated().to_owned(), |it| it.to_string()),
     }
 }
 
@@ -189,26 +222,14 @@ impl Classifier<'_> {
             names::VOLUME_ZONE,
             names::NODE_VOLUME_LIMITS,
         ];
-        Some(match reason.code(plugin) {
-            ReasonCode::NodeCordoned => Obstacle::Cordoned,
-            ReasonCode::HostPortTaken => Obstacle::HostPort,
-            ReasonCode::NodeAffinityMismatch if self.own_node.is_some_and(|own| own != &**node.name()) => {
-                Obstacle::OtherNode
-            }
-            ReasonCode::NodeAffinityMismatch => Obstacle::Selector,
-            ReasonCode::SpreadLabelMissing => Obstacle::TopologyLabel,
-            ReasonCode::SpreadSkew => Obstacle::Skew,
-            ReasonCode::ExistingPodsAntiAffinity => Obstacle::ExistingAntiAffinity,
-            ReasonCode::PodAntiAffinity => Obstacle::AntiAffinity,
-            ReasonCode::PodAffinity => Obstacle::Affinity,
-            ReasonCode::VolumeNodeConflict | ReasonCode::VolumeZoneConflict => Obstacle::VolumeTopology,
-            ReasonCode::NoVolumeToBind | ReasonCode::NotEnoughStorage => Obstacle::NoVolume,
-            ReasonCode::ReadWriteOncePodInUse => Obstacle::ClaimInUse,
-            ReasonCode::TooManyVolumes => Obstacle::AttachLimit,
-            _ if plugin == names::DYNAMIC_RESOURCES => Obstacle::Devices,
-            _ if self.has_unusable_claim && VOLUME_PLUGINS.contains(&plugin) => Obstacle::Claim,
-            _ => return None,
-        })
+
+        let is_other_node = self.own_node.is_some_and(|own| own != &**node.name());
+        match Obstacle::of_code(reason.code(plugin)) {
+            Some(Obstacle::Selector) if is_other_node => Some(Obstacle::OtherNode),
+            None if plugin == names::DYNAMIC_RESOURCES => Some(Obstacle::Devices),
+            None if self.has_unusable_claim && VOLUME_PLUGINS.contains(&plugin) => Some(Obstacle::Claim),
+            obstacle => obstacle,
+        }
     }
 
     fn shortage(&self, node: &NodeInfo, demand: Demand) -> Obstacle {

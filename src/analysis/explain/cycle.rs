@@ -151,16 +151,11 @@ fn filtered(trace: &CycleTrace, filter: &FilterTrace) -> String {
     format!("{n_feasible} of {n_nodes} {fit}{suffix}")
 }
 
-/// Lists the rejection reasons by descending count: `: 7 Insufficient cpu, 2 untolerated taint(s)`.
+/// Lists the rejection reasons by descending count: `: 7 Insufficient cpu, 2 untolerated taint`.
 fn reasons(trace: &CycleTrace, filter: &FilterTrace) -> String {
-    let mut by_reason = FilterSummary::of_cycle(trace).by_reason();
-    let order_in_profile = |plugin: &str| filter.plugins.iter().position(|other| *other == plugin);
-    by_reason.sort_by_key(|it| (std::cmp::Reverse(it.positions.len()), order_in_profile(it.plugin)));
-    let parts = by_reason.iter().map(|it| match it.reason.abbreviated() {
-        "" => format!("{} by {}", it.positions.len(), it.plugin),
-        reason => format!("{} {reason}", it.positions.len()),
-    });
-    let mut parts: Vec<String> = parts.collect();
+    let names = FilterSummary::of_cycle(trace).by_name();
+    let mut parts: Vec<String> = names.iter().map(|(name, n)| format!("{n} {name}")).collect();
+
     let n_excluded = filter.verdicts.iter().filter(|verdict| **verdict == NodeVerdict::Excluded).count();
     if n_excluded > 0 {
         parts.push(format!("{n_excluded} excluded by PreFilter"));

@@ -12,6 +12,8 @@ use schedscope_scheduler::full_evaluation::{NodeEvaluation, PodEvaluation, Rejec
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 
+use crate::causes::reason_name;
+
 /// The rejected nodes of one pod, grouped by plugin and reasons.
 #[derive(Clone, Debug, Default)]
 pub struct FilterSummary<'a> {
@@ -174,6 +176,20 @@ impl<'a> FilterSummary<'a> {
         }
         all.sort_by_key(|rejections| Reverse(rejections.positions.len()));
         all
+    }
+
+    /// Returns the [name](reason_name) of each reason with its number of nodes, most frequent first, and then in the
+    /// profile's order.
+    pub fn by_name(&self) -> Vec<(String, usize)> {
+        let mut counts = BTreeMap::<_, usize>::new();
+        for ReasonRejections { plugin, reason, positions, .. } in self.by_reason() {
+            let order = self.plugins.iter().position(|other| *other == plugin);
+            *counts.entry((order, reason_name(plugin, &reason))).or_default() += positions.len();
+        }
+
+        let mut names: Vec<_> = counts.into_iter().map(|((_, name), n)| (name, n)).collect();
+        names.sort_by_key(|(_, n)| Reverse(*n));
+        names
     }
 
     /// Returns the plugins that reject nodes in the profile's order, followed by the extenders as one.

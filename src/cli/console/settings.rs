@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use schedscope_files::secret_file;
 use schedscope_tui::file_error::{self, FileError};
 use schedscope_tui::keymap::load::KeymapSource;
-use schedscope_tui::settings::{Appearance, SettingError, Settings, SettingsSource, SourceError};
+use schedscope_tui::settings::{Appearance, Settings, SettingsSource, SourceError};
 use schedscope_tui::suggest::nearest;
 use schedscope_tui::theme::ColorDepth;
 use schedscope_tui::theme::library::Themes;
@@ -41,8 +41,6 @@ pub(crate) enum SettingsError {
     UnknownColor { location: String, name: String },
     #[error("{location}: unknown theme {name:?}{hint}; available themes: {}", .available.join(", "))]
     UnknownTheme { location: String, name: String, hint: String, available: Vec<String> },
-    #[error("{location}: {key}: {error}")]
-    Invalid { location: String, key: &'static str, error: SettingError },
 }
 
 /// The sources of the console's appearance: the command line, the environment and the settings files.
@@ -192,15 +190,8 @@ impl SettingsSource for SettingsFiles {
         }
         let keymap = keymap_source.read().map_err(SettingsError::Keymap)?;
 
-        let layout = settings.layout().map_err(|error| SettingsError::Invalid {
-            location: setting_location("layout", self.directory.as_deref()),
-            key: "layout",
-            error,
-        })?;
-
         Ok(Appearance {
             depth: self.depth,
-            layout,
             theme,
             themes,
             keymap,

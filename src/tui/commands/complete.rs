@@ -20,7 +20,6 @@ use super::{
 };
 use crate::action::Action;
 use crate::event_loop::files::expand_home;
-use crate::layout::LayoutPreset;
 use crate::resource_list::ResourceKind;
 
 /// Maximum number of candidates. The best matches are kept.
@@ -257,8 +256,7 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::Fault => Vec::new(),
         Arg::Setting => {
             let themes = cx.themes.names().map(|name| format!("theme {name}"));
-            let layouts = LayoutPreset::ALL.map(|preset| format!("layout {}", preset.as_str()));
-            next_words(themes.chain(layouts).chain(Setting::all().map(|it| it.to_string())), previous)
+            next_words(themes.chain(Setting::all().map(|it| it.to_string())), previous)
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Commands that affect only the console: panes, help, layouts, settings and lessons.
+//! Commands that affect only the console: panes, help, settings and lessons.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, invalid};
 use super::parsed::{LessonCommand, ParsedCommand, Setting};
 use crate::action::Action;
-use crate::layout::LayoutPreset;
+use crate::console_view::ConsoleView;
 use crate::panes::PaneId;
 use crate::panes::map::Grouping;
 use crate::resource_list::{ResourceKind, ResourceList};
@@ -18,7 +18,8 @@ use crate::suggest::nearest;
 pub(super) fn show(call: &Invocation<'_>) -> ParseResult {
     let name = call.single()?;
     let available = PaneId::of(call.view.live.is_some());
-    match PaneId::ALL.into_iter().find(|id| id.as_str() == name) {
+    match PaneId::parse(name) {
+        None if let Some(view) = ConsoleView::parse(name) => Ok(ParsedCommand::ShowView(view)),
         None if name == "input" => Ok(ParsedCommand::Input),
         Some(id) if available.contains(&id) => Ok(ParsedCommand::Show(id)),
         Some(_) => Err(CommandLineError::NotLive),
@@ -29,7 +30,13 @@ pub(super) fn show(call: &Invocation<'_>) -> ParseResult {
 /// Returns the arguments of `:show`.
 pub(super) fn pages(view: &SessionView) -> Vec<String> {
     let panes = PaneId::of(view.live.is_some()).iter().map(|id| id.as_str());
-    panes.chain(["input"]).map(str::to_owned).collect()
+    ConsoleView::ALL
+        .map(ConsoleView::title)
+        .into_iter()
+        .chain(panes)
+        .chain(["input"])
+        .map(str::to_lowercase)
+        .collect()
 }
 
 pub(super) fn pane(call: &Invocation<'_>) -> ParseResult {
@@ -108,14 +115,9 @@ pub(super) fn help(call: &Invocation<'_>) -> ParseResult {
 pub(super) fn set(call: &Invocation<'_>) -> ParseResult {
     let parsed = match call.args {
         ["theme", name] => Some(ParsedCommand::Theme((*name).to_owned())),
-        ["layout", name] => {
-            let hint = nearest(name, LayoutPreset::ALL.map(LayoutPreset::as_str));
-            let error = CommandLineError::UnknownLayout { name: (*name).to_owned(), hint };
-            Some(ParsedCommand::Layout(LayoutPreset::parse(name).ok_or(error)?))
-        }
         args => Setting::all().find(|setting| setting.to_string() == args.join(" ")).map(ParsedCommand::Set),
     };
-    parsed.ok_or(call.usage_with("theme NAME | layout operate|teach | ascii|mouse|reduced-motion on|off"))
+    parsed.ok_or(call.usage_with("theme NAME | ascii|mouse|reduced-motion on|off"))
 }
 
 pub(super) fn answer(call: &Invocation<'_>) -> ParseResult {

@@ -53,8 +53,6 @@ pub enum CommandLineError {
     InvalidFixNumber,
     #[error("{kind:?} is not a kind that the scheduler reads; usage: :describe {synopsis}")]
     UnknownKind { kind: String, synopsis: &'static str },
-    #[error("there is no layout {name:?}{hint}")]
-    UnknownLayout { name: String, hint: String },
     #[error("no plugin {name:?} filters or registers events here{hint}")]
     UnknownPlugin { name: String, hint: String },
     #[error("no {kind} is selected: specify one")]

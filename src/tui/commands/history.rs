@@ -17,7 +17,7 @@ use super::error::{CommandLineError, DurationError};
 use super::invocation::{Invocation, ParseResult, invalid, kind_and_name, number, session};
 use super::parsed::ParsedCommand;
 use crate::action::Action;
-use crate::panes::Subject;
+use crate::panes::{PaneId, Subject};
 
 const BRANCH_NUMBER: &str = "a branch number";
 
@@ -86,7 +86,7 @@ fn last_change(call: &Invocation<'_>, args: &[&str]) -> ParseResult {
 
 pub(super) fn branch(call: &Invocation<'_>) -> ParseResult {
     if call.args.is_empty() {
-        return Ok(ParsedCommand::Action(Action::Branches));
+        return Ok(ParsedCommand::Show(PaneId::Branches));
     }
     session(NavigateCommand::ToBranch(number(call.single()?, BRANCH_NUMBER)?))
 }

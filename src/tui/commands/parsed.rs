@@ -6,7 +6,7 @@ use schedscope_sandbox::edit::EditTarget;
 use schedscope_session::SessionCommand;
 
 use crate::action::Action;
-use crate::layout;
+use crate::console_view::ConsoleView;
 use crate::panes::map::Grouping;
 use crate::panes::{PaneId, Subject};
 use crate::resource_list::{ResourceKind, ResourceList};
@@ -48,8 +48,8 @@ pub enum ParsedCommand {
     Theme(String),
     /// Changes a setting until the console exits.
     Set(Setting),
-    /// Changes the layout.
-    Layout(layout::LayoutPreset),
+    /// Opens a view.
+    ShowView(ConsoleView),
     /// Runs a lesson command.
     Lesson(LessonCommand),
     /// Defines a term, or the terms of the selection if none is given.

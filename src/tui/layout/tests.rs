@@ -1,16 +1,15 @@
-//! Tests for screen sizes, presets and pane contents.
+//! Tests for screen sizes, views and pane contents.
 
 use super::*;
-use PaneId::{Agreement, Cycle, Details, Log, Matrix, Nodes, Pending, Queues, Timeline};
+use PaneId::{Agreement, Branches, Cycle, Details, Log, Matrix, Nodes, Pending, Queues, Timeline};
 
 const START: Arrangement = Arrangement::START;
 const STEPPING: Arrangement = Arrangement { is_stepping: true, ..START };
 const FULL: SessionContents<'static> = SessionContents {
     of_pane: &|_, _| Content::Fill,
-    is_preempting: false,
+    has_lesson: false,
     has_selection: true,
     is_live: false,
-    is_replay: false,
 };
 /// A small cluster before its first cycle.
 const UNSTARTED: SessionContents<'static> = SessionContents {
@@ -49,8 +48,8 @@ fn area_of(places: &[PanePosition], id: PaneId) -> Rect {
 
 #[test]
 fn larger_screens_show_more_panes() {
-    assert_eq!(panes((200, 60), &START, &FULL), [Queues, Details, Cycle, Matrix, Nodes, Timeline, Log]);
-    assert_eq!(panes((120, 36), &START, &FULL), [Queues, Details, Cycle, Matrix, Nodes]);
+    assert_eq!(panes((200, 60), &START, &FULL), [Queues, Cycle, Matrix, Details]);
+    assert_eq!(panes((120, 36), &START, &FULL), [Queues, Details, Cycle, Matrix]);
     assert_eq!(panes((80, 24), &STEPPING, &FULL), [Queues, Cycle, Matrix]);
     assert_eq!(panes((39, 24), &START, &FULL), []);
     assert_eq!(panes((80, 9), &START, &FULL), []);
@@ -59,10 +58,8 @@ fn larger_screens_show_more_panes() {
 #[test]
 fn overview_previews_the_selection_where_the_table_and_the_map_leave_room() {
     let overview = focusing(&[Pending]);
-    assert_eq!(panes((80, 24), &overview, &FULL), [Pending, Nodes], "the chart gives way");
-    assert_eq!(panes((80, 24), &overview, &UNSTARTED), [Pending, Nodes, Details, Timeline]);
-    assert_eq!(panes((200, 60), &overview, &FULL), [Pending, Nodes, Timeline, Details]);
-    assert_eq!(panes((80, 24), &focusing(&[Pending, Nodes, Timeline]), &FULL), [Pending, Nodes, Timeline]);
+    assert_eq!(panes((80, 24), &overview, &FULL), [Pending, Nodes]);
+    assert_eq!(panes((80, 24), &overview, &UNSTARTED), [Pending, Nodes, Details]);
 }
 
 #[test]
@@ -74,10 +71,12 @@ fn small_screen_shows_the_queues_until_the_user_steps() {
 }
 
 #[test]
-fn small_screen_shows_the_map_instead_of_the_matrix_for_a_preemption() {
+fn history_has_the_agreement_only_on_a_live_cluster() {
+    let history = focusing(&[Timeline]);
+    assert_eq!(panes((80, 24), &history, &FULL), [Timeline, Log, Branches]);
     assert_eq!(
-        panes((80, 24), &STEPPING, &SessionContents { is_preempting: true, ..FULL }),
-        [Queues, Cycle, Nodes]
+        panes((80, 24), &history, &SessionContents { is_live: true, ..FULL }),
+        [Timeline, Log, Branches, Agreement]
     );
 }
 
@@ -93,9 +92,7 @@ fn moving_between_the_cycle_and_the_matrix_moves_no_pane() {
 #[test]
 fn empty_panes_are_one_line_high_unless_focused() {
     let start = places((200, 60), &START, &UNSTARTED);
-    for id in [Cycle, Matrix, Log, Timeline] {
-        assert_eq!(area_of(&start, id).height, 1, "{id:?}");
-    }
+    assert_eq!(area_of(&start, Matrix).height, 1);
     assert!(area_of(&places((200, 60), &focusing(&[Matrix]), &UNSTARTED), Matrix).height > 1);
 }
 
@@ -105,9 +102,9 @@ fn short_pane_leaves_its_lines_to_the_others() {
 }
 
 #[test]
-fn pane_stays_while_its_details_are_open() {
-    assert_eq!(panes((120, 36), &focusing(&[Log, Details]), &FULL), [Queues, Nodes, Cycle, Log, Details]);
-    assert_eq!(panes((120, 36), &focusing(&[Log, Queues]), &FULL), [Queues, Details, Cycle, Matrix, Nodes]);
+fn details_open_below_the_matrix_and_cover_any_other_view() {
+    assert_eq!(panes((120, 36), &focusing(&[Matrix, Details]), &FULL), [Queues, Cycle, Matrix, Details]);
+    assert_eq!(panes((120, 36), &focusing(&[Log, Details]), &FULL), [Details]);
 }
 
 #[test]
@@ -116,15 +113,11 @@ fn zoom_gives_the_focused_pane_the_whole_screen() {
 }
 
 #[test]
-fn teach_preset_puts_the_cycle_and_the_matrix_side_by_side_if_they_fit() {
-    let mut teach = START;
-    teach.set_preset(LayoutPreset::Teach);
-    for (size, is_side_by_side) in
-        [((200, 60), true), ((110, 24), true), ((80, 24), false), ((80, 20), false)]
-    {
-        let places = places(size, &teach, &FULL);
-        assert_eq!(area_of(&places, Cycle).y == area_of(&places, Matrix).y, is_side_by_side, "{size:?}");
-    }
+fn lesson_has_no_preview() {
+    assert_eq!(
+        panes((120, 36), &START, &SessionContents { has_lesson: true, ..FULL }),
+        [Queues, Cycle, Matrix]
+    );
 }
 
 /// Asserts the invariants of a layout.
@@ -144,22 +137,25 @@ fn check(width: u16, height: u16, arrangement: &Arrangement, contents: &SessionC
     let n_shown = |id| panes.iter().filter(|place| place.pane == id && !place.inner().is_empty()).count();
     assert!(PaneId::ALL.into_iter().all(|id| n_shown(id) <= 1), "{}", case());
     assert_eq!(n_shown(arrangement.focus), 1, "the focus is hidden: {}", case());
-    if (contents.of_pane)(Cycle, width) == Content::Fill && panes.len() > 1 && !arrangement.is_overview {
+    if (contents.of_pane)(Cycle, width) == Content::Fill
+        && panes.len() > 1
+        && arrangement.view == ConsoleView::Step
+    {
         assert_eq!(n_shown(Cycle), 1, "the outcome of a step is hidden: {}", case());
     }
 }
 
 #[test]
 fn panes_tile_the_screen_and_show_the_focus_and_the_cycle_at_every_size() {
-    let sessions = [FULL, UNSTARTED, SessionContents { is_live: true, is_replay: true, ..FULL }];
-    for (preset, id) in LayoutPreset::ALL.into_iter().flat_map(|preset| PaneId::ALL.map(|id| (preset, id))) {
+    let sessions = [FULL, UNSTARTED, SessionContents { is_live: true, has_lesson: true, ..FULL }];
+    for id in PaneId::ALL {
         for (is_stepping, contents) in
             sessions.iter().flat_map(|contents| [(false, contents), (true, contents)])
         {
-            // A step leads from the overview to the stepper.
-            let first = if is_stepping { Log } else { Pending };
-            let arrangement = Arrangement { preset, is_stepping, ..focusing(&[first, id]) };
-            for width in [0, 39, 40, 80, 109, 110, 119, 120, 169, 170, 250] {
+            // A step leads from the overview to the Step view.
+            let first = if is_stepping { Queues } else { Pending };
+            let arrangement = Arrangement { is_stepping, ..focusing(&[first, id]) };
+            for width in [0, 39, 40, 80, 109, 110, 120, 250] {
                 for height in 0..=62 {
                     check(width, height, &arrangement, contents);
                 }

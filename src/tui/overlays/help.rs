@@ -68,10 +68,10 @@ const RIGHT: [Group; 2] = [
             (&[Action::SelectFirst, Action::SelectLast], "first, last row"),
             (&[Action::PageDown, Action::PageUp], "page down, up"),
             (&[Action::FocusNext, Action::FocusPrevious], "next, previous pane"),
-            (PANES, "go to a pane"),
-            (&[Action::FocusInspector], "inspect the scheduler"),
+            (&[Action::ShowOverview, Action::ShowStep], "Overview, Step"),
+            (&[Action::ShowInspect, Action::ShowHistory], "Inspect, History"),
             (&[Action::Zoom], "zoom the pane"),
-            (&[Action::NextMode], "next mode of the pane"),
+            (&[Action::NextMode, Action::CompareBranch], "mode, compare branch"),
             (&[Action::StartFilter, Action::NextSort], "filter, sort the pane"),
             (&[Action::Back], "go back, cancel"),
         ],
@@ -85,19 +85,6 @@ const RIGHT: [Group; 2] = [
             (&[Action::Suspend, Action::Redraw], "suspend, redraw"),
         ],
     ),
-];
-
-const PANES: &[Action] = &[
-    Action::FocusPending,
-    Action::FocusQueues,
-    Action::FocusCycle,
-    Action::FocusMatrix,
-    Action::FocusWaiting,
-    Action::FocusNodes,
-    Action::FocusDetails,
-    Action::FocusLog,
-    Action::FocusTimeline,
-    Action::FocusAgreement,
 ];
 
 /// The help overlay.
@@ -192,7 +179,7 @@ fn overview(width: u16, cx: &OverlayCx<'_>) -> Vec<Vec<HelpLine>> {
 
         let rows = rows.iter().filter_map(|(actions, label)| {
             let keys: Vec<String> = actions.iter().filter_map(key).collect();
-            (!keys.is_empty()).then(|| entry((key_range(&keys), (*label).to_owned())))
+            (!keys.is_empty()).then(|| entry((keys.join(" "), (*label).to_owned())))
         });
         if let Some(column) = columns.last_mut() {
             push_section(column, title, rows.collect());
@@ -209,17 +196,6 @@ fn overview(width: u16, cx: &OverlayCx<'_>) -> Vec<Vec<HelpLine>> {
     }
 
     columns
-}
-
-/// Joins keys, and shortens a run of consecutive digits to a range such as `1-9`.
-fn key_range(keys: &[String]) -> String {
-    let digits: Option<Vec<u8>> = keys.iter().map(|key| key.parse().ok()).collect();
-    match digits.as_deref() {
-        Some(digits @ [first, _, .., last]) if digits.iter().copied().eq(*first..=*last) => {
-            format!("{first}-{last}")
-        }
-        _ => keys.join(" "),
-    }
 }
 
 /// Returns the keys, commands and symbols that match the query, and the sections whose title starts with it.

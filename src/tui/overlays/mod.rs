@@ -21,7 +21,6 @@ use crate::panes::{Cx, PaneId, Subject};
 use crate::prepared::{Freshness, JobRequest, Jobs, ViewStamp};
 use crate::theme::library::Themes;
 use crate::theme::{Role, Theme};
-use crate::widgets::cursor::Cursor;
 use crate::widgets::frame::{self, below};
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::grid::GridColumn;
@@ -32,7 +31,6 @@ use crate::widgets::{document, text};
 pub mod arm;
 pub(crate) mod audit;
 mod availability;
-pub mod branches;
 pub mod breakpoints;
 pub mod compare;
 pub mod confirm;
@@ -405,24 +403,6 @@ fn put_table<T: Item>(
     // The table has a margin of its own.
     let area = Rect { x: area.x.saturating_sub(1), width: area.width.saturating_add(2), ..area };
     cx.with_pane_cx(|cx| table.render(area, buf, contents, if_empty, &Cx { focused: true, ..*cx }));
-}
-
-/// Scrolls a list to fit `area` and highlights the selected row. Returns the visible rows with their areas.
-fn visible_rows<'r, K: Clone + PartialEq, R>(
-    area: Rect,
-    buf: &mut Buffer,
-    cursor: &mut Cursor<K>,
-    rows: &'r [R],
-    cx: &OverlayCx<'_>,
-) -> Vec<(Rect, &'r R)> {
-    cursor.set_height(usize::from(area.height));
-    let lines = (area.y..area.bottom()).map(|y| Rect { y, height: 1, ..area });
-    let visible: Vec<_> = lines.zip(rows.iter().skip(cursor.offset())).collect();
-    if let Some((line, _)) = cursor.index().and_then(|index| visible.get(index.checked_sub(cursor.offset())?))
-    {
-        buf.set_style(*line, cx.theme.style(Role::Selection));
-    }
-    visible
 }
 
 /// Draws the prompt glyph and an input field in `line`.

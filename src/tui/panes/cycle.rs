@@ -18,6 +18,7 @@ use ratatui::text::{Line, Span, Text};
 use ratatui::widgets::StatefulWidget;
 use tui_tree_widget::{Tree, TreeItem, TreeState};
 
+use schedscope_analysis::causes::reason_name;
 use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Kind, NamespacedName, Str};
@@ -29,6 +30,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, FilterTrace, Phase, 
 use schedscope_session::RunState;
 
 use super::find::Find;
+use super::sign::Sign;
 use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, log, names, predicted};
 use crate::action::{Action, Context};
 use crate::input;
@@ -44,8 +46,6 @@ const PLUGIN_WIDTH: usize = 18;
 /// Width of that column in a pane of at least `FULL_NAMES_FROM` columns: the longest in-tree name.
 const FULL_PLUGIN_WIDTH: usize = 31;
 const FULL_NAMES_FROM: usize = 100;
-/// Width of the pane number in the frame, if shown.
-const NUMBER_WIDTH: usize = 4;
 /// Width of the pod name in the title until the pane's width is known. The minimum follows.
 const POD_WIDTH: usize = 40;
 const POD_WIDTH_MIN: usize = 8;
@@ -223,9 +223,8 @@ impl Pane for CyclePane {
         let priority = format!("prio {}", names::priority(trace.pod_info.pod.priority()));
         let pod = text::clean(&trace.pod_key().to_string()).into_owned();
 
-        // Truncate the pod name so that the rest of the title stays visible. The frame also holds two spaces
-        // and the pane number.
-        let fixed = text::width(&number) + text::width(&priority) + 3 * text::width(&dot) + 6;
+        // Truncate the pod name so that the rest of the title stays visible. The frame also holds two spaces.
+        let fixed = text::width(&number) + text::width(&priority) + 3 * text::width(&dot) + 2;
         let mut attempt = format!("attempt {}", trace.attempt);
         let full_width = fixed + text::width(&pod) + text::width(&attempt);
         if self.area.width != 0 && full_width > usize::from(self.area.width) {
@@ -239,10 +238,10 @@ impl Pane for CyclePane {
         };
         let pod = text::truncate(&pod, available, cx.glyphs).into_owned();
 
-        // Show the profile if it fits in the remaining space, ignoring the pane number.
+        // Show the profile if it fits in the remaining space.
         let profile = trace.profile.to_string();
         let with_profile = text::width(&pod) + text::width(&dot) + text::width(&profile);
-        let has_profile = self.area.width == 0 || with_profile <= available + NUMBER_WIDTH;
+        let has_profile = self.area.width == 0 || with_profile <= available;
 
         let mut spans = vec![
             Span::raw(number),
@@ -624,7 +623,7 @@ impl TreeDrawer<'_> {
         let mut spans = self.find.spans(NAME, self.style(Role::Strong), self.cx);
         spans.push(Span::raw(" ".repeat(PHASE_WIDTH - NAME.len())));
         spans.push(text::span(format!("{plugins}; assumed pod forgotten"), self.style(Role::Warning)));
-        Some(TreeItem::new_leaf(RowId::Unreserve, self.line(spans, 0, false)))
+        Some(TreeItem::new_leaf(RowId::Unreserve, self.line(spans, 0)))
     }
 
     fn phase(&self, phase: Phase) -> Option<Item> {
@@ -650,13 +649,16 @@ impl TreeDrawer<'_> {
             spans.push(text::span(text, self.style(role)));
         }
 
-        let line = self.line(spans, 0, self.cx.is_phase_highlighted(phase));
+        let mut line = self.line(spans, 0);
+        if self.cx.is_phase_highlighted(phase) {
+            line = line.style(self.style(Role::Lit));
+        }
         TreeItem::new(RowId::Phase(phase), line, children).ok()
     }
 
     /// Builds a tree line, truncated to the width at `depth`. `is_highlighted` highlights the whole line as a result
     /// of the last step.
-    fn line(&self, spans: Vec<Span<'static>>, depth: usize, is_highlighted: bool) -> Line<'static> {
+    fn line(&self, spans: Vec<Span<'static>>, depth: usize) -> Line<'static> {
         let available = self.width.saturating_sub(depth * 2 + 2);
         let mut out: Vec<Span<'static>> = Vec::with_capacity(spans.len());
         let mut left = available;
@@ -671,7 +673,6 @@ impl TreeDrawer<'_> {
                     let prefix = text::prefix(&cut, left.saturating_sub(1)).to_owned();
                     cut = prefix + self.cx.glyphs.ellipsis;
                 }
-                left -= text::width(&cut).min(left);
                 out.push(Span::styled(cut, span.style));
                 break;
             }
@@ -679,11 +680,7 @@ impl TreeDrawer<'_> {
             out.push(span);
         }
 
-        if !is_highlighted {
-            return Line::from(out);
-        }
-        out.push(Span::raw(" ".repeat(left)));
-        Line::from(out).style(self.style(Role::Lit))
+        Line::from(out)
     }
 
     fn summary(&self, phase: Phase) -> Option<(String, Role)> {
@@ -826,11 +823,7 @@ impl TreeDrawer<'_> {
             format!("{} {} skip: {names}", self.cx.glyphs.skip, skipped.len()),
             self.style(Role::Muted),
         );
-        rows.extend(TreeItem::new(
-            RowId::Skipped(phase),
-            self.line(vec![label], 1, self.cx.is_phase_highlighted(phase)),
-            folded,
-        ));
+        rows.extend(TreeItem::new(RowId::Skipped(phase), self.line(vec![label], 1), folded));
         rows
     }
 
@@ -857,8 +850,12 @@ impl TreeDrawer<'_> {
         let room = self.width.saturating_sub(8 + text::width(count) + text::width(note)).max(name_width);
         let name = names::plugin(plugin, room);
 
+        let is_rejection = phase == Phase::Filter && !is_skipped && code != Code::Success;
+        let status_style =
+            if is_rejection { self.style(Sign::of_plugin(plugin).role()) } else { self.cx.theme.code(code) };
+
         let mut spans = Vec::with_capacity(5);
-        spans.push(Span::styled([self.cx.glyphs.code(code), " "].concat(), self.cx.theme.code(code)));
+        spans.push(Span::styled([self.cx.glyphs.code(code), " "].concat(), status_style));
         spans.extend(self.find.spans(
             &text::truncate(&text::clean(name), room, self.cx.glyphs),
             name_style,
@@ -873,15 +870,12 @@ impl TreeDrawer<'_> {
             spans.push(Span::styled(format!("{count} "), self.style(Role::Number)));
         }
         if !note.is_empty() {
-            let role = if is_skipped || code == Code::Success {
-                self.style(Role::Muted)
-            } else {
-                self.cx.theme.code(code)
-            };
+            let role =
+                if is_skipped || code == Code::Success { self.style(Role::Muted) } else { status_style };
             spans.push(text::span(note, role));
         }
 
-        let line = self.line(spans, 1, self.cx.is_phase_highlighted(phase));
+        let line = self.line(spans, 1);
         Some(TreeItem::new_leaf(id, line))
     }
 
@@ -923,7 +917,7 @@ impl TreeDrawer<'_> {
                     plugin,
                     rejected.mildest_code,
                     &count,
-                    rejected.reason.abbreviated(),
+                    &reason_name(plugin, &rejected.reason),
                 )
             })
             .collect()

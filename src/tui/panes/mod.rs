@@ -31,6 +31,7 @@ use crate::widgets::glyphs::Glyphs;
 use crate::widgets::text;
 
 pub mod agreement;
+mod branches;
 pub mod cycle;
 pub mod details;
 pub mod find;
@@ -46,23 +47,21 @@ pub mod predicted;
 pub mod queues;
 pub mod resources;
 pub mod set;
+mod sign;
 pub mod timeline;
-pub mod waiting;
 
-/// Identifies a pane. The order is that of the pane numbers and of tab navigation.
+/// Identifies a pane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum PaneId {
     /// The Pending pods by workload and cause.
     Pending,
-    /// The three queues.
+    /// The three queues, and the pods that wait at Permit or are being bound.
     Queues,
     /// The scheduling cycle as a tree.
     Cycle,
     /// The matrix of nodes by plugins.
     Matrix,
-    /// Waiting pods and binding cycles.
-    Waiting,
     /// Nodes and their requested resources.
     Nodes,
     /// Details of the selection.
@@ -71,6 +70,8 @@ pub enum PaneId {
     Log,
     /// Activity over time, and markers.
     Timeline,
+    /// The branches of the history.
+    Branches,
     /// The internal structures of the scheduler.
     Inspector,
     /// The objects of one kind, as `kubectl get` lists them.
@@ -88,11 +89,11 @@ impl PaneId {
         Self::Queues,
         Self::Cycle,
         Self::Matrix,
-        Self::Waiting,
         Self::Nodes,
         Self::Details,
         Self::Log,
         Self::Timeline,
+        Self::Branches,
         Self::Inspector,
         Self::Resources,
         Self::Agreement,
@@ -113,13 +114,19 @@ impl PaneId {
         self.into()
     }
 
+    /// Returns the pane with this name. The waiting pods are a section of the queues.
+    pub(crate) fn parse(name: &str) -> Option<Self> {
+        let name = if name == "waiting" { Self::Queues.as_str() } else { name };
+        Self::ALL.into_iter().find(|id| id.as_str() == name)
+    }
+
     /// Returns the pane's purpose for the help.
     pub const fn description(self) -> &'static str {
         match self {
-            Self::Queues => "Pending pods in activeQ, backoffQ and the unschedulable pool",
+            Self::Queues => "Pods in activeQ, backoffQ and unschedulablePods, and waiting pods",
             Self::Cycle => "Phases and plugin results of the current scheduling cycle",
             Self::Matrix => "Filter results and scores by node and plugin",
-            Self::Waiting => "Pods waiting at Permit or being bound, with plugins and timeouts",
+            Self::Branches => "The branches with their fork points, changes and results",
             Self::Nodes => "A map of the nodes by load, rejection or score, or a table of them",
             Self::Details => "Details of the selected item",
             Self::Log => "Events, queue moves, attempts and log messages",
@@ -134,30 +141,15 @@ impl PaneId {
 
     /// Returns whether the rows have labels that a filter can select.
     pub(crate) const fn has_labels(self) -> bool {
-        !matches!(self, Self::Cycle | Self::Details | Self::Timeline | Self::Inspector | Self::Informers)
+        !matches!(
+            self,
+            Self::Cycle | Self::Details | Self::Timeline | Self::Branches | Self::Inspector | Self::Informers
+        )
     }
 
     /// Returns the index in [`PaneId::ALL`].
     pub const fn index(self) -> usize {
         self as usize
-    }
-
-    /// Returns the default key that focuses the pane, or an empty string if it has none.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Queues => "1",
-            Self::Cycle => "2",
-            Self::Matrix => "3",
-            Self::Waiting => "4",
-            Self::Nodes => "5",
-            Self::Details => "6",
-            Self::Log => "7",
-            Self::Timeline => "8",
-            Self::Inspector => "i",
-            Self::Pending => "0",
-            Self::Agreement => "9",
-            Self::Resources | Self::Informers => "",
-        }
     }
 }
 
@@ -441,9 +433,9 @@ impl Cx<'_> {
         self.changed.is_highlighted(self.now) && self.changed.nodes.contains(node)
     }
 
-    /// Returns whether the phase is highlighted because the last step just ran it.
+    /// Returns whether the phase is highlighted because the last step just reached it.
     pub(crate) fn is_phase_highlighted(&self, phase: Phase) -> bool {
-        self.changed.is_highlighted(self.now) && self.changed.phases.contains(&phase)
+        self.changed.is_highlighted(self.now) && self.changed.phase == Some(phase)
     }
 }
 
@@ -482,7 +474,7 @@ pub trait Pane {
     fn id(&self) -> PaneId;
 
     /// Returns the frame title: the name (or an equivalent) first, then counts and subject. The shell adds
-    /// padding, the pane number and the filter. Called after [`Pane::render`], so the counts match what was
+    /// padding and the filter. Called after [`Pane::render`], so the counts match what was
     /// drawn.
     fn title(&self, cx: &Cx<'_>) -> Line<'static>;
 

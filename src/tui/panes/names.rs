@@ -1,13 +1,15 @@
-//! Formats the names of plugins and objects.
+//! Formats the names of plugins, objects and rejections.
 //!
 //! A plugin has its full name and one abbreviation, which is used only where the full name does not fit.
 
 use ratatui::text::{Line, Span};
 
+use schedscope_analysis::causes::reason_name;
 use schedscope_api::NamespacedName;
 use schedscope_api::Time;
 use schedscope_api::objects::{Labels, Taint};
 use schedscope_api::time::format_age;
+use schedscope_scheduler::framework::{Reason, Status};
 use schedscope_scheduler::plugins::registry::in_tree_explainers;
 
 use super::Cx;
@@ -63,6 +65,27 @@ pub fn pod(key: &NamespacedName, cx: &Cx<'_>) -> Line<'static> {
 pub(crate) fn taint(taint: &Taint) -> String {
     let name = taint.key.rsplit('/').next().unwrap_or(&taint.key);
     if taint.value.is_empty() { format!("taint {name}") } else { format!("taint {name}={}", taint.value) }
+}
+
+/// Names the rejection for a taint. The result is not sanitized.
+pub(crate) fn untolerated(untolerated: &Taint) -> String {
+    format!("untolerated {}", taint(untolerated))
+}
+
+/// Names the reasons for which a plugin rejected a node. The result is not sanitized.
+pub(crate) fn rejection(plugin: &str, status: &Status) -> String {
+    let Some((first, others)) = status.reasons().split_first() else {
+        return reason_name(plugin, &Reason::default());
+    };
+
+    // `Insufficient cpu, memory` is as clear as the full text and shorter.
+    let others = others.iter().map(|reason| match reason.resource() {
+        Some(resource) if first.resource().is_some() => resource.to_string(),
+        _ => reason_name(plugin, reason),
+    });
+    let mut names: Vec<String> = [reason_name(plugin, first)].into_iter().chain(others).collect();
+    names.dedup();
+    names.join(", ")
 }
 
 /// Formats a priority in at most seven columns. The two system priority classes are shown by name.

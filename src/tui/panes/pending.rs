@@ -554,7 +554,12 @@ fn footnote(view: &SessionView, width: u16) -> Vec<String> {
     text::wrap(&sentence, usize::from(width))
 }
 
-/// Returns why there is no report, if no pod has been listed.
+/// Returns why there is no report, if there can be none.
 fn why_unknown(view: &SessionView) -> Option<String> {
+    // The report runs the plugins, one of which may have ended the session.
+    if view.failure.is_some() {
+        return Some("The session has ended, so the pods are not diagnosed.".to_owned());
+    }
+
     if view.scheduler.pods.is_empty() { input::why_unknown(view, Kind::Pod) } else { None }
 }

@@ -364,32 +364,30 @@ impl Pane for QueuesPane {
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let Some(rows) = self.rows.get() else { return Line::from("activeQ") };
-        let view = &rows.view;
         let mut title = section_title(Section::Active, rows, cx);
         if self.is_single_list {
             for section in &Section::ALL[1..] {
                 title.spans.push(Span::raw(format!(" {} ", cx.glyphs.dot)));
                 title.spans.extend(section_title(*section, rows, cx).spans);
             }
-        } else if !view.active_q.is_empty() {
-            let why = format!(" {} {}", cx.glyphs.dot, explain::first_in_queue(view));
-            title.spans.push(text::span(why, cx.theme.style(Role::Muted)));
         }
         title
     }
 
     fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let view = &cx.view.scheduler;
-        let n_rejected = view.backoff_q.len() + view.unschedulable_pods.len();
-        let n_pods = view.active_q.len() + view.waiting.len() + view.binding.len() + n_rejected;
-        if n_pods == 0 && input::why_unknown(cx.view, Kind::Pod).is_none() {
+        let n_with_reason = view.backoff_q.len() + view.unschedulable_pods.len() + view.waiting.len();
+        let n_pods = view.active_q.len() + view.binding.len() + n_with_reason;
+        if n_pods == 0 && width >= SINGLE_LIST_WIDTH && input::why_unknown(cx.view, Kind::Pod).is_none() {
             return Content::Empty("empty");
         }
         // A single list has one line for each pod, which is too short for a reason.
-        if (1..=N_SECTIONS).contains(&n_pods) && n_rejected == 0 && width >= SINGLE_LIST_WIDTH {
+        if (1..=N_SECTIONS).contains(&n_pods) && n_with_reason == 0 && width >= SINGLE_LIST_WIDTH {
             return Content::lines(1 + n_pods);
         }
-        Content::lines((N_SECTIONS + n_pods + 3 * n_rejected).max(SECTIONS_FROM_HEIGHT.into()))
+        Content::lines(
+            (N_SECTIONS + n_pods + 2 * n_with_reason + view.binding.len()).max(SECTIONS_FROM_HEIGHT.into()),
+        )
     }
 
     fn contexts(&self) -> &'static [Context] {

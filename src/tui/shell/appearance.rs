@@ -4,7 +4,6 @@ use schedscope_session::NoticeLevel;
 
 use crate::commands::Setting;
 use crate::keymap::Keymap;
-use crate::layout::LayoutPreset;
 use crate::settings::Appearance;
 use crate::suggest::nearest_or_all;
 use crate::theme::library::Themes;
@@ -17,7 +16,6 @@ pub(super) struct ActiveAppearance {
     pub(super) glyphs: Glyphs,
     pub(super) keymap: Keymap,
     pub(super) is_motion_reduced: bool,
-    pub(super) configured_layout: Option<LayoutPreset>,
     depth: ColorDepth,
     configured_theme: String,
     /// Settings changed by commands, oldest first. Like command-line flags, they override the files.
@@ -28,7 +26,6 @@ impl ActiveAppearance {
     pub(super) fn new(appearance: Appearance) -> Self {
         Self {
             configured_theme: appearance.theme.name().to_owned(),
-            configured_layout: appearance.layout,
             theme: appearance.theme,
             themes: appearance.themes,
             glyphs: Glyphs::new(appearance.is_ascii),
@@ -39,9 +36,8 @@ impl ActiveAppearance {
         }
     }
 
-    /// Replaces the configuration, keeping the current theme unless the configured name has changed. Returns
-    /// the configured layout if it has changed.
-    pub(super) fn reload(&mut self, appearance: Appearance) -> Option<LayoutPreset> {
+    /// Replaces the configuration, keeping the current theme unless the configured name has changed.
+    pub(super) fn reload(&mut self, appearance: Appearance) {
         let old = std::mem::replace(self, Self::new(appearance));
         for setting in old.overrides {
             self.add_override(setting);
@@ -51,7 +47,6 @@ impl ActiveAppearance {
         {
             self.theme = theme;
         }
-        self.configured_layout.filter(|preset| old.configured_layout != Some(*preset))
     }
 
     /// Changes a setting until the console exits.

@@ -102,7 +102,8 @@ pub(super) fn draw(
         }
         let status = Rect { y: status.y - n_warnings, ..status };
         chrome::status_bar(status, buf, model.log.n_dropped, &model.chrome_cx());
-        map.tabs = chrome::tabs(tabs, buf, &workspace.visible, workspace.focused(), &model.chrome_cx());
+        map.tabs =
+            chrome::tabs(tabs, buf, workspace.arrangement.view, &appearance.keymap, &model.chrome_cx());
         map.places = panes;
 
         let contents = Footer {
@@ -217,11 +218,10 @@ impl PaneRenderer<'_> {
             title.push_span(text::span(format!("/{filter}"), theme.style(Role::Match)));
         }
 
-        let label = if id.label().is_empty() { String::new() } else { format!(" {} ", id.label()) };
-        let counted = format!(" {n_hidden} hidden {}{label}", glyphs.border.horizontal_top);
+        let counted = format!(" {n_hidden} hidden ");
         // A title has its corner and a space on each side.
         let has_room = title.width() + text::width(&counted) + 5 <= usize::from(area.width);
-        let label = if n_hidden > 0 && has_room { counted } else { label };
+        let label = if n_hidden > 0 && has_room { counted } else { String::new() };
 
         let label_width = text::length(text::width(&label));
         let title_area = Rect { width: area.width.saturating_sub(label_width + 1), ..area };

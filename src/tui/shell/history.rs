@@ -1,5 +1,6 @@
 //! The command history and the jump history.
 
+use crate::console_view::ConsoleView;
 use crate::panes::{PaneId, Subject};
 
 /// Maximum length of the command history and of the jump history.
@@ -49,6 +50,7 @@ pub(super) enum Direction {
 /// A pane and the selection in it.
 #[derive(PartialEq)]
 pub(super) struct Location {
+    pub(super) view: ConsoleView,
     pub(super) pane: PaneId,
     pub(super) selected: Option<Subject>,
 }

@@ -95,6 +95,20 @@ impl Model {
         }
     }
 
+    /// Shows the marker and the note with which a recording starts, since no step arrives at them.
+    pub(super) fn introduce_recording(&mut self) {
+        // The first operation loads the cluster.
+        if self.view.replay.is_none() || self.view.position.index > 1 || self.notice.is_some() {
+            return;
+        }
+
+        let marks = self.view.timeline.marks.iter().take_while(|mark| mark.at.position <= 1);
+        let texts: Vec<&str> = marks.map(|mark| &*mark.text).collect();
+        if !texts.is_empty() {
+            self.notify(NoticeLevel::Info, texts.join(": "));
+        }
+    }
+
     /// Returns the job queue if the cluster is large enough to need it.
     pub(super) fn jobs(&self) -> Option<&Jobs> {
         let jobs = self.job_queue.as_ref()?;

@@ -2,6 +2,7 @@
 
 use ratatui::layout::{Position, Rect};
 
+use crate::console_view::ConsoleView;
 use crate::layout::PanePosition;
 use crate::panes::PaneId;
 
@@ -30,7 +31,7 @@ pub(super) struct ScreenMap {
     pub(super) places: Vec<PanePosition>,
     /// The areas inside the frames.
     pub(super) contents: Vec<(PaneId, Rect)>,
-    pub(super) tabs: Vec<(PaneId, Rect)>,
+    pub(super) tabs: Vec<(ConsoleView, Rect)>,
 }
 
 impl ScreenMap {
@@ -39,14 +40,14 @@ impl ScreenMap {
     }
 
     pub(super) fn contents_at(&self, position: Position) -> Option<PaneId> {
-        pane_at(&self.contents, position)
+        item_at(&self.contents, position)
     }
 
-    pub(super) fn tab_at(&self, position: Position) -> Option<PaneId> {
-        pane_at(&self.tabs, position)
+    pub(super) fn tab_at(&self, position: Position) -> Option<ConsoleView> {
+        item_at(&self.tabs, position)
     }
 }
 
-fn pane_at(areas: &[(PaneId, Rect)], position: Position) -> Option<PaneId> {
+fn item_at<T: Copy>(areas: &[(T, Rect)], position: Position) -> Option<T> {
     areas.iter().find(|(_, area)| area.contains(position)).map(|(id, _)| *id)
 }

@@ -25,7 +25,8 @@ impl Preview {
         cycle: Option<&CycleTrace>,
     ) {
         let attempt = |trace: &CycleTrace| Subject::Attempt(trace.number);
-        let Arrangement { focus, is_overview, .. } = *arrangement;
+        let focus = arrangement.focus;
+        let is_overview = arrangement.is_overview();
         // The overview is about the present, and the last cycle may be hours old.
         let cycle = cycle.filter(|trace| !is_overview || !trace.outcome.is_final());
         let is_rejected_in = |trace: &CycleTrace| {

@@ -106,10 +106,13 @@ impl Console {
         mem::take(&mut self.effects)
     }
 
-    /// Presses keys given in keymap syntax.
+    /// Presses keys given in keymap syntax. A word such as `:show_log` goes to a pane.
     fn press(&mut self, keys: &str) -> &mut Self {
-        for key in key::parse_keys(keys).unwrap() {
-            self.effects.extend(self.shell.on_key(key));
+        for word in keys.split_whitespace() {
+            match word.strip_prefix(":show_") {
+                Some(pane) => _ = self.command(&format!("show {pane}")),
+                None => self.effects.extend(self.shell.on_key(Key::parse(word).unwrap())),
+            }
         }
         self
     }
@@ -166,7 +169,7 @@ fn user_key_runs_a_command_line_in_its_pane_only() {
         load::with_overrides(load::built_in(), "keys.toml", text).unwrap();
     let expected = [RunCommand::StepCycle, RunCommand::SetSpeed(Speed::Times(60))];
     assert_eq!(
-        console.press("n 2 n").take_effects(),
+        console.press("n :show_cycle n").take_effects(),
         expected.map(|command| ShellEffect::Session(command.into()))
     );
     assert!(console.press("?").screen(120, 36).contains(":speed 60"));
@@ -178,10 +181,10 @@ fn focus_cycles_with_tab_and_jumps_by_number() {
     console.press("tab");
     assert_eq!(console.shell.focused(), PaneId::Cycle);
     console.press("backtab backtab");
-    assert_eq!(console.shell.focused(), PaneId::Pending);
-    console.press("backtab");
+    assert_eq!(console.shell.focused(), PaneId::Details);
+    console.press("3");
     assert_eq!(console.shell.focused(), PaneId::Inspector);
-    console.press("5");
+    console.press(":show_nodes");
     assert_eq!(console.shell.focused(), PaneId::Nodes);
     assert_eq!(console.shell.selected(), Some(&Subject::Node(Str::from("node-1"))));
 }
@@ -220,7 +223,7 @@ fn delete_prompts_once_with_the_object_name() {
         scheduler: Arc::new(View { nodes, ..View::default() }),
         ..session_view()
     }));
-    console.press("5 ctrl-d");
+    console.press(":show_nodes ctrl-d");
     assert!(console.screen(80, 24).contains("Delete node node-1?"));
     console.press("n");
     assert_eq!(console.effects, []);
@@ -283,7 +286,7 @@ fn no_part_of_a_command_name_has_an_effect() {
         for part in (1..name.len()).flat_map(|at| [&name[..at], &name[at..]]) {
             if commands::check_name(part).is_err() {
                 let mut console = Console::new();
-                assert_eq!(console.press("5").command(part).take_effects(), [], "{part}");
+                assert_eq!(console.press(":show_nodes").command(part).take_effects(), [], "{part}");
             }
         }
     }
@@ -351,9 +354,9 @@ fn pasted_manifest_prompts_to_apply() {
 #[test]
 fn help_fits_one_screen_in_every_pane_and_is_searchable() {
     let mut console = Console::with_view(session_view());
-    for pane in 1..=8 {
-        let help = console.press(&format!("{pane} ?")).screen(80, 24);
-        for part in ["next, previous cycle", "ctrl-d", "go to a pane", "all other commands", "suspend"] {
+    for pane in PaneId::of(false) {
+        let help = console.press(&format!(":show_{} ?", pane.as_str())).screen(80, 24);
+        for part in ["next, previous cycle", "ctrl-d", "Inspect, History", "all other commands", "suspend"] {
             assert!(help.contains(part), "{part}: {help}");
         }
         assert!(!help.contains(" below") && !help.contains("OTHER"), "{help}");
@@ -445,9 +448,9 @@ fn click_focuses_a_pane_or_tab_and_selects() {
     assert_eq!(console.shell.focused(), PaneId::Cycle);
     assert_eq!(console.actions(), [(PaneId::Cycle, Action::Open)]);
     let screen = console.screen(80, 24);
-    let x = screen.lines().nth(1).unwrap().find("5 nodes").unwrap();
+    let x = screen.lines().nth(1).unwrap().find("4 History").unwrap();
     console.shell.on_mouse(MouseInput::Click, u16::try_from(x).unwrap(), 1);
-    assert_eq!(console.shell.focused(), PaneId::Nodes);
+    assert_eq!(console.shell.focused(), PaneId::Timeline);
 }
 
 #[test]
@@ -507,7 +510,7 @@ fn footer_shows_only_keys_that_apply() {
     for hint in ["b back", "t timer", "marker", "x explain", "f fix", "y yaml", "esc"] {
         assert!(!footer.contains(hint), "{hint}: {footer}");
     }
-    let footer = console.press("5 z").footer(200);
+    let footer = console.press(":show_nodes z").footer(200);
     assert!(
         footer.contains("y yaml") && footer.contains("esc close") && !footer.contains("f fix"),
         "{footer}"
@@ -530,7 +533,7 @@ fn long_job_is_shown_with_its_cancel_key() {
         assert!(line.contains("going to 62 %  ━━━───────") && line.contains("30 %  esc to cancel"), "{line}");
         assert!(console.footer(width).contains("? help"));
     }
-    console.press("5 esc");
+    console.press(":show_nodes esc");
     assert_eq!(console.effects, [ShellEffect::Session(SessionCommand::CancelJob(7))]);
     // The total is not always known.
     console.shell.set_job_progress(Some(JobProgress { total: 0, done: 1200, ..job }));
@@ -544,7 +547,7 @@ fn every_pane_name_allowed_in_lessons_exists() {
     for name in crate::lessons::file::PANES {
         match name.strip_prefix("inspector/") {
             Some(panel) => assert!(crate::panes::inspector::PANEL_NAMES.contains(&panel), "{name}"),
-            None => assert!(pane_named(name).is_some(), "{name}"),
+            None => assert!(PaneId::parse(name).is_some(), "{name}"),
         }
     }
 }

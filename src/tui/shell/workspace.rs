@@ -15,6 +15,7 @@ use super::history::{Direction, JumpHistory, Location};
 use super::model::Model;
 use super::preview::Preview;
 use crate::action::Context;
+use crate::console_view::ConsoleView;
 use crate::layout::{self, Arrangement, Layout, SessionContents};
 use crate::overlays::OverlayCx;
 use crate::panes::map::Topic;
@@ -37,6 +38,8 @@ pub(super) struct Workspace {
     pub(super) n_details_opened: u64,
     panes: [Box<dyn Pane>; PaneId::COUNT],
     filters: [Option<String>; PaneId::COUNT],
+    /// The pane that each view returns to.
+    last_focus: [PaneId; ConsoleView::ALL.len()],
     jumps: JumpHistory,
     heights: HeldHeights,
 }
@@ -53,6 +56,7 @@ impl Workspace {
             n_details_opened: 0,
             panes,
             filters: Default::default(),
+            last_focus: ConsoleView::ALL.map(|view| view.panes()[0]),
             jumps: JumpHistory::default(),
             heights: HeldHeights::default(),
         };
@@ -88,7 +92,7 @@ impl Workspace {
     /// Returns the selection as a pane is to see it.
     fn subject_of(&self, id: PaneId, model: &Model) -> Option<Subject> {
         match id {
-            PaneId::Nodes => self.preview.subject.clone(),
+            PaneId::Nodes | PaneId::Matrix => self.preview.subject.clone(),
             _ => self.followed_cycle(id, model).or_else(|| self.selected.clone()),
         }
     }
@@ -96,7 +100,7 @@ impl Workspace {
     /// Returns the cycle that a pane shows instead of the selection.
     fn followed_cycle(&self, id: PaneId, model: &Model) -> Option<Subject> {
         let trace = model.view.scheduler.cycle.as_ref()?;
-        let follows = self.following.is_cycle() && !self.arrangement.is_overview;
+        let follows = self.following.is_cycle() && !self.arrangement.is_overview();
         (id == PaneId::Details && follows).then(|| Subject::Attempt(trace.number))
     }
 
@@ -164,7 +168,9 @@ impl Workspace {
         let target = self.target(model);
         let of_target = target.and_then(|subject| subject.pod_in(view));
         match (self.focused(), target) {
-            (PaneId::Nodes, _) => Topic::of(self.preview.subject.as_ref(), view).pod(view),
+            (PaneId::Nodes, _) | (PaneId::Matrix, Some(Subject::Node(_))) => {
+                Topic::of(self.preview.subject.as_ref(), view).pod(view)
+            }
             (PaneId::Cycle | PaneId::Matrix | PaneId::Inspector, _) => {
                 of_target.or_else(|| Topic::Cycle.pod(view))
             }
@@ -271,10 +277,14 @@ impl Workspace {
             // Without the focus, the details go on to other pages.
             self.clear_filter(PaneId::Details);
             self.arrangement.focus_on(id);
+            if !matches!(id, PaneId::Details | PaneId::Resources) {
+                self.last_focus[self.arrangement.view as usize] = id;
+            }
+
             match (id, self.selection_of_focused_pane(model)) {
                 (PaneId::Cycle, Some(Subject::Pod(_))) => self.following = Following::Cycle,
                 (PaneId::Details, _) => {}
-                (PaneId::Timeline, _) if self.following.is_cycle() => {}
+                (PaneId::Timeline | PaneId::Branches, _) if self.following.is_cycle() => {}
                 _ => self.following = Following::Focus,
             }
             self.follow_selection(model);
@@ -288,7 +298,7 @@ impl Workspace {
     }
 
     fn location(&self) -> Location {
-        Location { pane: self.focused(), selected: self.selected.clone() }
+        Location { view: self.arrangement.view, pane: self.focused(), selected: self.selected.clone() }
     }
 
     /// Focuses a pane and records the jump.
@@ -304,22 +314,34 @@ impl Workspace {
         }
     }
 
+    /// Opens a view at the pane that last had its focus, or goes to the first pane if the view is open.
+    pub(super) fn go_to_view(&mut self, view: ConsoleView, model: &Model) {
+        let last = self.last_focus[view as usize];
+        if view == self.arrangement.view || !model.available_panes().contains(&last) {
+            return self.go_to_pane(view.panes()[0], model);
+        }
+
+        self.go_to_pane(last, model);
+        self.arrangement.is_stepping = true;
+    }
+
+    /// Moves the focus to the next or the previous pane of the view.
     pub(super) fn cycle_focus(&mut self, direction: Direction, model: &Model) {
-        let panes = model.available_panes();
+        let panes = self.arrangement.view.panes_in(&model.view);
         let offset = match direction {
             Direction::Forward => 1,
             Direction::Back => panes.len() - 1,
         };
-        let after = |id: PaneId| panes[(id.index() + offset) % panes.len()];
-        // The resources have a tab only while a command has opened them.
-        let next = after(self.focused());
-        self.go_to_pane(if next == PaneId::Resources { after(next) } else { next }, model);
+
+        let position = panes.iter().position(|pane| *pane == self.focused());
+        self.go_to_pane(panes[position.map_or(0, |position| (position + offset) % panes.len())], model);
     }
 
     /// Returns to the previous location. Returns that location, or `None` if there is none.
     pub(super) fn jump_back(&mut self, model: &Model) -> Option<Location> {
         let target = self.jumps.back(&self.location(), model.available_panes())?;
         self.focus(target.pane, model);
+        self.arrangement.view = target.view;
         if let Some(subject) = &target.selected {
             self.reveal(target.pane, subject, model);
             if target.pane == PaneId::Details {
@@ -337,7 +359,7 @@ impl Workspace {
 
     /// Selects a subject in the panes that have a row for it.
     pub(super) fn reveal_in_lists(&mut self, subject: &Subject, model: &Model) {
-        for id in [PaneId::Queues, PaneId::Waiting, PaneId::Nodes, PaneId::Matrix, PaneId::Cycle] {
+        for id in [PaneId::Queues, PaneId::Nodes, PaneId::Matrix, PaneId::Cycle] {
             self.reveal(id, subject, model);
         }
     }
@@ -395,13 +417,11 @@ impl Workspace {
             if is_paused { content } else { self.heights.hold(id, content, model.now) }
         };
 
-        let preemption = view.scheduler.cycle.as_ref().and_then(|trace| trace.preemption());
         let contents = SessionContents {
             of_pane: &of_pane,
-            is_preempting: is_paused && preemption.is_some_and(|evidence| evidence.selected.is_some()),
             has_selection: self.selected.is_some(),
             is_live: view.live.is_some(),
-            is_replay: view.replay.is_some(),
+            has_lesson: self.preview.is_in_lesson,
         };
         layout::layout(area, &self.arrangement, &contents)
     }

@@ -85,7 +85,7 @@ proptest! {
     #[test]
     fn the_pod_in_an_answer_is_the_pod_in_the_title_of_the_focused_pane(
         keys in proptest::collection::vec(
-            proptest::sample::select(["n", "s", "b", "0", "0 5", "1", "2", "3", "5", "6", "j", "G", "m", "x", "enter", "esc"].as_slice()),
+            proptest::sample::select(["n", "s", "b", "1", "1 :show_nodes", ":show_queues", ":show_cycle", ":show_matrix", ":show_nodes", ":show_details", "j", "G", "m", "x", "enter", "esc"].as_slice()),
             1..14,
         ),
     ) {
@@ -113,7 +113,11 @@ proptest! {
 #[test]
 fn a_node_that_is_opened_on_the_map_answers_for_the_pod_of_the_map() {
     let mut console = Console::sample(MEDIUM);
-    assert_shows(&console.keys("n 0 j j j j j j 5"), &["why each node rejects batch/report-2", "f fix"], &[]);
+    assert_shows(
+        &console.keys("n 1 j j j j j j :show_nodes"),
+        &["why each node rejects batch/report-2", "f fix"],
+        &[],
+    );
     let page = console.keys("/ c - 1 enter enter");
     let answers =
         ["node c-1 · for batch/report-2", "Rejected by NodeResourcesFit", "possible preemption victims"];
@@ -124,7 +128,7 @@ fn a_node_that_is_opened_on_the_map_answers_for_the_pod_of_the_map() {
 #[test]
 fn escape_on_the_overview_shows_the_load_until_the_cursor_moves() {
     let mut console = Console::sample(MEDIUM);
-    assert_shows(&console.keys("n 0"), &["why each node rejects", "esc shows the load"], &[]);
+    assert_shows(&console.keys("n 1"), &["why each node rejects", "esc shows the load"], &[]);
     assert_shows(&console.keys("esc"), &["cpu requests"], &["why each node rejects", "scores for"]);
     assert_shows(&console.keys("j k"), &["why each node rejects"], &[]);
 }
@@ -133,22 +137,26 @@ fn escape_on_the_overview_shows_the_load_until_the_cursor_moves() {
 fn an_old_cycle_has_its_age_and_its_own_load_and_is_not_on_the_overview() {
     let manifest = node("a", "4") + &pod("old", "2", "", ", nodeName: a") + &pod("web", "1", "", "");
     let mut console = Console::new(sandbox(&manifest), LARGE);
-    assert_shows(&console.keys("n :delete_pod_old y :advance_5m"), &["cycle 1, 5m ago", "cpu 75%"], &[]);
-    let overview = console.keys("0 :create_pod_new_cpu=1 :goto_start :goto_end");
+    assert_shows(&console.keys("n :delete_pod_old y :advance_5m"), &["· 5m ago", " 50% ▆"], &[]);
+    let overview = console.keys("1 :create_pod_new_cpu=1 :goto_start :goto_end");
     assert_shows(&overview, &["cpu 25%"], &["for default/web"]);
 }
 
 #[test]
-fn the_map_beside_a_cycle_counts_the_rejections_as_the_cycle_does() {
+fn explain_counts_the_rejections_as_the_command_does_and_says_how_the_cycle_differs() {
     let shown = Console::sample(LARGE).keys("n n n n x");
-    assert_shows(&shown, &["Filter for db/postgres-2"], &["12 node selector", "12 selector"]);
+    assert_shows(
+        &shown,
+        &["12 affinity/selector mismatch", "9 affinity/selector mismatch", "first plugin"],
+        &[],
+    );
 }
 
 #[test]
 fn the_fullest_nodes_fill_a_large_screen() {
     let nodes: String = (0..61).map(|n| node(&format!("n-{n:02}"), "4")).collect();
     let cluster = sandbox(&(nodes + &pod("load", "3", "", ", nodeName: n-57")));
-    let shown = Console::new(cluster, LARGE).keys("0");
+    let shown = Console::new(cluster, LARGE).keys("1");
     let first_bar = shown.lines().skip_while(|line| !line.contains("of 61 nodes, fullest first")).nth(2);
     assert_shows(first_bar.unwrap_or(&shown), &["n-57", "cpu 75%"], &[]);
     assert!(shown.lines().filter(|line| line.trim_matches(['│', ' ']).is_empty()).count() < 6, "{shown}");
@@ -156,7 +164,7 @@ fn the_fullest_nodes_fill_a_large_screen() {
 
 #[test]
 fn the_map_draws_the_cause_of_a_pod_that_fits_only_alone() {
-    let shown = Console::sample(LARGE).keys("0");
+    let shown = Console::sample(LARGE).keys("1");
     assert_shows(
         &shown,
         &["rejects ml/tune-1 after the other Pending pods", "example.com/gpu 2 short"],
@@ -182,7 +190,7 @@ fn lists_follow_the_habits_of_k9s() {
 
 #[test]
 fn every_workload_has_a_line_before_a_chart_gets_one() {
-    let shown = Console::sample(SMALL).keys("n 0");
+    let shown = Console::sample(SMALL).keys("n 1");
     assert_shows(
         &shown,
         &["job/report-2", "job/release-1", "4 workloads", "Insufficient cpu"],
@@ -194,21 +202,21 @@ fn every_workload_has_a_line_before_a_chart_gets_one() {
 fn the_pool_with_the_cause_is_not_folded() {
     let pools: String = (0..30).map(|n| pool(&format!("other-{n}"), 3, "4", "")).collect();
     let pods = pod("web", "8", "", ", nodeSelector: {karpenter.sh/nodepool: tiny}");
-    let shown = Console::new(sandbox(&(pools + &pool("tiny", 1, "4", "") + &pods)), SMALL).keys("0");
+    let shown = Console::new(sandbox(&(pools + &pool("tiny", 1, "4", "") + &pods)), SMALL).keys("1");
     assert_shows(&shown, &["│ tiny ", " others "], &[]);
 }
 
 #[test]
 fn a_low_matrix_has_all_rejections_and_counts_the_hidden_rows() {
     let shown = Console::sample(SMALL).keys("s s s");
-    assert_eq!(shown.matches("│ ⊘ ").count(), 5, "{shown}");
+    assert_eq!(shown.split_once("├ matrix").unwrap().1.matches('⊘').count(), 5, "{shown}");
     assert_shows(&shown, &["rejections first", " 2 hidden "], &[]);
 }
 
 #[test]
 fn a_constant_queue_has_a_low_chart() {
     let mut console = Console::new(sandbox(&(node("a", "1") + &pod("big", "2", "", ""))), LARGE);
-    let shown = console.keys("n :advance_1m 0 8");
+    let shown = console.keys("n :advance_1m 1 :show_timeline");
     assert!(
         (1..=3).contains(&shown.lines().filter(|line| line.contains(&"█".repeat(40))).count()),
         "{shown}"
@@ -218,13 +226,13 @@ fn a_constant_queue_has_a_low_chart() {
 #[test]
 fn a_pod_that_is_bound_at_once_is_not_drawn_as_queued() {
     let mut console = Console::new(sandbox(&node("a", "4")), MEDIUM);
-    let shown = console.keys(":advance_1m :create_pod_web n :advance_1m 0");
+    let shown = console.keys(":advance_1m :create_pod_web n :advance_1m 4");
     assert_shows(&shown, &["no pod had to wait"], &["peak of"]);
 }
 
 #[test]
 fn under_scores_a_higher_score_has_a_longer_bar() {
-    let shown = Console::sample(LARGE).keys("s s s s s 5 z");
+    let shown = Console::sample(LARGE).keys("s s s s s :show_nodes z");
     let bars = shown.lines().filter_map(|line| {
         let (bar, note) = line.split_once(" eu-1")?.1.split_once("score ")?;
         Some((note[..3].parse::<u32>().ok()?, bar.matches('▆').count()))
@@ -242,7 +250,7 @@ fn under_scores_a_higher_score_has_a_longer_bar() {
 fn a_bar_names_its_pool_its_pods_without_requests_and_the_labels_that_matter() {
     let pods =
         pod("idle", "0", "", ", nodeName: small-0000") + &pod("web", "1", "", ", nodeSelector: {rack: r1}");
-    let shown = Console::new(sandbox(&(pool("small", 2, "4", "") + &pods)), MEDIUM).keys("0");
+    let shown = Console::new(sandbox(&(pool("small", 2, "4", "") + &pods)), MEDIUM).keys("1");
     assert_shows(&shown, &["small-0000 small zone-0 idle ", "rack=r0", "rack=r1"], &[]);
 }
 
@@ -256,4 +264,18 @@ fn a_candidate_that_loses_for_a_budget_says_so() {
     let shown = Console::new(sandbox(&(node("a", "4") + &node("b", "4") + budget + &pods)), SMALL).keys("n");
     let loser = shown.lines().find(|line| line.contains("◊ a "));
     assert_shows(loser.unwrap_or_default(), &["violates a PDB"], &[]);
+}
+
+#[test]
+fn the_page_of_a_pending_pod_counts_the_nodes_by_plugin() {
+    let mut console = Console::sample(MEDIUM);
+    assert_shows(&console.keys("1 enter"), &["11 no example.com/gpu  NodeResourcesFit"], &[]);
+    assert_shows(&console.keys("esc j enter"), &["affinity/selector mismatch  NodeAffinity"], &[]);
+}
+
+#[test]
+fn the_plugin_that_rejects_a_node_comes_before_those_that_accept_it() {
+    let shown = Console::sample(SMALL).keys(":explain_urgent-1_b-1");
+    let mut lines = shown.lines().skip_while(|line| !line.starts_with("│ Filter "));
+    assert!(lines.nth(1).is_some_and(|line| line.contains("Unschedulable  NodeResourcesFit")), "{shown}");
 }

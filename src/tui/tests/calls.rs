@@ -19,7 +19,7 @@ impl Console {
     fn new(manifest: &str) -> Self {
         let mut backend = SandboxBackend::new(sandbox(manifest));
         let mut console = Self { shell: dark_shell(backend.view(0)), backend };
-        console.keys("i");
+        console.keys("3");
         console
     }
 
@@ -161,7 +161,7 @@ fn steps_continue_through_the_phases_to_the_binding() {
     console.step_to("NormalizeScore TaintToleration a 0 → 100, b 1 → 0");
     console.step_to("PreBindPreFlight VolumeBinding · Skip");
     console.step_to("create Binding of web to a");
-    assert_has(&console.keys("s 2"), &["PreBindPreFlight skipped 2 plugins"]);
+    assert_has(&console.keys("s :show_cycle"), &["PreBindPreFlight skipped 2 plugins"]);
 }
 
 #[test]
@@ -186,7 +186,7 @@ fn no_size_panics_inside_a_dry_run() {
 
 #[test]
 fn the_key_steps_in_from_each_pane_of_the_stepping_layout() {
-    for pane in ["1", "2", "3"] {
+    for pane in [":show_queues", ":show_cycle", ":show_matrix"] {
         let screen = Console::new(&two_nodes()).keys(&format!("{pane} s s s S"));
         assert_has(&screen, &["· Filter, call 1 of"]);
     }

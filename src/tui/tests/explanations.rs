@@ -128,7 +128,7 @@ fn a_waiting_pod_is_allowed_or_rejected_from_its_row() {
     simulator.step_cycle();
     let mut shell = dark_shell(super::fixture::session(simulator.scheduler().view()));
     let rejection = ShellEffect::Session(SessionCommand::Edit(Edit::Reject(key("web"))));
-    assert_eq!(press(&mut shell, "4 :permit_reject y"), [rejection]);
+    assert_eq!(press(&mut shell, ":show_queues :permit_reject y"), [rejection]);
     let command = SessionCommand::Edit(Edit::Allow(key("web")));
     assert_eq!(press(&mut shell, ":permit_allow y"), [ShellEffect::Session(command.clone())]);
     let mut backend = SandboxBackend::new(simulator);

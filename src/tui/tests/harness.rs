@@ -81,7 +81,7 @@ impl Screen {
         self
     }
 
-    pub fn highlighting(mut self, pods: &[&str], nodes: &[&str], phases: &[Phase]) -> Self {
+    pub fn highlighting(mut self, pods: &[&str], nodes: &[&str], phase: Option<Phase>) -> Self {
         let key = |key: &&str| {
             let (namespace, name) = key.split_once('/').unwrap_or(("", key));
             NamespacedName::new(namespace, name)
@@ -90,7 +90,7 @@ impl Screen {
             at: Duration::ZERO,
             pods: pods.iter().map(key).collect(),
             nodes: nodes.iter().map(|node| Str::from(*node)).collect::<BTreeSet<_>>(),
-            phases: phases.iter().copied().collect(),
+            phase,
         };
         self
     }

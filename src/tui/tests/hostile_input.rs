@@ -136,7 +136,7 @@ fn every_pane_and_overlay_is_drawn_at_every_small_size() {
         "x",
         ": l a y o u t space t e a c h enter",
         "/",
-        "0",
+        "1",
     ]) {
         let mut shell = shell(fixture::session(view.clone()), Theme::dark(ColorDepth::Ansi256), false);
         draw(&mut shell, (80, 24), keys);
@@ -157,7 +157,17 @@ fn every_theme_draws_every_pane() {
         for depth in [ColorDepth::TrueColor, ColorDepth::Ansi256, ColorDepth::Ansi16, ColorDepth::None] {
             let theme = Theme::built_in(name, depth).unwrap();
             let mut shell = shell(fixture::session(views[4].clone()), theme, depth == ColorDepth::None);
-            for keys in ["1", "2", "3", "4", "5", "6", "7", "8", "?"] {
+            for keys in [
+                ":show_queues",
+                ":show_cycle",
+                ":show_matrix",
+                ":show_queues",
+                ":show_nodes",
+                ":show_details",
+                ":show_log",
+                ":show_timeline",
+                "?",
+            ] {
                 press(&mut shell, keys);
                 draw(&mut shell, (200, 60), name);
             }
@@ -214,7 +224,7 @@ fn details_of_every_subject_are_sanitized() {
     for view in views().into_iter().rev().step_by(3) {
         let subjects = subjects(&view);
         let mut shell = dark_shell(fixture::session(view));
-        press(&mut shell, "6 z");
+        press(&mut shell, ":show_details z");
         for subject in subjects {
             shell.select(subject.clone());
             draw(&mut shell, (70, 30), &format!("{subject:?}"));
@@ -280,7 +290,7 @@ proptest! {
             let label = Str::from(format!("going to {HOSTILE}").as_str());
             shell.set_job_progress(Some(JobProgress { number: 1, label, done: n_done, total: 2 * (n_done - 1) }));
         }
-        press(&mut shell, ["1", "2", "3", "4", "5", "6", "7", "8", "9", ":show_informers"][pane]);
+        press(&mut shell, [":show_queues", ":show_cycle", ":show_matrix", ":show_queues", ":show_nodes", ":show_details", ":show_log", ":show_timeline", ":show_agreement", ":show_informers"][pane]);
         for line in lines {
             draw(&mut shell, sizes[0], LINES[line]);
             type_command(&mut shell, LINES[line]);

@@ -24,7 +24,7 @@ fn view(sandbox: &Sandbox) -> SessionView {
 
 fn open(sandbox: &Sandbox) -> Shell {
     let mut shell = dark_shell(view(sandbox));
-    press(&mut shell, "i");
+    press(&mut shell, "3");
     shell
 }
 

@@ -2,12 +2,15 @@
 
 use std::sync::Arc;
 
+use ratatui::buffer::Cell;
+
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{Backend as _, ForkView, NavigateCommand, NoticeLevel, SandboxBackend, SessionView};
 use schedscope_tui::panes::PaneId;
 use schedscope_tui::shell::{Shell, ShellEffect};
+use schedscope_tui::theme::{ColorDepth, Theme};
 
-use super::console::{dark_shell, press, screen, session, type_command};
+use super::console::{dark_shell, draw, press, screen, session, shell};
 use super::live_view::on_live;
 
 const SIZES: [(u16, u16); 4] = [(80, 24), (100, 24), (120, 36), (200, 60)];
@@ -67,11 +70,8 @@ fn one_key_shows_the_winner_its_scores_and_the_queues_at_every_size() {
 
 #[test]
 fn pipeline_stays_in_place_from_one_step_to_the_next() {
-    for (size, layout) in
-        SIZES.into_iter().flat_map(|size| [(size, "set layout operate"), (size, "set layout teach")])
-    {
+    for size in SIZES {
         let mut console = Console::new();
-        type_command(&mut console.shell, layout);
         let first = position(&console.keys("s s s", size), "Pop ");
         assert!(first.is_some());
         // These are PreScore, Score, Select and Assume.
@@ -86,16 +86,16 @@ fn pipeline_stays_in_place_from_one_step_to_the_next() {
 fn queues_give_way_to_a_step_and_return_with_their_key() {
     let mut console = Console::new();
     assert!(!console.keys("n n", (80, 24)).contains("├ backoffQ"));
-    let queues = console.keys("1", (80, 24));
+    let queues = console.keys("2", (80, 24));
     assert!(queues.contains("├ backoffQ") && queues.contains("├ cycle 2"), "{queues}");
     assert!(console.keys("n", (80, 24)).contains("├ matrix"));
 }
 
 #[test]
-fn step_shows_its_outcome_above_any_other_pane() {
+fn step_on_the_map_opens_the_view_with_its_outcome() {
     let mut console = Console::new();
-    let text = console.keys("5 n", (80, 24));
-    assert!(text.contains(" 5 ┤") && text.contains("bound to large"), "{text}");
+    let text = console.keys(":show_nodes n", (80, 24));
+    assert!(text.contains("├ matrix") && text.contains("bound to large"), "{text}");
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn unschedulable_pod_shows_its_root_cause_and_not_every_plugin_that_rejected_it(
     for size in SIZES {
         let mut console = Console::new();
         console.keys("n n", size);
-        let text = console.keys("1 z", size);
+        let text = console.keys(":show_queues z", size);
         assert!(
             text.contains("Insufficient cpu: requests 40") && !text.to_lowercase().contains("taint"),
             "{text}"
@@ -124,7 +124,7 @@ fn status_bar_shows_a_rewind_in_words() {
 fn long_verdict_is_wrapped() {
     let text = Console::new().keys("n n", (50, 24));
     let words = text.replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(words.contains("3 untolerated taint(s), 2 Insufficient cpu"), "{text}");
+    assert!(words.contains("3 untolerated taint, 2 Insufficient cpu"), "{text}");
 }
 
 #[test]
@@ -141,15 +141,76 @@ fn result_is_complete_above_the_keys_until_the_next_key() {
 fn escape_returns_from_a_fork_to_the_overview_of_the_live_cluster() {
     let fork = SessionView { fork_view: Some(ForkView::Fork), ..on_live(session(2), false, "") };
     let mut shell = dark_shell(fork);
-    press(&mut shell, "2");
+    press(&mut shell, ":show_cycle");
     assert!(screen(&mut shell, (60, 24)).contains("esc live cluster"));
     assert_eq!(press(&mut shell, "esc"), [ShellEffect::Session(NavigateCommand::ToBranch(0).into())]);
     assert_eq!(shell.focused(), PaneId::Pending);
 }
 
 #[test]
-fn misspelled_layout_gets_a_suggestion() {
+fn step_view_has_the_three_queues_the_waiting_pods_the_cycle_and_the_matrix_at_120x36() {
     let mut console = Console::new();
-    type_command(&mut console.shell, "set layout teech");
-    assert!(screen(&mut console.shell, (120, 36)).contains("did you mean \"teach\"?"));
+    for _ in 0..3 {
+        let text = console.keys("n", (120, 36));
+        for title in ["╭ activeQ", "├ backoffQ", "├ unschedulable", "├ waiting", "╭ cycle", "├ matrix"]
+        {
+            assert!(text.contains(title), "no {title:?} in\n{text}");
+        }
+    }
+}
+
+#[test]
+fn tab_stays_in_the_view_and_a_view_returns_to_its_last_pane() {
+    let mut console = Console::new();
+    let mut focus_after = |keys| {
+        console.keys(keys, (120, 36));
+        console.shell.focused()
+    };
+
+    assert_eq!(focus_after("tab tab"), PaneId::Matrix);
+    assert_eq!(focus_after("4 backtab"), PaneId::Branches);
+    assert_eq!(focus_after("1 tab tab"), PaneId::Pending);
+    assert_eq!(focus_after("2"), PaneId::Matrix);
+    assert_eq!(focus_after("2"), PaneId::Queues);
+}
+
+#[test]
+fn matrix_and_map_take_turns_and_give_a_reason_the_same_sign_name_and_color() {
+    let size = (200, 50);
+    let mut console = Console::new();
+    let mut look_of_gpu_2 = |keys| {
+        let text = console.keys(keys, size);
+        let rows: Vec<(usize, &str)> =
+            text.lines().enumerate().filter(|(_, it)| it.contains(" gpu-2 ")).collect();
+        let [(y, row)] = rows[..] else { panic!("{text}") };
+        assert!(row.contains("untolerated taint gpu") && row.contains('▁'), "{text}");
+
+        let x = row[..row.rfind('▲').unwrap()].chars().count();
+        let color = draw(&mut console.shell, size).content[y * usize::from(size.0) + x].fg;
+        (text.contains("╭ matrix"), color)
+    };
+
+    let (is_matrix, color) = look_of_gpu_2("n n tab tab");
+    assert!(is_matrix);
+    assert_eq!(look_of_gpu_2("m"), (false, color));
+    assert_eq!(look_of_gpu_2("m"), (true, color));
+}
+
+#[test]
+fn a_step_shades_no_row_that_keys_do_not_act_on_and_highlights_only_what_it_changed() {
+    let size = (120, 36);
+    let mut console = Console::new();
+    console.shell = shell(console.backend.view(0), Theme::dark(ColorDepth::TrueColor), false);
+    console.keys("", size);
+    console.keys("n", size);
+
+    let buffer = draw(&mut console.shell, size);
+    let ground = buffer[(1, 3)].bg;
+    let rows = buffer.content.chunks(size.0.into()).skip(2).take(usize::from(size.1) - 3);
+    let shaded =
+        rows.map(|row| row.iter().filter(|cell| cell.bg != ground).map(Cell::symbol).collect::<String>());
+    let first_words: Vec<String> =
+        shaded.filter_map(|text| Some(text.split_whitespace().next()?.to_owned())).collect();
+
+    assert_eq!(first_words, ["PostBind", "★"]);
 }

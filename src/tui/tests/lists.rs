@@ -78,7 +78,7 @@ fn filtered(list: &str, filter: &str) -> String {
 
 #[test]
 fn every_list_of_pods_takes_the_filters_of_k9s() {
-    for list in ["0 z", "1 z", "7 z", ":pods", ":events"] {
+    for list in ["1 z", ":show_queues z", ":show_log z", ":pods", ":events"] {
         for filter in ["PG|nothing", "!web-", "-l app=pg", "-l app notin (web)"] {
             let text = filtered(list, filter).replace(filter, "");
             assert!(text.contains("/pg") || text.contains(" pg-0"), "{list} {filter}: {text}");
@@ -91,7 +91,7 @@ fn every_list_of_pods_takes_the_filters_of_k9s() {
 fn a_filter_that_cannot_apply_as_typed_is_reported() {
     assert!(filtered(":pods", "-l a b").contains("invalid label selector"));
     assert!(filtered(":pods", "[a").contains("unclosed character class"));
-    assert!(filtered("2", "-l app=pg").contains("-l requires a list"));
+    assert!(filtered(":show_cycle", "-l app=pg").contains("-l requires a list"));
 }
 
 #[test]
@@ -100,13 +100,13 @@ fn a_letter_or_a_click_on_a_heading_sorts_in_both_directions() {
         after(shell, keys);
         shell.selected().and_then(Subject::pod).map(|pod| pod.name[..2].to_owned()).unwrap()
     };
-    for list in ["1", ":pods"] {
+    for list in [":show_queues", ":pods"] {
         let mut shell = console();
         press(&mut shell, list);
         assert_eq!([first(&mut shell, "N"), first(&mut shell, "N")], ["pg", "we"], "{list}");
     }
     let mut shell = console();
-    press(&mut shell, "0");
+    press(&mut shell, "1");
     for (sign, expected) in [("PENDING↓", "we"), ("PENDING↑", "pg")] {
         let text = screen(&mut shell, SIZE);
         let (y, line) = (0..).zip(text.lines()).find(|(_, line)| line.contains("WORKLOAD")).unwrap();
@@ -156,7 +156,7 @@ fn a_workload_leads_to_its_pods_and_escape_returns_step_by_step() {
 #[test]
 fn the_table_of_nodes_shows_a_cordon_at_every_width() {
     let mut shell = console();
-    press(&mut shell, "5 m");
+    press(&mut shell, ":show_nodes m");
     for width in (40..=240).step_by(5) {
         let text = screen(&mut shell, (width, 60));
         assert!(text.lines().any(|line| line.contains("a-2") && line.contains("cordoned")), "{text}");
@@ -172,7 +172,7 @@ fn a_search_in_yaml_hides_nothing_visits_each_match_and_ends_with_the_page() {
     assert!(after(&mut shell, "").contains("match 2 of"));
     assert!(after(&mut shell, "N").contains("match 1 of"));
     assert!(!after(&mut shell, "d").contains("/name:"));
-    assert!(!after(&mut shell, "y / n a m e : enter 1 6").contains("/name:"));
+    assert!(!after(&mut shell, "y / n a m e : enter :show_queues :show_details").contains("/name:"));
 }
 
 proptest! {
@@ -180,7 +180,7 @@ proptest! {
     #[test]
     fn a_key_acts_on_a_pod_of_the_highlighted_row_or_on_none(
         keys in proptest::collection::vec(
-            select(["0", "1", ":pods", ":deploy", ":sts", ":pdb", ":ns", ":events", "j", "G"].as_slice()),
+            select(["1", ":show_queues", ":pods", ":deploy", ":sts", ":pdb", ":ns", ":events", "j", "G"].as_slice()),
             1..6,
         ),
         key in select(["x", "f", "ctrl-d enter"].as_slice()),

@@ -148,9 +148,9 @@ fn few_nodes_are_bars_with_the_victims_of_a_preemption() {
     let mut backend = SandboxBackend::new(sandbox(&manifest.concat()));
     backend.command(RunCommand::StepCycle);
     let text = cycle(&mut backend);
-    assert_has(row(&text, "★ node-1"), &["api 1000", "- batch 10", "1 victim"]);
-    assert_has(row(&text, "■ node-2"), &["db 1000", "Insufficient cpu"]);
-    assert_has(row(&text, "  Pending"), &["urgent 500", "requests cpu 2"]);
+    assert_has(row(&text, "★ node-1"), &["api prio 1000", "- batch prio 10", "1 victim"]);
+    assert_has(row(&text, "■ node-2"), &["db prio 1000", "Insufficient cpu"]);
+    assert_has(row(&text, "  Pending"), &["urgent prio 500", "requests cpu 2"]);
     assert!(!text.contains('◆') && text.matches('■').count() == 2, "{text}");
     // The victim is gone, so the pod would fit now.
     let urgent = Subject::Pod(NamespacedName::new("default", "urgent"));
@@ -186,7 +186,7 @@ fn reason_has_one_entry_and_the_same_sign_for_every_pod() {
     for others in [String::new(), pool("general", 3, "4", "")] {
         let manifest = tainted("db") + &tainted("gpu") + &others + &pod("web", "1", "", "");
         let text = map(SandboxBackend::new(sandbox(&manifest)).view(0), web(), (120, 20)).text();
-        assert_has(&text, &["▲ 20 taint"]);
+        assert_has(&text, &["▲ 20 untolerated taint"]);
     }
 }
 
@@ -312,17 +312,18 @@ fn any_label_groups_the_nodes_and_rows_that_do_not_fit_are_merged() {
 }
 
 #[test]
-fn map_follows_the_steps_while_it_has_the_focus_and_escape_returns_to_the_load() {
+fn map_of_the_step_view_has_the_scores_and_escape_returns_the_overview_to_the_load() {
     let mut backend = cluster("1");
     let mut shell = dark_shell(backend.view(0));
-    press(&mut shell, "5");
+    press(&mut shell, ":show_nodes");
     assert_has(&screen(&mut shell, (120, 36)), &["default/web"]);
     press(&mut shell, "esc");
     assert_has(&screen(&mut shell, (120, 36)), &["100% requested"]);
     backend.command(RunCommand::StepCycle);
     shell.on_view(Arc::new(backend.view(0)));
-    press(&mut shell, "right");
+    press(&mut shell, ":show_matrix m m right");
     assert_has(&screen(&mut shell, (120, 36)), &["scores for default/web"]);
+    press(&mut shell, "1");
     for _ in 0..3 {
         press(&mut shell, "esc");
         assert_has(&screen(&mut shell, (120, 36)), &["100% requested"]);

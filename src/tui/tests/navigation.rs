@@ -44,7 +44,7 @@ fn describe_yaml_and_explain_open_their_pages_of_the_selection() {
 #[test]
 fn esc_returns_from_the_details_to_the_previous_pane() {
     let mut shell = console();
-    press(&mut shell, "5 enter esc");
+    press(&mut shell, ":show_nodes enter esc");
     assert_eq!(shell.focused(), PaneId::Nodes);
     press(&mut shell, "esc");
     assert_eq!(shell.focused(), PaneId::Nodes, "esc leaves only the details");
@@ -54,7 +54,7 @@ fn esc_returns_from_the_details_to_the_previous_pane() {
 fn links_in_the_details_can_be_followed_and_navigated_back() {
     let mut shell = dark_shell(fixture::session(fixture::scheduler(fixture::Stage::Filtered)));
     screen(&mut shell, (120, 40));
-    press(&mut shell, "5");
+    press(&mut shell, ":show_nodes");
     screen(&mut shell, (120, 40));
     // The first row may be a zone header.
     while shell.selected().and_then(Subject::node).is_none() || {
@@ -95,7 +95,7 @@ fn terms_are_explained_with_references() {
 fn explain_defines_a_selected_plugin_and_help_finds_terms() {
     let mut shell = console();
     let plugin = Subject::Plugin { plugin: Str::from("TaintToleration"), phase: Phase::Filter };
-    press(&mut shell, "6");
+    press(&mut shell, ":show_details");
     shell.select(plugin);
     press(&mut shell, "x");
     let text = screen(&mut shell, (120, 50));
@@ -167,6 +167,6 @@ fn the_finder_selects_one_of_a_hundred_thousand_pods() {
     let expected = Subject::Pod(NamespacedName::new("shop", "checkout-99999"));
     assert_eq!(shell.selected(), Some(&expected));
     // The pod is also selected in the queues pane.
-    press(&mut shell, "1");
+    press(&mut shell, ":show_queues");
     assert_eq!(shell.selected(), Some(&expected));
 }

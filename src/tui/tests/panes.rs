@@ -19,7 +19,6 @@ use schedscope_tui::panes::log::LogPane;
 use schedscope_tui::panes::matrix::MatrixPane;
 use schedscope_tui::panes::nodes::NodesPane;
 use schedscope_tui::panes::queues::QueuesPane;
-use schedscope_tui::panes::waiting::WaitingPane;
 use schedscope_tui::panes::{CellKind, Outcome, Request, Subject, set};
 
 use super::fixture::{self, Stage, ago, pod, queue_row, scheduler};
@@ -46,7 +45,7 @@ fn queues_pane_matches_snapshots() {
     let highlighted = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 44, 26).highlighting(
         &["shop/api-2"],
         &[],
-        &[],
+        None,
     );
     check!("queues_120x36", { highlighted });
     let mut wide = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 52, 45);
@@ -139,12 +138,9 @@ fn every_row_can_be_selected_and_seen_when_reasons_take_a_second_line() {
 
 #[test]
 fn every_list_has_column_headings() {
-    for (id, headings) in [
-        ("queues", "POD PRIO AGE"),
-        ("waiting", "POD NODE STATUS"),
-        ("nodes", "NODE ZONE CPU MEMORY"),
-        ("log", "TIME MESSAGE"),
-    ] {
+    for (id, headings) in
+        [("queues", "POD PRIO AGE"), ("nodes", "NODE ZONE CPU MEMORY"), ("log", "TIME MESSAGE")]
+    {
         let pane = set::all().into_iter().find(|pane| pane.id().as_str() == id).unwrap();
         let mut screen = Screen::boxed(pane, scheduler(Stage::Filtered), 80, 21);
         if id == "nodes" {
@@ -195,7 +191,7 @@ fn cycle_pane_matches_snapshots() {
     let highlighted = Screen::new(CyclePane::new(), scheduler(Stage::Filtered), 76, 12).highlighting(
         &[],
         &[],
-        &[Phase::Filter],
+        Some(Phase::Filter),
     );
     check!("cycle_120x36", { highlighted });
     let mut preempted = Screen::new(CyclePane::new(), scheduler(Stage::Preempted), 84, 26);
@@ -269,7 +265,7 @@ fn matrix_pane_matches_snapshots() {
     let highlighted = Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 76, 12).highlighting(
         &[],
         &[],
-        &[Phase::Filter],
+        Some(Phase::Filter),
     );
     check!("matrix_120x36", { highlighted });
     check!("matrix_200x60", Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 120, 22));
@@ -374,15 +370,7 @@ fn five_thousand_nodes_fold_into_a_few_rows() {
     assert!(screen.text().contains("n-4999"));
 }
 
-// ---- waiting, nodes ----
-
-#[test]
-fn waiting_pane_matches_snapshots() {
-    check!("waiting_80x24", Screen::new(WaitingPane::new(), scheduler(Stage::Filtered), 80, 21));
-    check!("waiting_120x36", Screen::new(WaitingPane::new(), scheduler(Stage::Filtered), 44, 8));
-    check!("waiting_200x60", Screen::new(WaitingPane::new(), scheduler(Stage::Filtered), 52, 13));
-    check!("waiting_empty", Screen::new(WaitingPane::new(), fixture::empty_view(), 44, 5));
-}
+// ---- nodes ----
 
 #[test]
 fn nodes_pane_matches_snapshots() {
@@ -391,7 +379,7 @@ fn nodes_pane_matches_snapshots() {
     sorted.act(&[NextSort, NextSort]);
     check!("nodes_120x36", sorted);
     let highlighted =
-        Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 64, 34).highlighting(&[], &["b-1"], &[]);
+        Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 64, 34).highlighting(&[], &["b-1"], None);
     check!("nodes_200x60", { highlighted });
     check!("nodes_wide", Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 130, 21));
     check!("nodes_narrow_ascii", Screen::new(NodesPane::new(), scheduler(Stage::Filtered), 24, 12).ascii());

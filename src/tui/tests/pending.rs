@@ -91,7 +91,7 @@ fn a_dump_opens_on_the_table_and_handwritten_manifests_on_the_queues() {
     let mut manifests = SandboxBackend::new(sandbox(&(node("a", "4") + &pod("huge", "40", "", ""))));
     let mut shell = open(&mut manifests);
     assert_eq!(shell.focused(), PaneId::Queues);
-    press(&mut shell, "0");
+    press(&mut shell, "1");
     assert!(words(&mut shell, SMALL).contains("default pod/huge 1 of 1 0s"));
 }
 
@@ -101,7 +101,7 @@ fn the_overview_previews_the_selected_row_without_a_key() {
     for (keys, pod) in [("", "default/huge"), ("j", "default/picky")] {
         press(&mut shell, keys);
         let words = words(&mut shell, (120, 36));
-        let parts = [format!("rejects {pod}"), format!("details · pod {pod}"), " timeline".to_owned()];
+        let parts = [format!("rejects {pod}"), format!("details · pod {pod}")];
         assert!(parts.iter().all(|part| words.contains(part)), "{words}");
     }
 }
@@ -139,7 +139,7 @@ fn enter_shows_the_evidence_on_the_whole_screen_and_escape_returns() {
 fn the_page_of_a_pod_that_fits_only_alone_starts_with_the_cause_of_its_row() {
     let manifest = node("a", "4") + &pod("first", "3", "", "") + &pod("second", "3", "", "");
     let mut shell = open(&mut SandboxBackend::new(sandbox(&manifest)));
-    press(&mut shell, "0");
+    press(&mut shell, "1");
     screen(&mut shell, SMALL);
     press(&mut shell, "enter");
     let page = screen(&mut shell, SMALL);
@@ -242,10 +242,10 @@ fn hidden_rows_are_counted_and_get_the_lines_of_the_footnote_and_those_that_the_
     let summary = LoadSummary { source: "a.yaml".into(), ..LoadSummary::default() };
     backend.set_load_messages(Some(LoadMessages { summary, notes: Vec::new() }));
     let mut shell = open(&mut backend);
-    press(&mut shell, "0");
+    press(&mut shell, "1");
     let text = screen(&mut shell, SMALL);
     let line_of = |part: &str| text.lines().position(|line| line.contains(part)).unwrap();
-    assert!(line_of("╰ timeline") - line_of("├ nodes") <= 5 && !text.contains("│ Loaded"), "{text}");
+    assert!(line_of("╰─") - line_of("├ nodes") <= 5 && !text.contains("│ Loaded"), "{text}");
     let (_, title) = text.split_once("rows 1-").unwrap();
     let n_shown: usize = title.split(' ').next().unwrap().parse().unwrap();
     assert!(title.contains(&format!(" of 30, {} hidden", 30 - n_shown)), "{text}");
@@ -254,7 +254,7 @@ fn hidden_rows_are_counted_and_get_the_lines_of_the_footnote_and_those_that_the_
 #[test]
 fn an_empty_table_differs_from_an_unknown_one() {
     let empty = words(&mut open(&mut dump(&[])), SMALL);
-    assert!(empty.contains("No pod is Pending.") && empty.contains(" 5 ┤"), "{empty}");
+    assert!(empty.contains("No pod is Pending.") && empty.contains("├ nodes 1"), "{empty}");
     let kinds = [("Pod".into(), Coverage::Forbidden)].into();
     let inventory = Inventory { is_snapshot: true, kinds, ..Inventory::default() };
     let mut forbidden = SandboxBackend::new(sandbox(&node("a", "4")).with_inventory(inventory));
@@ -268,7 +268,7 @@ fn many_pending_pods_are_diagnosed_outside_the_frame() {
     let pods: String = (0..50).map(|n| pod(&format!("pod-{n}"), "2", "", "")).collect();
     let mut shell = dark_shell(SandboxBackend::new(sandbox(&(nodes + &pods))).view(0));
     shell.enable_background_jobs();
-    assert_eq!(press(&mut shell, "0 j n"), []);
+    assert_eq!(press(&mut shell, "1 j n"), []);
     assert!(words(&mut shell, SMALL).contains("Diagnosing the Pending pods"));
     shell.take_jobs().into_iter().for_each(|job| _ = job.run());
     assert!(words(&mut shell, SMALL).contains("50 pods are Pending."));
@@ -311,7 +311,7 @@ fn table_and_details_agree_with_pending_and_explain_on_every_fixture() {
         for (row, group) in report.groups.iter().enumerate() {
             let mut shell = open(&mut backend);
             if shell.focused() != PaneId::Pending {
-                press(&mut shell, "0");
+                press(&mut shell, "1");
             }
             let table = words(&mut shell, LARGE);
             assert!(table.contains(&group.clause()), "{file:?}: {table}");

@@ -49,12 +49,12 @@ impl Console {
 
 #[test]
 fn a_feasible_node_is_picked_in_the_matrix_or_on_the_map_and_a_rejected_one_is_refused() {
-    for pane in ["3", "5"] {
+    for pane in [":show_matrix", ":show_nodes"] {
         let mut console = Console::new();
         console.expect(&format!("2 s s s {pane} G"), "p pick node");
         console.expect("p", "NodeResourcesFit rejects node c: Insufficient cpu");
         console.expect("k p", "continues with node b");
-        console.expect("2 n", "picked by the operator");
+        console.expect(":show_cycle n", "picked by the operator");
         assert_eq!(console.node(), "b", "in pane {pane}");
     }
 }

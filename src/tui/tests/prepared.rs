@@ -64,7 +64,7 @@ fn frame_shows_the_previous_rows_until_the_new_ones_are_ready() {
 fn keys_typed_before_jobs_finish_act_on_the_requested_rows() {
     let mut shell = console(true);
     assert_eq!(press(&mut shell, "/ t / p - 1 7 enter c"), [ShellEffect::Copy("default/p-17".to_owned())]);
-    assert_eq!(press(&mut shell, "5 / 2 1 9 enter c"), [ShellEffect::Copy("n-219".to_owned())]);
+    assert_eq!(press(&mut shell, ":show_nodes / 2 1 9 enter c"), [ShellEffect::Copy("n-219".to_owned())]);
     press(&mut shell, ":find p - 0 9 enter");
     assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "p-09"))));
 }
@@ -77,8 +77,24 @@ fn filter_typed_during_a_view_update_applies_to_the_newest_rows() {
     assert!(settled(&mut shell).contains("activeQ 6 of 16"));
 }
 
-const KEYS: [&str; 16] =
-    ["1", "2", "3", "5", "6", "j", "G", "l", "m", ":sort", "h", "enter", "esc", "/", ":find", "?"];
+const KEYS: [&str; 16] = [
+    ":show_queues",
+    ":show_cycle",
+    ":show_matrix",
+    ":show_nodes",
+    ":show_details",
+    "j",
+    "G",
+    "l",
+    "m",
+    ":sort",
+    "h",
+    "enter",
+    "esc",
+    "/",
+    ":find",
+    "?",
+];
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
@@ -103,7 +119,7 @@ proptest! {
 fn mode_without_rows_selects_no_cell_of_the_previous_mode() {
     let mut shells = [console(true), console(false)];
     for shell in &mut shells {
-        press(shell, "3");
+        press(shell, ":show_matrix");
         settled(shell);
         shell.on_view(Arc::new(VIEWS[1].clone()));
         settled(shell);
@@ -121,13 +137,17 @@ fn mode_without_rows_selects_no_cell_of_the_previous_mode() {
 fn pane_that_is_shown_again_does_not_act_on_stale_rows() {
     let [with_jobs, inline] = [true, false].map(|has_jobs| {
         let mut shell = console(has_jobs);
-        press(&mut shell, "2 z");
+        press(&mut shell, ":show_cycle z");
         shell.on_view(Arc::new(VIEWS[3].clone()));
         settled(&mut shell);
-        press(&mut shell, "3 c")
+        press(&mut shell, ":show_matrix c")
     });
     assert_eq!(with_jobs, inline);
-    assert_ne!(with_jobs, press(&mut console(true), "3 c"), "another node had the highest score at first");
+    assert_ne!(
+        with_jobs,
+        press(&mut console(true), ":show_matrix c"),
+        "another node had the highest score at first"
+    );
 }
 
 #[test]
@@ -151,7 +171,14 @@ fn two_keys_without_a_frame_between_them_run_and_pause() {
 
 #[test]
 fn paging_before_a_redraw_uses_the_new_page_size() {
-    for keys in ["5 pgdn", "5 z pgdn", "3 z :pane_unfold pgdn", "z pgdn", "2 z 5 pgdn", "5 m m j"] {
+    for keys in [
+        ":show_nodes pgdn",
+        ":show_nodes z pgdn",
+        ":show_matrix z :pane_unfold pgdn",
+        "z pgdn",
+        ":show_cycle z :show_nodes pgdn",
+        ":show_nodes m m j",
+    ] {
         for has_jobs in [false, true] {
             let (mut slow, mut fast) = (console(has_jobs), console(has_jobs));
             for key in keys.split(' ') {
@@ -166,12 +193,14 @@ fn paging_before_a_redraw_uses_the_new_page_size() {
 
 #[test]
 fn found_node_is_selected_in_the_matrix_even_if_hidden_or_folded() {
-    for (setup, is_slow) in [("1", true), ("1", false), ("1 z", true), ("1 z", false)] {
+    for (setup, is_slow) in
+        [(":show_queues", true), (":show_queues", false), (":show_queues z", true), (":show_queues z", false)]
+    {
         let mut shell = console(true);
         shell.on_view(Arc::new(VIEWS[1].clone()));
         press(&mut shell, setup);
         assert!(!settled(&mut shell).contains("n-219"));
-        for keys in [":find n - 2 1 9 enter", "3"] {
+        for keys in [":find n - 2 1 9 enter", ":show_matrix"] {
             press(&mut shell, keys);
             if is_slow {
                 settled(&mut shell);

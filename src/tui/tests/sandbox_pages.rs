@@ -80,7 +80,7 @@ fn cordon_and_its_taint_are_one_change_and_the_map_marks_it() {
     let mut console = Console::new();
     assert_has(&console.command("explain big"), &["2 are one change away"]);
     assert_has(&console.command("explain big closed"), &["only because it is cordoned"]);
-    assert_has(&console.keys("5 z"), &["≡ closed", "cordoned"]);
+    assert_has(&console.keys(":show_nodes z"), &["≡ closed", "cordoned"]);
 }
 
 #[test]
@@ -163,7 +163,7 @@ fn abbreviations_and_symbols_are_explained() {
 #[test]
 fn a_node_that_the_filter_hides_is_not_cordoned() {
     let mut console = Console::new();
-    console.keys("5");
+    console.keys(":show_nodes");
     assert_eq!(press(&mut console.shell, "/ z z enter :cordon"), []);
     assert!(!console.shell.has_overlay());
     assert_eq!(press(&mut console.shell, "esc :cordon y").len(), 1);
@@ -172,7 +172,7 @@ fn a_node_that_the_filter_hides_is_not_cordoned() {
 #[test]
 fn pinned_details_show_an_explicitly_opened_object() {
     let mut console = Console::new();
-    console.keys("6 :pane_follow");
+    console.keys(":show_details :pane_follow");
     assert_has(&console.command("describe node small"), &["details · node small · for default/big ─"]);
 }
 

@@ -13,7 +13,6 @@ use schedscope_tui::panes::cycle::CyclePane;
 use schedscope_tui::panes::details::DetailsPane;
 use schedscope_tui::panes::nodes::NodesPane;
 use schedscope_tui::panes::queues::QueuesPane;
-use schedscope_tui::panes::waiting::WaitingPane;
 use schedscope_tui::panes::{CellKind, Outcome, Pane, Request, Subject};
 
 use super::harness::{Screen, check};
@@ -143,11 +142,11 @@ fn pending_volumes_show_assumptions_and_the_deadline() {
         assert!(simulator.step_phase());
     }
     assert!(simulator.step_phase());
-    check!("waiting_assumed", screen(WaitingPane::new(), &simulator, 76, 10));
+    check!("waiting_assumed", screen(QueuesPane::new(), &simulator, 76, 10));
     drain(&mut simulator);
     advance(&mut simulator, 5);
-    check!("waiting_for_volumes", screen(WaitingPane::new(), &simulator, 76, 8));
-    check!("waiting_for_volumes_narrow", screen(WaitingPane::new(), &simulator, 30, 8).ascii());
+    check!("waiting_for_volumes", screen(QueuesPane::new(), &simulator, 76, 8));
+    check!("waiting_for_volumes_narrow", screen(QueuesPane::new(), &simulator, 30, 8).ascii());
     check!(
         "details_waiting_for_volumes",
         screen(DetailsPane::new(), &simulator, 76, 16).selecting(pod_subject("pg-0"))

@@ -155,7 +155,7 @@ fn at_80x24_score_shows_all_seven_nodes_and_each_verdict_once() {
         screen(&mut shell, (80, 24))
     };
     let [_, _, filter, _, score] = [(); 5].map(|()| step());
-    assert_has(&filter, &["[Filter]", "taint control-plane", "untolerated taint dedicated=db:NoSchedule"]);
+    assert_has(&filter, &["[Filter]", "taint control-plane", "untolerated taint dedicated=db"]);
     let scored = sandbox.scheduler().view().cycle.unwrap().score.as_ref().unwrap().nodes.clone();
     assert_eq!(scored.len(), 7);
     for node in scored {
@@ -171,7 +171,7 @@ fn at_80x24_the_verdict_of_a_preemption_is_complete_above_the_map() {
     let text = screen(&mut console.shell, (80, 24));
     assert_has(
         &text,
-        &["nominated to a-3", "Insufficient cpu, 1 unschedulable", "preemption for shop/checkout-3"],
+        &["nominated to a-3", "2 Insufficient cpu, 1 ", "│ cordoned", "preemption for shop/checkout-3"],
     );
 }
 
@@ -180,10 +180,7 @@ fn columns_that_treat_all_nodes_alike_are_folded_until_they_are_unfolded() {
     let mut screen = Screen::new(MatrixPane::new(), sample_after(1).scheduler().view(), 250, 30);
     let folded = screen.text();
     assert!(!folded.contains("DynamicResources") && !folded.contains("NodeName"), "{folded}");
-    assert_has(
-        &folded,
-        &["NodeAffinity", "(+0 on each from 1 other plugin)", "NodeUnschedulable", "rejected no node"],
-    );
+    assert_has(&folded, &["NodeAffinity", "NodeUnschedulable", "rejected no node"]);
     screen.act(&[Action::UnfoldAll]);
     assert_has(&screen.text(), &["DynamicResources", "Name"]);
 }
@@ -224,7 +221,7 @@ fn after_a_step_keys_apply_to_the_stepped_pod_until_the_cursor_moves() {
     let mut console = Console::new();
     console.next_cycle();
     assert_has(&console.keys("x"), &["details · explain shop/search-3"]);
-    assert_has(&console.keys("esc 1 x"), &["details · explain kube-system/log-agent-b-4"]);
+    assert_has(&console.keys("esc :show_queues x"), &["details · explain kube-system/log-agent-b-4"]);
 }
 
 /// Returns the words on the highlighted row of the focused pane, without namespaces.
@@ -245,7 +242,7 @@ proptest! {
     #[test]
     fn a_key_that_deletes_names_its_target_which_is_the_highlighted_row(
         keys in proptest::collection::vec(
-            proptest::sample::select(["n", "1", "2", "3", "4", "5", "6", "8", "j", "k", "g", "G", "m", "esc"].as_slice()),
+            proptest::sample::select(["n", ":show_queues", ":show_cycle", ":show_matrix", ":show_queues", ":show_nodes", ":show_details", ":show_timeline", "j", "k", "g", "G", "m", "esc"].as_slice()),
             1..16,
         ),
     ) {
@@ -324,7 +321,7 @@ fn running_does_not_take_the_details_from_the_focused_pane() {
 
 #[test]
 fn commands_in_the_cycle_and_details_panes_apply_to_the_pod_of_the_cycle() {
-    for key in ["2", "6"] {
+    for key in [":show_cycle", ":show_details"] {
         let mut console = Console::new();
         console.next_cycle();
         assert_has(&console.keys(key), &["details · cycle 1"]);

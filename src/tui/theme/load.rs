@@ -436,12 +436,12 @@ mod tests {
     }
 
     #[test]
-    fn focused_and_unfocused_selections_differ_at_every_depth() {
+    fn selected_row_differs_from_the_others_at_every_depth() {
         for name in BUILT_IN {
             for depth in DEPTHS.into_iter().chain([ColorDepth::None]) {
                 let theme = Theme::built_in(name, depth).unwrap();
                 let focused = theme.style(Role::Selection);
-                let other = theme.style(Role::SelectionUnfocused);
+                let other = theme.style(Role::Text);
                 assert_ne!(
                     (focused.bg, focused.add_modifier),
                     (other.bg, other.add_modifier),

@@ -181,7 +181,7 @@ fn mono_modifier(role: Role) -> Modifier {
         Role::Error | Role::Danger | Role::Armed | Role::StatusError | Role::LogError => {
             Modifier::BOLD.union(Modifier::REVERSED)
         }
-        Role::SelectionUnfocused | Role::Match => Modifier::UNDERLINED,
+        Role::Match => Modifier::UNDERLINED,
         Role::Lit => Modifier::BOLD.union(Modifier::UNDERLINED),
         Role::StatusWait => Modifier::ITALIC,
         Role::StatusPending => Modifier::DIM.union(Modifier::ITALIC),

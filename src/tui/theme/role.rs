@@ -59,7 +59,6 @@ roles! {
     Title "title" Text falls back to Heading, "The title of a pane.";
     TitleFocused "title-focused" Text falls back to Accent, "The title of the pane that has the focus.";
     Selection "selection" Text falls back to Strong, "The selected row in the focused pane.";
-    SelectionUnfocused "selection-unfocused" Text falls back to Strong, "The selected row in an unfocused pane.";
     Lit "lit" Decoration falls back to Strong, "Values changed by the last step.";
     Match "match" Text falls back to Accent, "A filter match.";
     Scrollbar "scrollbar" Decoration falls back to Border, "The scroll position.";

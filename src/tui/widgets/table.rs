@@ -357,9 +357,9 @@ pub const fn body(area: Rect) -> Rect {
     if area.height > 1 { Rect { y: area.y + 1, height: area.height - 1, ..area } } else { area }
 }
 
-/// Returns the style of the selected row.
+/// Returns the style of the selected row. Only the row that keys act on is shaded.
 pub fn selection(cx: &Cx<'_>) -> Style {
-    cx.theme.style(if cx.focused { Role::Selection } else { Role::SelectionUnfocused })
+    if cx.focused { cx.theme.style(Role::Selection) } else { Style::new() }
 }
 
 #[cfg(test)]

@@ -128,7 +128,7 @@ fn one_key_runs_the_cycle_of_the_selected_pod_and_one_undoes_it() {
     story.press("G").press("n").sees(&["cycle 1", "indexer-5d8f7c-0", "NodeAffinity"]);
     assert_eq!(story.n_inputs, 2);
     story.press("b").sees(&["cycle 0"]);
-    story.press("0").sees(&["13 pods are Pending"]);
+    story.press("1").sees(&["13 pods are Pending"]);
     assert_eq!(story.finish(), 4);
 }
 
@@ -139,7 +139,7 @@ fn the_table_of_a_live_cluster_follows_it_and_a_step_does_not_change_it() {
     server.enter(":create pod shop/huge cpu=40");
     story.sees(&["1 pod is Pending.", "pod/huge", "Insufficient cpu: requests 40"]);
     story.press("n").sees(&["forked", "shop/huge"]);
-    story.press("0").sees(&["1 pod is Pending in this fork"]);
+    story.press("1").sees(&["1 pod is Pending in this fork"]);
     story.enter(":create pod shop/local cpu=50").sees(&["2 pods are Pending in this fork"]);
     story.enter(":branch 0").sees(&["1 pod is Pending."]);
 

@@ -91,6 +91,6 @@ fn rejection_and_the_previous_cycle_state_take_a_breakpoint_a_filter_and_three_k
     story.enter(":break plugin == Avoid && node == node-7 && code != Success");
     story.press(" ").sees(&["default/c", "[Filter]", "details · node-7 × Avoid"]);
     story.press("b").sees(&["details · cycle 2 · default/b", "bound to node-"]);
-    story.press("6").enter("/CycleState").sees(&["AvoidState {", "avoided: \"node-2\""]);
+    story.press("\t").enter("/CycleState").sees(&["AvoidState {", "avoided: \"node-2\""]);
     assert_eq!(story.finish(), 5);
 }

@@ -309,7 +309,7 @@ fn verdict_is_updated_after_each_phase() {
     assert_eq!(verdict(Stage::Bound), "bound to b-1: it wins by 11 points over c-2");
     assert_eq!(
         verdict(Stage::NothingFits),
-        "none of 12 nodes fits: 9 Insufficient cpu, 2 untolerated taint(s), 1 unschedulable, 1 Insufficient memory"
+        "none of 12 nodes fits: 9 Insufficient cpu, 2 untolerated taint, 1 cordoned, 1 Insufficient memory"
     );
     assert_eq!(
         verdict(Stage::Preempted),

@@ -96,7 +96,7 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
     if n_more > 0 {
         let note = format!("{} to find preemption victims", explain::counted(n_more, "trial"));
         let spans = vec![Span::styled(note, drawer.style(Role::Muted))];
-        children.push(TreeItem::new_leaf(RowId::Search, drawer.line(spans, 1, false)));
+        children.push(TreeItem::new_leaf(RowId::Search, drawer.line(spans, 1)));
     }
 
     for pod in &group.victims {
@@ -104,7 +104,7 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
             text::span(pod.to_string(), drawer.style(Role::Name)),
             Span::styled("  victim", drawer.style(Role::Muted)),
         ];
-        let line = drawer.line(spans, 1, false);
+        let line = drawer.line(spans, 1);
         children.push(TreeItem::new_leaf(RowId::GroupVictim(pod.clone()), line));
     }
 
@@ -117,7 +117,7 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
     let mut spans = vec![Span::styled("group ", drawer.style(Role::Strong))];
     spans.extend(drawer.find.spans(&name, drawer.style(Role::Name), drawer.cx));
     spans.push(text::span(format!("  {}", explain::group_status_line(group)), drawer.style(role)));
-    TreeItem::new(RowId::Group, drawer.line(spans, 0, false), children).ok()
+    TreeItem::new(RowId::Group, drawer.line(spans, 0), children).ok()
 }
 
 fn placement_row(
@@ -151,7 +151,7 @@ fn placement_row(
         Span::styled(note, drawer.style(Role::Muted)),
         text::span(format!("  {}", explain::placement_verdict(placement)), drawer.style(Role::Text)),
     ];
-    TreeItem::new(RowId::Placement(index), drawer.line(spans, 1, false), children).ok()
+    TreeItem::new(RowId::Placement(index), drawer.line(spans, 1), children).ok()
 }
 
 fn member_rows(
@@ -192,7 +192,7 @@ fn pending_member_rows(
         spans.extend(drawer.find.spans(&name, drawer.style(Role::Name), drawer.cx));
         spans.push(Span::styled(status, drawer.style(role)));
         let id = RowId::Member(placement, member.pod.clone());
-        Some(TreeItem::new_leaf(id, drawer.line(spans, depth, false)))
+        Some(TreeItem::new_leaf(id, drawer.line(spans, depth)))
     });
     rows.collect()
 }
@@ -208,6 +208,6 @@ fn member_row(drawer: &TreeDrawer<'_>, placement: usize, member: &MemberTrial, d
         vec![Span::styled(format!("{} ", drawer.cx.glyphs.code(code)), drawer.cx.theme.code(code))];
     spans.extend(drawer.find.spans(&name, drawer.style(Role::Name), drawer.cx));
     spans.push(text::span(format!("  {verdict}"), drawer.style(Role::Muted)));
-    let line = drawer.line(spans, depth, false);
+    let line = drawer.line(spans, depth);
     Some(TreeItem::new_leaf(RowId::Member(placement, member.pod.clone()), line))
 }

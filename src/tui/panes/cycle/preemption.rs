@@ -35,7 +35,7 @@ pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
         let message = format!("  {n_more} more candidates: {} to search", drawer.cx.key(Action::StartFilter));
         items.push(TreeItem::new_leaf(
             RowId::MoreCandidates,
-            drawer.line(vec![Span::styled(message, drawer.style(Role::Muted))], 1, false),
+            drawer.line(vec![Span::styled(message, drawer.style(Role::Muted))], 1),
         ));
     }
 
@@ -44,7 +44,7 @@ pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
             Span::styled("decided by ", drawer.style(Role::Muted)),
             Span::styled(criterion.as_str(), drawer.style(Role::Strong)),
         ];
-        items.push(TreeItem::new_leaf(RowId::Note(Phase::PostFilter), drawer.line(spans, 1, false)));
+        items.push(TreeItem::new_leaf(RowId::Note(Phase::PostFilter), drawer.line(spans, 1)));
     }
 
     items.extend(plugins);
@@ -91,9 +91,9 @@ fn candidate_row(
                 text::span(key.to_string(), drawer.style(Role::Name)),
                 Span::styled(priority, drawer.style(Role::Muted)),
             ];
-            TreeItem::new_leaf(RowId::Victim(victim.uid().clone()), drawer.line(spans, 2, false))
+            TreeItem::new_leaf(RowId::Victim(victim.uid().clone()), drawer.line(spans, 2))
         })
         .collect();
 
-    TreeItem::new(id, drawer.line(spans, 1, drawer.cx.is_phase_highlighted(Phase::PostFilter)), children).ok()
+    TreeItem::new(id, drawer.line(spans, 1), children).ok()
 }

@@ -12,6 +12,7 @@ use schedscope_scheduler::trace::{CycleTrace, Phase};
 
 use super::page::Page;
 use super::{blocked_pods, cycle_state, devices, preemption};
+use crate::panes::sign::Sign;
 use crate::panes::{CellKind, Cx, predicted};
 use crate::theme::{Role, code_role};
 
@@ -248,7 +249,7 @@ fn phase_outcome(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>)
                 explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx)),
                 Role::Text,
             );
-            rejections(page, trace);
+            rejections(page, trace, cx);
         }
         Phase::PostFilter => post_filter(page, trace, cx),
         Phase::Score => page.text(explain::leader(trace), Role::Text),
@@ -265,14 +266,26 @@ fn phase_outcome(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>)
     }
 }
 
-/// Adds the Filter plugins that rejected nodes, if any.
-pub(super) fn rejections(page: &mut Page, trace: &CycleTrace) {
-    let rejections = FilterSummary::of_cycle(trace).by_plugin();
+/// Adds the evidence of each Filter plugin that rejected nodes, for the first of them. The last plugin comes first,
+/// because its nodes have passed all others.
+pub(super) fn rejections(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
+    let summary = FilterSummary::of_cycle(trace);
+    let rejections = summary.by_plugin();
     if !rejections.is_empty() {
         page.heading("rejected by");
     }
-    for PluginRejections { plugin, n, reason, .. } in rejections {
-        page.item(plugin, format!("{}: {}", explain::counted(n, "node"), reason.abbreviated()));
+
+    for PluginRejections { plugin, n, .. } in rejections.into_iter().rev() {
+        let first = summary.groups_of(plugin).first().and_then(|group| group.positions.first().copied());
+        let Some(node) = first.and_then(|position| trace.nodes().get(position)) else { continue };
+
+        let sign = Sign::of_plugin(plugin);
+        let others = if n > 1 { format!(" and {} more", n - 1) } else { String::new() };
+        page.title(vec![
+            (format!("{} {plugin}", sign.draw(0, cx).0), sign.role()),
+            (format!(" on {}{others}", node.name()), Role::Muted),
+        ]);
+        page.note(explain::plugin_result(trace, ResultPhase::Filter, node.name(), plugin).text(), Role::Text);
     }
 }
 
@@ -283,12 +296,12 @@ pub(super) fn margins(page: &mut Page, trace: &CycleTrace) {
         page.heading("score margin by plugin");
     }
     for (plugin, margin) in margins {
-        page.item(plugin, format!("{margin:+}"));
+        page.title(vec![(format!("{margin:>+5} "), Role::Number), (plugin.to_owned(), Role::Text)]);
     }
 }
 
 /// Adds the status that each plugin returned in a phase.
-pub(super) fn results(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>) {
+fn results(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>) {
     if phase == Phase::Bind && predicted::cycle_decision(trace.number, cx) == explain::DecisionMode::Predicted
     {
         page.text("Not sent: this scheduler only observes.", Role::StatusWait);

@@ -43,12 +43,6 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
         input::warnings(page, pod, cx);
     }
 
-    if !trace.outcome.is_final() {
-        page.heading(trace.phase.as_str());
-        page.text(attempt::phase_description(trace.phase), Role::Muted);
-        attempt::results(page, trace, trace.phase, cx);
-    }
-
     pod::group(page, &trace.pod_info.pod, view);
     if let Some(evidence) = trace.preemption().filter(|evidence| evidence.selected.is_some()) {
         page.heading("preemption");
@@ -56,7 +50,12 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
     }
 
     attempt::margins(page, trace);
-    attempt::rejections(page, trace);
+    attempt::rejections(page, trace, cx);
+
+    if !trace.outcome.is_final() {
+        page.heading(trace.phase.as_str());
+        page.text(attempt::phase_description(trace.phase), Role::Muted);
+    }
 
     page.heading("pod");
     page.item("priority", names::priority(trace.pod_info.pod.priority()));

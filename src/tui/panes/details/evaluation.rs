@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{DecisionMode, OneChange};
+use schedscope_analysis::explain::{DecisionMode, FilterSummary, OneChange};
 use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::inspect::{Inspect, InspectResult, Inspected};
@@ -181,9 +181,8 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
 
 /// Adds a chart of the reasons for which nodes are rejected.
 fn rejections(page: &mut Page, evaluation: &PodEvaluation) {
-    for reason in explain::report::reasons(&evaluation.trace) {
-        let description = format!("{} ({})", reason.reason, reason.plugin);
-        page.count(reason.nodes, evaluation.nodes.len(), description, Role::Text);
+    for (name, n) in FilterSummary::of_cycle(&evaluation.trace).by_name() {
+        page.count(n, evaluation.nodes.len(), name, Role::Text);
     }
 }
 
@@ -210,7 +209,14 @@ fn pair(page: &mut Page, evaluation: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
     }
 
     page.heading("Filter");
-    for verdict in explain::plugin_verdicts(evaluation) {
+    let mut verdicts = explain::plugin_verdicts(evaluation);
+    verdicts.sort_by_key(|verdict| match verdict.explanation.code {
+        Some(Code::Skip) | None => 2,
+        Some(Code::Success) => 1,
+        Some(_) => 0,
+    });
+
+    for verdict in verdicts {
         let explanation = verdict.explanation;
         let code = explanation.code.unwrap_or(Code::Skip);
         page.title(vec![code_parts(code, cx), (format!("  {}", verdict.plugin), Role::Strong)]);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::causes::Diagnosis;
+use schedscope_analysis::causes::{Diagnosis, FunnelRow};
 use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::explain::report::{Summary, write_evidence, write_funnel, write_headline};
 use schedscope_analysis::pending::PendingReason;
@@ -11,7 +11,7 @@ use schedscope_api::Kind;
 use schedscope_api::objects::Pod;
 
 use super::page::Page;
-use crate::panes::{Cx, PaneId};
+use crate::panes::Cx;
 use crate::theme::Role;
 use crate::{input, unwatched};
 
@@ -36,7 +36,7 @@ pub(super) fn explanation(page: &mut Page, pod: &Arc<Pod>, cx: &Cx<'_>) -> Optio
         None
     })?;
 
-    let has_chart = summary.has_funnel() && !is_cycle_shown(pod, cx);
+    let has_chart = summary.has_funnel();
     let report = Document::build(Detail::Normal, |out| {
         write_headline(out, &summary);
         write_evidence(out, &summary);
@@ -65,33 +65,29 @@ fn displacement(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<PendingReason>> {
     diagnosis(pod, cx)?.expects_node().then_some(reason)
 }
 
-/// Adds the evidence for the root cause, as `schedscope explain` prints it. A pod of a real cluster is Pending
-/// before the simulation has attempted it, so no cycle shows this. Returns whether it includes a chart.
+/// Adds the evidence for the root cause, as `schedscope explain` prints it. Returns whether it includes a chart.
 pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
-    let Some(summary) = summary(pod, cx) else { return false };
+    if let Some(PendingReason::Displaced(displacement)) = displacement(pod, cx).as_deref() {
+        let funnel = &displacement.funnel;
+        for FunnelRow { nodes, reason, .. } in &funnel.rows {
+            page.count(nodes.len(), funnel.n_nodes, format!("{reason}  {}", reason.plugin()), Role::Text);
+        }
+        page.heading("status");
+        return true;
+    }
+
+    let Some(diagnosis) = diagnosis(pod, cx).filter(|it| it.cause().is_some()) else { return false };
+    let summary = Summary::new(pod, &diagnosis);
     page.report(|out| write_evidence(out, &summary));
     if let Some(gap) = unwatched::supplement_gap(cx.view) {
         page.text(gap, Role::Muted);
     }
 
-    let has_chart = !is_cycle_shown(pod, cx) && page.report(|out| write_funnel(out, &summary));
+    let has_chart = page.report(|out| write_funnel(out, &summary));
     if has_chart {
         page.heading("status");
     }
     has_chart
-}
-
-/// Returns the root cause with its evidence, for a Pending pod of a real cluster.
-fn summary(pod: &Pod, cx: &Cx<'_>) -> Option<Summary> {
-    let diagnosis =
-        diagnosis(pod, cx).filter(|it| it.cause().is_some() && cx.view.input.inventory.is_snapshot);
-    diagnosis.map(|it| Summary::new(pod, &it))
-}
-
-/// Returns whether the pod's cycle is on the screen, which counts the rejections differently from the funnel.
-fn is_cycle_shown(pod: &Pod, cx: &Cx<'_>) -> bool {
-    cx.shown.contains(&PaneId::Cycle)
-        && cx.view.scheduler.cycle.as_ref().is_some_and(|it| it.uid() == pod.uid())
 }
 
 pub(super) fn diagnosis(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Diagnosis>> {

@@ -248,13 +248,16 @@ impl InspectorPane {
         grow(&mut heights, total, &demands(&|_, _| 1));
         grow(&mut heights, total, &demands(&|index, need| if is_primary(index) { need } else { 1 }));
 
-        // A secondary panel is of no use in part.
+        // Whole secondary panels come before a part of one.
         for (index, need) in needs.iter().enumerate() {
             let missing = text::length(*need).saturating_sub(heights[index]);
             if missing <= total.saturating_sub(heights.iter().sum()) {
                 heights[index] += missing;
             }
         }
+
+        // The lines that still remain would be blank.
+        grow(&mut heights, total, &demands(&|_, need| need));
         heights
     }
 
@@ -381,8 +384,13 @@ impl Pane for InspectorPane {
         }
 
         match action {
-            Action::NextMode | Action::ScrollRight => self.choose(self.focus + 1),
-            Action::ScrollLeft => self.choose(self.focus + self.slots.len() - 1),
+            // A live session has another pane after the last panel.
+            Action::FocusNext if cx.view.live.is_some() && self.focus + 1 == self.slots.len() => {
+                self.choose(0);
+                return Outcome::Ignored;
+            }
+            Action::FocusNext | Action::NextMode | Action::ScrollRight => self.choose(self.focus + 1),
+            Action::FocusPrevious | Action::ScrollLeft => self.choose(self.focus + self.slots.len() - 1),
             Action::Back if self.is_chosen && !self.find.is_on() => self.is_chosen = false,
             Action::Open => return Outcome::open(self.selected(cx)),
             action => {

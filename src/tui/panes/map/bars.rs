@@ -14,7 +14,7 @@ use schedscope_scheduler::plugins::helper::demands::amount_of;
 use super::constraints::name_with_holdings;
 use super::grouping::Placed;
 use super::picture::{Picture, Spot, phrase_line};
-use super::sign::Sign;
+use crate::panes::sign::Sign;
 use crate::panes::{Cx, names};
 use crate::theme::Role;
 use crate::widgets::text::{self, length};
@@ -25,8 +25,8 @@ const WIDE_FROM: u16 = 160;
 /// The number of nodes up to which the blocks have names even without space between the bars.
 const FEW_NODES: usize = 4;
 const MIN_WIDTH: u16 = 40;
-/// The width from which each bar has the names of its groups, such as its pool and its zone.
-const GROUPS_FROM: u16 = 60;
+/// The width beside the notes from which each bar has the names of its groups, such as its pool and its zone.
+const GROUPS_FROM: u16 = 40;
 /// What the axis is named in place of a resource if the bars are scores.
 const SCORE: &str = "score";
 const PENDING: &str = "Pending";
@@ -95,10 +95,13 @@ impl<'a> Bars<'a> {
         let request = layer.pod.iter().map(|pod| amount_of(&pod.resources.requests, resource));
         let pods = infos().flat_map(|node| node.pods()).chain(&layer.pod);
 
+        let notes = nodes.iter().filter_map(|(node, _)| layer.describe(*node));
+        let note_width = (width / 3).clamp(14, 48).max(longest(notes).min(width / 2));
+
         let name_width = longest(infos().map(|node| &**node.name()).chain([PENDING])).min(width / 4);
         let group_widths = [&picture.groups.rows, &picture.groups.columns].map(|names| {
             match longest(names.iter().map(String::as_str)) {
-                longest if longest > 0 && width >= GROUPS_FROM => longest.min(width / 8) + 1,
+                longest if longest > 0 && width - note_width >= GROUPS_FROM => longest.min(width / 8) + 1,
                 _ => 0,
             }
         });
@@ -107,9 +110,6 @@ impl<'a> Bars<'a> {
             Some(highest) => (SCORE, *highest),
             None => (resource, sizes.chain(request).max().unwrap_or(0)),
         };
-
-        let notes = nodes.iter().filter_map(|(node, _)| layer.describe(*node));
-        let note_width = (width / 3).clamp(14, 48).max(longest(notes).min(width / 2));
 
         Self {
             picture,
@@ -188,9 +188,8 @@ impl<'a> Bars<'a> {
             cx.put(buf, area.x + 2, y, self.name_width, &name, role);
 
             let mut x = area.x + self.name_width + 3;
-            for (group, width) in
-                [&groups.rows[row], &groups.columns[column]].into_iter().zip(self.group_widths)
-            {
+            let group_names = [groups.rows[row].as_str(), groups.columns[column].as_str()];
+            for (group, width) in group_names.into_iter().zip(self.group_widths) {
                 let group = text::truncate_middle(group, usize::from(width.saturating_sub(1)), cx.glyphs);
                 cx.put(buf, x, y, width, &group, Role::Muted);
                 x += width;
@@ -205,7 +204,8 @@ impl<'a> Bars<'a> {
                 }
 
                 let width = area.right().saturating_sub(notes);
-                let note = phrase_line(&self.picture.node_note(node), 0, width, cx);
+                let shown: &[&str] = if self.group_widths == [0, 0] { &[] } else { &group_names };
+                let note = phrase_line(&self.picture.node_note(node, shown), 0, width, cx);
                 let n_lines = usize::from(self.pitch.min(area.bottom() - y));
                 for (line, y) in text::wrap_line(&note, usize::from(width), n_lines).iter().zip(y..) {
                     text::put_line(buf, notes, y, width, line, cx.glyphs);
@@ -347,7 +347,7 @@ impl<'a> Bars<'a> {
     /// Returns the label for a block. It has the priority only if that is not cut, which would make it another number.
     fn label(&self, pod: &PodInfo, width: u16) -> String {
         let name = &pod.pod.metadata.name;
-        let full = format!("{name} {}", names::priority(pod.priority));
+        let full = format!("{name} prio {}", names::priority(pod.priority));
         if self.has_priorities && text::width(&full) < usize::from(width) { full } else { name.to_string() }
     }
 }
@@ -377,7 +377,7 @@ fn draw_block(area: Rect, buf: &mut Buffer, sign: Option<&str>, label: &str, sty
 }
 
 /// Returns CPU or memory, whichever the fullest node has less of.
-fn fuller_resource<'n>(nodes: &(impl Iterator<Item = &'n NodeInfo> + Clone)) -> &'static str {
+pub(crate) fn fuller_resource<'n>(nodes: &(impl Iterator<Item = &'n NodeInfo> + Clone)) -> &'static str {
     let fullest = |resource| {
         let percent = |node: &NodeInfo| {
             amount::percent(amount_of(node.requested(), resource), amount_of(node.allocatable(), resource))

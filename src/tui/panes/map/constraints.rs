@@ -6,7 +6,8 @@ use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{Node, Pod};
 
 /// Returns the labels of a node that a pod's selector, required affinity or spread constraints read, such as `zone=a`.
-pub(super) fn relevant_labels(pod: &Pod, node: &Node) -> Vec<String> {
+/// Those with a value that is `shown` beside the node are omitted.
+pub(super) fn relevant_labels(pod: &Pod, node: &Node, shown: &[&str]) -> Vec<String> {
     let spec = &pod.spec;
     let mut keys: BTreeSet<&str> = spec.node_selector.keys().map(|key| &**key).collect();
     keys.extend(spec.topology_spread_constraints.iter().map(|it| &*it.topology_key));
@@ -17,7 +18,8 @@ pub(super) fn relevant_labels(pod: &Pod, node: &Node) -> Vec<String> {
         let rules = affinity.pod_affinity.iter().chain(&affinity.pod_anti_affinity);
         keys.extend(rules.flat_map(|it| &it.required).map(|it| &*it.topology_key));
     }
-    keys.remove(HOSTNAME);
+
+    keys.retain(|key| *key != HOSTNAME && node.label(key).is_some_and(|value| !shown.contains(&value)));
     keys.into_iter()
         .filter_map(|key| Some(format!("{}={}", key.rsplit('/').next()?, node.label(key)?)))
         .collect()

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_analysis::audit::{AuditReport, DisruptionKind, Harm};
-use schedscope_analysis::causes::{DiagnosisOutcome, Funnel, FunnelRow, Obstacle};
+use schedscope_analysis::causes::{DiagnosisOutcome, Funnel, FunnelRow, Obstacle, UNTOLERATED_TAINT};
 use schedscope_analysis::explain::{self, DecisionMode, FilterSummary, amount, counted};
 use schedscope_analysis::pending::PendingReason;
 use schedscope_analysis::whatif::{PodOutcome, WhatIfReport};
@@ -13,15 +13,15 @@ use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::preemption::PreemptionEvidence;
-use schedscope_scheduler::framework::{NodeInfo, PodInfo, Status};
+use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, ScoreTrace};
 use schedscope_session::SessionView;
 
 use super::pools::PoolArrivals;
-use super::sign::Sign;
 use super::topic::{Topic, finished_audit, finished_what_if};
 use crate::panes::names;
 use crate::panes::predicted::{decision_in, has_predicted_pods, reevaluation_name};
+use crate::panes::sign::Sign;
 
 /// A state of a node, with its sign, its name and its test.
 type State = (Sign, &'static str, fn(&Node) -> bool);
@@ -196,8 +196,7 @@ impl Layer {
         let brief = match sign {
             // The class of the state has these nodes.
             Sign::Cordon => return,
-            Sign::Selector => "selector mismatch",
-            Sign::Taint => "taint",
+            Sign::Taint => UNTOLERATED_TAINT,
             _ => label,
         };
         self.paint(nodes, Class { brief: brief.to_owned(), ..Class::new(sign, Some(nodes.len()), label) });
@@ -309,19 +308,16 @@ impl Layer {
                 self.resource.get_or_insert_with(|| resource.clone());
             }
 
-            let (sign, label) = match reason {
-                Obstacle::Insufficient(resource) => (Sign::Insufficient, format!("Insufficient {resource}")),
-                Obstacle::TooSmall(resource) => (Sign::TooSmall, format!("too little {resource} in total")),
-                Obstacle::Lacks(_) => (Sign::TooSmall, reason.to_string()),
-                _ => (Sign::of_plugin(reason.plugin()), reason.to_string()),
+            let sign = match reason {
+                Obstacle::TooSmall(_) | Obstacle::Lacks(_) => Sign::TooSmall,
+                _ => Sign::of_plugin(reason.plugin()),
             };
-
             if sign == Sign::Taint
                 && let Some(taint) = &row.taint
             {
-                self.details.extend(nodes.iter().map(|at| (*at, names::taint(taint))));
+                self.details.extend(nodes.iter().map(|at| (*at, names::untolerated(taint))));
             }
-            self.paint_rejected(&nodes, sign, &label);
+            self.paint_rejected(&nodes, sign, &reason.to_string());
         }
     }
 
@@ -387,7 +383,11 @@ impl Layer {
         layer.paint_counted(&excluded, Sign::NotEvaluated, "excluded by PreFilter");
         layer.paint_counted(&skipped, Sign::NotEvaluated, "not evaluated");
         match trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected()) {
-            Some(verdict) => layer.paint_counted(&rest, Sign::OtherReason, &reasons_of(&verdict.status)),
+            Some(verdict) => layer.paint_counted(
+                &rest,
+                Sign::of_plugin(verdict.plugin),
+                &names::rejection(verdict.plugin, &verdict.status),
+            ),
             None => layer.paint_counted(&rest, Sign::NotEvaluated, "not evaluated yet"),
         }
 
@@ -426,16 +426,17 @@ impl Layer {
             self.resource = self.resource.take().or(resource.cloned());
 
             let sign = Sign::of_plugin(group.plugin);
+            let name = names::rejection(group.plugin, &group.status);
             let label = match group.plugin {
                 // An extender's reason is free text, which does not show where it comes from.
-                EXTENDER_NAME => format!("{EXTENDER_NAME}: {}", reasons_of(&group.status)),
-                _ => reasons_of(&group.status),
+                EXTENDER_NAME => format!("{EXTENDER_NAME}: {name}"),
+                _ => name,
             };
 
             if sign == Sign::Taint {
                 for (node, index) in nodes.iter().zip(&indexes) {
                     if let Some(taint) = trace.evidence(group.plugin, node).taints.first() {
-                        self.details.insert(*index, names::taint(taint));
+                        self.details.insert(*index, names::untolerated(taint));
                     }
                 }
             }
@@ -568,9 +569,4 @@ impl Layer {
 
 fn as_level(percent: i64) -> u8 {
     u8::try_from(percent.clamp(0, 100)).unwrap_or(100)
-}
-
-fn reasons_of(status: &Status) -> String {
-    let reasons: Vec<&str> = status.reasons().iter().map(|reason| reason.abbreviated()).collect();
-    Some(reasons.join(", ")).filter(|text| !text.is_empty()).unwrap_or_else(|| status.code().to_string())
 }

@@ -10,7 +10,6 @@ mod grouping;
 mod layer;
 mod picture;
 mod pools;
-mod sign;
 mod switch;
 mod topic;
 
@@ -24,6 +23,7 @@ use ratatui::text::{Line, Span};
 use schedscope_api::{Kind, Str};
 
 use super::find::Find;
+use super::sign::Sign;
 use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::action::{Action, Context};
 use crate::input;
@@ -34,8 +34,8 @@ use bars::Bars;
 use grid::Grid;
 use grouping::Groups;
 use picture::{Picture, Query, Spot, phrase_line};
-use sign::Sign;
 
+pub(super) use bars::fuller_resource;
 pub use grouping::Grouping;
 pub use switch::MapOrTable;
 pub(crate) use topic::{Topic, finished_audit};
@@ -126,7 +126,7 @@ impl NodeMap {
         let mut lines = picture.legend(remarks, area.width, area.height - u16::from(selected.is_some()), cx);
         if let Some(node) = selected {
             let mut phrases = vec![(picture.layer.nodes[node].name().to_string(), Role::Accent)];
-            phrases.extend(picture.node_note(node));
+            phrases.extend(picture.node_note(node, &[]));
             lines.push(phrase_line(&phrases, 0, area.width, cx));
         }
 
@@ -188,7 +188,7 @@ impl Pane for NodeMap {
             parts.push(String::from("sorted"));
         }
         let has_key = cx.focused || cx.shown.contains(&PaneId::Pending) && cx.view.fork_view.is_none();
-        if has_key && self.is_preview(cx) {
+        if has_key && !cx.shown.contains(&PaneId::Matrix) && self.is_preview(cx) {
             parts.push(format!("{} shows the load", cx.key(Action::Back)));
         }
 

@@ -16,9 +16,9 @@ use schedscope_session::SessionView;
 use super::constraints::relevant_labels;
 use super::grouping::{Grouping, Groups, Placed};
 use super::layer::{Layer, STATES};
-use super::sign::Sign;
 use super::topic::Topic;
 use crate::panes::find::Find;
+use crate::panes::sign::Sign;
 use crate::panes::{Cx, names};
 use crate::theme::Role;
 use crate::widgets::{bar, text};
@@ -101,8 +101,8 @@ impl Picture {
         if self.is_match[node] { (glyph, style) } else { (cx.glyphs.skip, cx.theme.style(Role::BarFree)) }
     }
 
-    /// Returns the phrases about a node, most important first.
-    pub(super) fn node_note(&self, node: usize) -> Vec<Phrase> {
+    /// Returns the phrases about a node, most important first, without labels whose values are among `groups`.
+    pub(super) fn node_note(&self, node: usize, groups: &[&str]) -> Vec<Phrase> {
         let info = self.layer.loaded(node);
         let role = self.layer.class_of(node).map_or(Role::Text, |class| class.sign.role());
         let words = self.layer.describe(node);
@@ -121,8 +121,12 @@ impl Picture {
             phrases.extend(node.spec.taints.iter().map(|taint| (names::taint(taint), Role::StatusPending)));
         }
 
-        let labels =
-            self.layer.pod.iter().zip(info.node()).flat_map(|(pod, node)| relevant_labels(&pod.pod, node));
+        let labels = self
+            .layer
+            .pod
+            .iter()
+            .zip(info.node())
+            .flat_map(|(pod, node)| relevant_labels(&pod.pod, node, groups));
         phrases.extend(labels.map(|label| (label, Role::Text)));
         phrases.extend(load([info]));
         phrases
@@ -175,8 +179,8 @@ impl Picture {
                 format!("{name}: {}, {}", counted(row.iter().map(Vec::len).sum(), "node"), words(note))
             });
         let matching = (0..self.is_match.len()).filter(|node| self.is_match[*node]).take(max_nodes);
-        let nodes =
-            matching.map(|at| format!("{}: {}", self.layer.nodes[at].name(), words(&self.node_note(at))));
+        let nodes = matching
+            .map(|at| format!("{}: {}", self.layer.nodes[at].name(), words(&self.node_note(at, &[]))));
         classes.map(|class| class.legend()).chain(rows).chain(nodes).collect()
     }
 }

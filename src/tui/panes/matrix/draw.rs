@@ -9,11 +9,12 @@ use schedscope_analysis::explain::{counted, extenders_code};
 use schedscope_api::Str;
 use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::{Code, MAX_NODE_SCORE};
-use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, Phase, ScoreTrace, SelectionReason};
+use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, ScoreTrace, SelectionReason};
 
-use super::Points;
 use super::model::{MatrixRow, Model, RowKey, ViewOptions, node_name, node_verdict_text};
 use super::stats::CycleStats;
+use super::{Points, load};
+use crate::panes::sign::Sign;
 use crate::panes::{CellKind, Cx, names};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -28,8 +29,11 @@ const RULE: u16 = 3;
 const TOTALS: u16 = 12;
 const TOTAL: u16 = 5;
 /// Width of the note on the folded Score columns, which follows the headings.
-const FOLDED_NOTE: u16 = 17;
+const FOLDED_NOTE: u16 = 19;
+/// Width of a verdict that is rarely truncated.
+const VERDICT: u16 = 34;
 const HEADER_MAX: u16 = 34;
+const LOAD_FIRST_FROM: u16 = 90;
 
 /// A function that abbreviates a plugin name.
 type Shorten = fn(&str) -> &str;
@@ -48,6 +52,8 @@ pub(super) struct Geometry {
     headers: Vec<String>,
     /// The x position and width of the verdict or total, or `None` if it does not fit.
     tail: Option<(u16, u16)>,
+    /// The x position and width of the load bars, if there is room.
+    load: Option<(u16, u16)>,
     hides_left: bool,
     hides_right: bool,
 }
@@ -127,11 +133,14 @@ impl Drawer<'_> {
 
         // The tail is the verdict or the total, to the right of the plugin columns.
         let (least_tail, good_tail) = match self.options.kind {
-            CellKind::Filter => (18, 35),
+            CellKind::Filter => (18, VERDICT),
             CellKind::Score if available < 40 => (TOTAL, TOTALS),
+            CellKind::Score if self.folded_points(|column| self.is_folded(column)) == 0 => (TOTALS, TOTALS),
             CellKind::Score => (TOTALS, TOTALS + FOLDED_NOTE),
         };
-        let forms: [(Shorten, u16); 2] = [(|name| name, good_tail), (names::short, least_tail)];
+        // A wide pane has the load bars, even if the names must be abbreviated for them.
+        let for_load = if available >= LOAD_FIRST_FROM { load::MIN_WIDTH + 1 } else { 0 };
+        let forms: [(Shorten, u16); 2] = [(|name| name, good_tail + for_load), (names::short, least_tail)];
 
         let is_shown = |column: usize| !self.is_folded(column) || selected == Some(column);
         let width_of = |headers: &[String]| -> u16 {
@@ -183,7 +192,12 @@ impl Drawer<'_> {
         }
 
         let hides_right = first + columns.len() < order.len();
-        let tail = has_tail.then(|| (x + 2, area.right().saturating_sub(x + 3)));
+        let rest = area.right().saturating_sub(x + RULE);
+        let load_width =
+            if hides_right { 0 } else { rest.saturating_sub(good_tail + 1).min(load::MAX_WIDTH) };
+        let load = (load_width >= load::MIN_WIDTH).then(|| (area.right() - 1 - load_width, load_width));
+        let tail = has_tail.then(|| (x + 2, rest - load.map_or(0, |(_, width)| width + 1)));
+
         Geometry {
             first_row: area.y + n_head,
             name_width,
@@ -194,6 +208,7 @@ impl Drawer<'_> {
             hides_right,
             headers,
             tail,
+            load,
         }
     }
 
@@ -266,7 +281,7 @@ impl Drawer<'_> {
         }
         let filter = self.trace.filter.as_ref()?;
 
-        let verdict = node_verdict_text(self.trace, index, filter.verdicts.get(index)?, usize::MAX);
+        let verdict = node_verdict_text(self.trace, index, filter.verdicts.get(index)?);
         // The status symbol takes two columns.
         let available = geometry.tail.map_or(0, |(_, width)| usize::from(width).saturating_sub(2));
         let node = node_name(self.trace, self.options.kind, index);
@@ -320,12 +335,22 @@ impl Drawer<'_> {
             let title = match self.options.kind {
                 CellKind::Filter => "VERDICT",
                 CellKind::Score if width < TOTALS => "TOTAL",
-                CellKind::Score => "TOTAL BEHIND",
+                CellKind::Score => "TOTAL    GAP",
             };
             let end = text::put(buf, x, y, width, title, heading, glyphs);
             let rest = width - (end - x);
             text::put(buf, end, y, rest, &self.folded_note(geometry, rest), muted, glyphs);
         }
+        if let Some((x, width)) = geometry.load {
+            text::put(buf, x, y, width, &self.stats.load.heading(width), heading, glyphs);
+        }
+    }
+
+    /// Returns what the folded Score plugins add to the total of every node.
+    fn folded_points(&self, is_folded: impl Fn(usize) -> bool) -> i64 {
+        let plugins = self.trace.score.iter().flat_map(|score| score.scores.plugins.iter().enumerate());
+        let folded = plugins.filter(|(column, _)| is_folded(*column));
+        folded.filter_map(|(_, scores)| scores.weighted(0)).fold(0, i64::saturating_add)
     }
 
     /// Returns the number of plugins without a column, and their share of every total.
@@ -333,20 +358,17 @@ impl Drawer<'_> {
         let n_folded = geometry.n_columns() - geometry.order.len();
         let others = counted(n_folded, "other plugin");
 
-        match (self.options.kind, &self.trace.score) {
-            _ if n_folded == 0 => String::new(),
-            (CellKind::Score, Some(score)) => {
-                let plugins = score.scores.plugins.iter().enumerate();
-                let folded = plugins.filter(|(column, _)| !geometry.order.contains(column));
-                let points = folded.filter_map(|(_, scores)| scores.weighted(0)).fold(0, i64::saturating_add);
-                let note = format!(" ({points:+} on each from {others})");
-                if note.len() <= usize::from(width) { note } else { format!(" ({points:+} on each)") }
+        let points = self.folded_points(|column| !geometry.order.contains(&column));
+        let forms = match self.options.kind {
+            CellKind::Filter if n_folded > 0 => {
+                [format!(" ({others} rejected no node)"), format!(" ({n_folded} plugins folded)")]
             }
-            _ => {
-                let note = format!(" ({others} rejected no node)");
-                if note.len() <= usize::from(width) { note } else { format!(" ({n_folded} plugins folded)") }
+            CellKind::Score if points != 0 => {
+                [format!(" (each has {points} from {others})"), format!(" ({points} from others)")]
             }
-        }
+            _ => return String::new(),
+        };
+        forms.into_iter().find(|note| note.len() <= usize::from(width)).unwrap_or_default()
     }
 
     fn rule(&self, y: u16, buf: &mut Buffer, geometry: &Geometry) {
@@ -375,6 +397,16 @@ impl Drawer<'_> {
             (CellKind::Score, _, Some(score)) => self.score_cells(score, index, line, buf, geometry),
             _ => {}
         }
+
+        if let Some((x, width)) = geometry.load
+            && let Some(node) = self.trace.snapshot.get(&name)
+            && let Some(bar) = self.stats.load.line(node, width, self.cx)
+        {
+            text::put_line(buf, x, line.y, width, &bar, glyphs);
+        }
+        if self.cx.is_node_highlighted(&name) {
+            buf.set_style(line, self.style(Role::Lit));
+        }
     }
 
     /// Returns the marker before a node's name and the name's style.
@@ -387,10 +419,6 @@ impl Drawer<'_> {
             return (self.cx.glyphs.tie, self.style(Role::Tie));
         }
         (" ", self.style(Role::Name))
-    }
-
-    fn highlight(&self, phase: Phase) -> Style {
-        if self.cx.is_phase_highlighted(phase) { self.style(Role::Lit) } else { Style::new() }
     }
 
     fn verdict_cells(
@@ -409,6 +437,12 @@ impl Drawer<'_> {
             NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
         };
         let was_evaluated = matches!(verdict, NodeVerdict::Feasible | NodeVerdict::Rejected(_));
+        let sign = match verdict {
+            NodeVerdict::Feasible => Sign::Feasible,
+            NodeVerdict::Rejected(status) => Sign::of_plugin(status.plugin()),
+            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => Sign::NotEvaluated,
+        };
+        let (sign, style) = sign.draw(0, self.cx);
 
         for (column, x, width) in &geometry.columns {
             let code = match (verdict, rejecter) {
@@ -421,23 +455,14 @@ impl Drawer<'_> {
                     _ => Code::Success,
                 },
             };
-            let style = self.cx.theme.code(code).patch(self.highlight(Phase::Filter));
+            let style = if rejecter == Some(*column) { style } else { self.cx.theme.code(code) };
             let symbol = centered(self.cx.glyphs.code(code), *width);
             text::put(buf, *x, line.y, *width, &symbol, style, self.cx.glyphs);
         }
 
         let Some((x, width)) = geometry.tail else { return };
-        let (sign, style) = match verdict {
-            NodeVerdict::Feasible => (self.cx.glyphs.success, self.style(Role::StatusSuccess)),
-            NodeVerdict::Rejected(status) => {
-                (self.cx.glyphs.code(status.code()), self.cx.theme.code(status.code()))
-            }
-            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => (" ", self.style(Role::Muted)),
-        };
-        let style = style.patch(self.highlight(Phase::Filter));
-
         let mut spans = vec![Span::styled(format!("{sign} "), style)];
-        let words = node_verdict_text(self.trace, index, verdict, usize::from(width.saturating_sub(2)));
+        let words = node_verdict_text(self.trace, index, verdict);
         spans.extend(self.options.query.find.spans(&words, style, self.cx));
         text::put_line(buf, x, line.y, width, &Line::from(spans), self.cx.glyphs);
     }
@@ -454,7 +479,7 @@ impl Drawer<'_> {
             let Some(scores) = score.scores.plugins.get(*column) else { continue };
             let Some(label) = self.points.of(scores, index) else { continue };
             let Some(normalized) = scores.normalized.get(index) else { continue };
-            let style = self.cx.theme.score(*normalized, MAX_NODE_SCORE).patch(self.highlight(Phase::Score));
+            let style = self.cx.theme.score(*normalized, MAX_NODE_SCORE);
             let value = text::right(&label.to_string(), usize::from(*width), self.cx.glyphs);
             text::put(buf, *x, line.y, *width, &value, style, self.cx.glyphs);
         }
@@ -468,8 +493,7 @@ impl Drawer<'_> {
         };
 
         let name = node_name(self.trace, CellKind::Score, index);
-        let (_, mut style) = self.mark(&name);
-        style = style.patch(self.highlight(Phase::Score));
+        let (_, style) = self.mark(&name);
 
         let end = text::put(buf, x, line.y, width, &format!("{total:>5}"), style, self.cx.glyphs);
         let rest = width.saturating_sub(end - x);
@@ -497,8 +521,7 @@ impl Drawer<'_> {
         let message = match self.options.kind {
             CellKind::Filter => {
                 let verdict = self.trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index));
-                let columns = geometry.tail.map_or(0, |(_, width)| usize::from(width.saturating_sub(2)));
-                verdict.map(|verdict| format!("  {}", node_verdict_text(self.trace, index, verdict, columns)))
+                verdict.map(|verdict| format!("  {}", node_verdict_text(self.trace, index, verdict)))
             }
             CellKind::Score => {
                 let total = self.trace.score.as_ref().and_then(|score| score.scores.totals.get(index));

@@ -6,9 +6,11 @@
 
 mod classes;
 mod draw;
+mod load;
 mod model;
 mod query;
 mod stats;
+mod switch;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +26,7 @@ use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 
 use super::cycle::step_hint;
-use super::{CellKind, Content, Cx, Outcome, Pane, PaneId, Subject, predicted};
+use super::{CellKind, Content, Cx, Outcome, Pane, PaneId, Subject, names, predicted};
 use crate::action::{Action, Context};
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -34,6 +36,8 @@ use draw::{Drawer, Geometry};
 use model::{MatrixRow, Model, Order, RowKey, ViewOptions, node_name};
 use query::Query;
 use stats::CycleStats;
+
+pub(crate) use switch::MatrixOrMap;
 
 /// The plugin whose cell is selected when no plugin was decisive.
 const FIT: &str = "NodeResourcesFit";
@@ -520,6 +524,9 @@ impl Pane for MatrixPane {
                 }
             };
             parts.push_str(&format!(" {dot} {}", options.order.text(options.is_reversed)));
+            if let Some(ago) = names::ago(trace.started, cx.view.scheduler.now) {
+                parts.push_str(&format!(" {dot} {ago}"));
+            }
             spans.push(Span::styled(parts, muted));
         }
 
@@ -534,8 +541,13 @@ impl Pane for MatrixPane {
             return Content::Fill;
         }
         match &trace.score {
-            // The headings are above the scores, and the summary of Filter is below them.
-            Some(score) if self.kind(trace) == CellKind::Score => Content::lines(score.nodes.len() + 2),
+            // The rejected nodes follow the scores, below a summary and their own headings.
+            Some(score) if self.kind(trace) == CellKind::Score => {
+                let n_rejected = trace.nodes().len().saturating_sub(score.nodes.len());
+                let small = text::length(score.nodes.len() + 2);
+                let lines = small.saturating_add(text::length(n_rejected + usize::from(n_rejected > 0)));
+                Content::Shrinking { lines, from: lines, small }
+            }
             _ => Content::lines(trace.nodes().len() + 1),
         }
     }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schedscope_api::Str;
 use schedscope_api::label::ZONE;
 use schedscope_api::objects::Taint;
-use schedscope_scheduler::framework::{Code, NodeInfo, Reason, Status};
+use schedscope_scheduler::framework::{Code, NodeInfo, Reason};
 use schedscope_scheduler::plugins::names::TAINT_TOLERATION;
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict};
 
@@ -364,43 +364,19 @@ pub(super) fn rejecting_taint(trace: &CycleTrace, index: usize) -> Option<&Taint
     trace.evidence(TAINT_TOLERATION, trace.nodes().get(index)?).taints.first().copied()
 }
 
-/// Returns a short description of a node's verdict. A taint is named briefly if it does not fit in `columns`.
-pub(super) fn node_verdict_text(
-    trace: &CycleTrace,
-    index: usize,
-    verdict: &NodeVerdict,
-    columns: usize,
-) -> String {
-    let Some(taint) = rejecting_taint(trace, index) else { return verdict_text(verdict) };
-    let full = format!("untolerated taint {taint}");
-    if full.len() <= columns { full } else { names::taint(taint) }
+/// Returns a short description of a node's verdict.
+pub(super) fn node_verdict_text(trace: &CycleTrace, index: usize, verdict: &NodeVerdict) -> String {
+    rejecting_taint(trace, index).map_or_else(|| verdict_text(verdict), names::untolerated)
 }
 
 /// Returns a short description of a verdict.
 pub(super) fn verdict_text(verdict: &NodeVerdict) -> String {
     match verdict {
         NodeVerdict::Feasible => String::from("fits"),
-        NodeVerdict::Rejected(status) => message(status),
+        NodeVerdict::Rejected(status) => names::rejection(status.plugin(), status),
         NodeVerdict::Excluded => String::from("excluded by PreFilter"),
         NodeVerdict::NotEvaluated => String::from("not evaluated"),
     }
-}
-
-fn message(status: &Status) -> String {
-    let reasons = status.reasons().split_first().filter(|(first, _)| !first.as_str().is_empty());
-    let Some((first, others)) = reasons else { return status.code().to_string() };
-    // `Insufficient cpu, memory` is as clear as the full text and shorter.
-    let others = others.iter().map(|reason| match reason.resource() {
-        Some(resource) if first.resource().is_some() => &**resource,
-        _ => without_mismatch(reason),
-    });
-    let parts: Vec<&str> = std::iter::once(without_mismatch(first)).chain(others).collect();
-    parts.join(", ")
-}
-
-/// Abbreviates a reason that follows a status symbol, which already indicates the mismatch.
-fn without_mismatch(reason: &Reason) -> &str {
-    reason.abbreviated().trim_start_matches("didn't match ").trim_start_matches("Pod's ")
 }
 
 #[cfg(test)]

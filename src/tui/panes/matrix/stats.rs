@@ -11,6 +11,7 @@ use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, ScoreTrace};
 
 use super::classes::Classes;
+use super::load::LoadBars;
 use super::query::points;
 use crate::panes::CellKind;
 use crate::widgets::text;
@@ -29,6 +30,7 @@ pub(super) struct CycleStats {
     pub(super) reasons: Vec<(String, usize)>,
     /// The domain that ends the name of every node, with its first dot, or else nothing.
     pub(super) domain: String,
+    pub(super) load: LoadBars,
     /// The highest total.
     pub(super) best: Option<i64>,
     /// The per-plugin score margins of the winner over the runner-up.
@@ -55,10 +57,6 @@ impl CycleStats {
     pub(super) fn new(trace: &CycleTrace, before: Option<(&CycleTrace, &Self)>) -> Self {
         let summary = explain::FilterSummary::of_cycle(trace);
         let by_plugin = summary.by_plugin();
-        let reasons = summary.by_reason().into_iter().map(|it| {
-            let words = if it.reason.as_str().is_empty() { it.plugin } else { it.reason.abbreviated() };
-            (words.to_owned(), it.positions.len())
-        });
 
         let mut rejections: Vec<(&'static str, usize)> =
             by_plugin.iter().map(|it| (it.plugin, it.n)).collect();
@@ -68,7 +66,8 @@ impl CycleStats {
             n_feasible: trace.filter.as_ref().map_or(0, |filter| filter.n_feasible()),
             best: trace.score.as_ref().and_then(|score| score.scores.totals.iter().copied().max()),
             rejections,
-            reasons: reasons.collect(),
+            reasons: summary.by_name(),
+            load: LoadBars::new(trace, &summary),
             domain: shared_domain(trace.nodes()).unwrap_or_default().to_owned(),
             n_unevaluated: trace
                 .filter

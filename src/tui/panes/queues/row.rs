@@ -139,20 +139,32 @@ impl RowBuilder<'_> {
 
     pub(super) fn waiting(&self, row: &WaitingRow) -> Row {
         let plugins: Vec<&str> = row.plugins.iter().map(|(plugin, _)| plugin.as_ref()).collect();
-        let mut text = format!("Permit on {}: waiting for {}", row.node, plugins.join(", "));
-        if let Some(deadline) = row.plugins.iter().map(|(_, deadline)| *deadline).min() {
-            let left = human_duration(deadline.saturating_since(self.cx.view.scheduler.now));
-            text.push_str(&format!(", timeout in {left}"));
-        }
+        let deadline = row.plugins.iter().map(|(_, deadline)| *deadline).min();
+
+        let text = format!("Permit on {}: {}", row.node, self.wait(&plugins, deadline));
         self.row(&row.pod, None, vec![self.span(text, Role::StatusWait)])
     }
 
     pub(super) fn binding(&self, row: &BindingRow) -> Row {
-        let text = if predicted::observes(self.cx) {
-            format!("Would bind to {}", row.node)
+        let plugins: Vec<&str> = row.waits.iter().map(|wait| wait.plugin).collect();
+        let deadline = row.waits.iter().filter_map(|wait| wait.until).min();
+
+        let status = if predicted::observes(self.cx) {
+            self.span(format!("Would bind to {}", row.node), Role::StatusSuccess)
+        } else if plugins.is_empty() {
+            self.span(format!("{} on {}", row.phase, row.node), Role::StatusSuccess)
         } else {
-            format!("{} on {}", row.phase, row.node)
+            self.span(
+                format!("{} on {}: {}", row.phase, row.node, self.wait(&plugins, deadline)),
+                Role::StatusWait,
+            )
         };
-        self.row(&row.pod, None, vec![self.span(text, Role::StatusSuccess)])
+        self.row(&row.pod, None, vec![status])
+    }
+
+    fn wait(&self, plugins: &[&str], deadline: Option<Time>) -> String {
+        let left = deadline.map(|deadline| deadline.saturating_since(self.cx.view.scheduler.now));
+        let timeout = left.map(|left| format!(", timeout in {}", human_duration(left)));
+        format!("waiting for {}{}", plugins.join(", "), timeout.unwrap_or_default())
     }
 }

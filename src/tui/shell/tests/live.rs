@@ -117,7 +117,7 @@ fn armed_is_shown_in_the_status_bar_and_in_a_frame_at_every_size() {
     for (width, height) in [(80, 24), (120, 36), (200, 60)] {
         let mut console = Console::with_view(view(Some(LiveView { control: ARMED, ..live() })));
         assert!(console.screen(width, height).contains("+- ARMED -"), "on the pending table");
-        let screen = console.press("1").screen(width, height);
+        let screen = console.press(":show_queues").screen(width, height);
         let (status, panes) = screen.split_once('\n').unwrap();
         assert!(status.contains(" ARMED ") && panes.contains("+- ARMED -"), "{screen}");
         assert!(screen.contains("TLS IS NOT VERIFIED"));
@@ -254,7 +254,7 @@ fn forbidden_kind_shows_the_rbac_rule_and_the_impact() {
 #[test]
 fn disagreement_names_the_plugin_and_prediction_shows_would_bind() {
     let mut console = Console::with_view(view(Some(live())));
-    console.press("9");
+    console.press(":show_agreement");
     let screen = console.screen(80, 24);
     for part in ["this scheduler would bind to n1", "ImageLocality +3", "Not explained by a tie"] {
         assert!(screen.contains(part), "{part} is missing:\n{screen}");
@@ -276,7 +276,7 @@ fn best_match_is_named_in_the_header_and_in_full_in_the_agreement_pane() {
     let mut console = Console::with_view(view(Some(LiveView { best_match, ..live() })));
     let name = "cluster's decisions match MostAllocated scoring on Kubernetes v1.33 or v1.34";
     assert!(console.screen(120, 36).contains(name));
-    console.press("9");
+    console.press(":show_agreement");
     let screen = console.screen(120, 36);
     for part in ["96.0% of 50", "10.0%", "eks-most-allocated", "ImageLocality +3"] {
         assert!(screen.contains(part), "{part} is missing:\n{screen}");

@@ -108,12 +108,13 @@ fn find(screen: &str, text: &str) -> (usize, usize) {
 }
 
 #[test]
-fn cycle_and_matrix_are_side_by_side_where_there_is_room() {
+fn queues_are_beside_the_cycle_and_the_matrix_where_there_is_room() {
     for (width, height) in [(120, 36), (200, 60)] {
         let mut console = Console::open("score");
         console.keys("n");
         let screen = console.screen(width, height);
-        assert_eq!(find(&screen, "╭ cycle").1, find(&screen, "╭ matrix").1, "{screen}");
+        assert_eq!(find(&screen, "╭ cycle").1, find(&screen, "╭ activeQ").1, "{screen}");
+        assert_eq!(find(&screen, "╭ cycle").0, find(&screen, "├ matrix").0, "{screen}");
         assert!(screen.contains("Both nodes are feasible") && screen.contains("[Hint]"), "{screen}");
     }
 }
@@ -122,8 +123,11 @@ fn cycle_and_matrix_are_side_by_side_where_there_is_room() {
 fn lesson_shows_its_cluster_beside_the_question() {
     for (width, height) in [(80, 24), (120, 36), (200, 60)] {
         let screen = Console::open("preemption").screen(width, height);
-        let (_, panes) = screen.split_once("5 nodes").unwrap();
-        assert!([" node-1 ", " node-2 ", "catalog 100"].iter().all(|row| panes.contains(row)), "{screen}");
+        let (_, panes) = screen.split_once("4 History").unwrap();
+        assert!(
+            [" node-1 ", " node-2 ", "catalog prio 100"].iter().all(|row| panes.contains(row)),
+            "{screen}"
+        );
     }
 }
 
@@ -143,7 +147,7 @@ fn every_lesson_opens_with_the_map_or_the_inspector() {
 #[test]
 fn the_steps_of_the_first_question_are_applied_when_a_lesson_opens() {
     let mut console = Console::open("binding");
-    console.keys("n i");
+    console.keys("n 3");
     let view = console.session.view();
     assert!(
         view.internals
@@ -240,14 +244,14 @@ fn an_incorrect_answer_leaves_the_map_on_the_screen() {
         console.keys("n b esc enter");
         let screen = console.screen(width, height);
         assert!(screen.contains("catalog is a victim only on node-1"), "{screen}");
-        assert!(screen.contains("Incorrect: catalog") && screen.contains("catalog 100"), "{screen}");
+        assert!(screen.contains("Incorrect: catalog") && screen.contains("catalog prio 100"), "{screen}");
     }
 }
 
 #[test]
 fn internals_are_built_only_while_the_inspector_is_shown() {
     let mut console = Console::open("queues");
-    for (key, is_built) in [("n", false), ("i", true), ("n", true), ("2", false)] {
+    for (key, is_built) in [("n", false), ("3", true), ("n", true), ("2", false)] {
         console.keys(key);
         assert_eq!(console.session.view().internals.is_some(), is_built, "after {key}");
     }
@@ -331,8 +335,8 @@ fn no_letter_or_digit_submits_an_answer_and_all_keep_their_meaning() {
         let screen = console.screen(120, 36);
         assert!(!screen.contains("orrect: ") && screen.contains("enter confirm"), "{key}: {screen}");
     }
-    console.keys("5");
-    assert_eq!(console.shell.focused(), PaneId::Nodes);
+    console.keys("4");
+    assert_eq!(console.shell.focused(), PaneId::Timeline);
     console.keys("esc");
     assert_eq!(console.shell.on_key(Key::parse("q").unwrap()), [ShellEffect::Quit]);
 }

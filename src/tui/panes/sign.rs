@@ -1,4 +1,5 @@
-//! The signs of the map. Each has one meaning and its own shape, so that the map can be read without color.
+//! The signs of nodes in the map, the matrix and the details. Each has one meaning, one color and its own shape, so
+//! that it can be read without color.
 
 use ratatui::style::Style;
 
@@ -77,11 +78,11 @@ impl Sign {
             Self::Winner => ("★", "*", Role::Winner),
             Self::Feasible => ("✓", "+", Role::StatusSuccess),
             Self::Closest => ("◆", "@", Role::Tie),
-            Self::Insufficient => ("■", "#", Role::StatusUnresolvable),
+            Self::Insufficient => ("■", "#", Role::StatusUnschedulable),
             Self::Selector => ("·", ".", Role::Muted),
             Self::NotEvaluated => ("○", "o", Role::Muted),
             Self::Taint => ("▲", "^", Role::StatusPending),
-            Self::TooSmall => ("▼", "v", Role::StatusUnschedulable),
+            Self::TooSmall => ("▼", "v", Role::StatusUnresolvable),
             Self::VolumeOrDevice => ("◄", "<", Role::StatusWait),
             Self::Topology => ("►", ">", Role::Accent),
             Self::OtherReason => ("•", "%", Role::Warning),
