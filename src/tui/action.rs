@@ -161,7 +161,7 @@ actions! {
     AdvanceToTimeout "advance" [Stepper] hint 13 "timer" "Advance simulated time to the next timer";
     NextMarker "next marker" [Stepper] hint 1 "next marker" "Go to the next marker or note";
     BreakHere "break" [Stepper] "Set a breakpoint on the selected pod, node, plugin or cell";
-    Breakpoints "breakpoints" [Stepper] palette true "List the breakpoints and watches with their hit counts";
+    Breakpoints "break list" [Stepper] palette true "List the breakpoints and watches with their hit counts";
     Fork "fork" [Stepper] palette true "Create a branch here; a replay or a live cluster becomes a sandbox";
     ToggleRecording "record" [Stepper] "Record the session from here on, or stop recording";
 

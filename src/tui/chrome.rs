@@ -307,6 +307,8 @@ fn position(cx: &ChromeCx<'_>) -> Vec<Segment> {
         // The first operation loads the cluster, and a replay starts after it.
         let [done, total] = [position.index, position.end].map(|n| n.saturating_sub(1));
         segments.push(segment(format!("replayed {}%", (done * 100).checked_div(total).unwrap_or(100))));
+    } else if cx.view.debug.stopped.is_some() {
+        segments.push(segment("at breakpoint".to_owned()));
     } else if position.is_past() {
         segments.push(segment("rewound".to_owned()));
     }

@@ -50,6 +50,7 @@ enum Arg {
     Pod,
     Node,
     Kind,
+    Resource,
     Editable,
     Speed,
     Taint,
@@ -82,6 +83,9 @@ enum Arg {
 pub struct CommandInfo {
     /// The command's name.
     pub name: &'static str,
+    /// The command of which this one is a form, such as `set` for `weight`. The palette lists only the parent, and
+    /// the user can omit it.
+    pub parent: Option<&'static str>,
     /// The argument synopsis. Arguments in brackets are optional.
     pub arguments: &'static str,
     /// The description, in the imperative and without a final period.
@@ -96,16 +100,29 @@ impl CommandInfo {
     pub fn find(name: &str) -> Option<&'static Self> {
         COMMANDS.iter().find(|info| info.name == name)
     }
+
+    /// Returns the command or the form that a line starts with, and the rest of the line.
+    pub(crate) fn of_line(line: &str) -> Option<(&'static Self, &str)> {
+        let line = without_parent(line).trim_start();
+        let (name, rest) = line.split_at(line.find(char::is_whitespace).unwrap_or(line.len()));
+        Some((Self::find(name)?, rest))
+    }
+
+    /// Returns the name after that of the parent.
+    pub fn full_name(&self) -> String {
+        self.parent.map_or_else(|| self.name.to_owned(), |parent| format!("{parent} {}", self.name))
+    }
 }
 
-/// Builds the command table from rows of name, synopsis, argument types, requirement, description and parser.
+/// Builds the command table from rows of name, parent, synopsis, argument types, requirement, description and parser.
 macro_rules! commands {
     ($(
-        $name:literal $arguments:literal [$($arg:ident)*] $(if $requirement:ident)? $description:literal
+        $name:literal $(of $parent:literal)? $arguments:literal [$($arg:ident)*] $(if $requirement:ident)? $description:literal
         => $parse:expr;
     )+) => {
         &[$(CommandInfo {
             name: $name,
+            parent: commands!(@parent $($parent)?),
             arguments: $arguments,
             description: $description,
             requirement: commands!(@requirement $($requirement)?),
@@ -113,6 +130,8 @@ macro_rules! commands {
             parse: $parse,
         },)+]
     };
+    (@parent) => { None };
+    (@parent $parent:literal) => { Some($parent) };
     (@requirement) => { None };
     (@requirement $requirement:ident) => { Some(Requirement::$requirement) };
 }
@@ -125,58 +144,52 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "whatif" "drain [NODE] | audit | ..." [Change] "Simulate a change to the cluster"
         => change::what_if;
     "describe" "[KIND/NAME]" [Kind] "Describe an object, a plugin or a profile" => analysis::describe;
+    "get" "KIND [NAMESPACE]" [Resource] "List pods, deploy, sts, pdb, events, ns and more" => console::list;
     "show" "VIEW|PANE|input" [Pane] "Show a view, a pane or the input's warnings" => console::show;
-    "pods" "[NAMESPACE]" [] "List the pods" => console::list;
-    "deploy" "[NAMESPACE]" [] "List the Deployments" => console::list;
-    "get" "KIND [NAMESPACE]" [] "List sts, ds, rs, jobs, cronjobs or pvc; KIND alone works too" => console::list;
-    "workloads" "[NAMESPACE]" [] "List the workloads of all kinds" => console::list;
-    "pdb" "[NAMESPACE]" [] "List the PodDisruptionBudgets" => console::list;
-    "events" "[NAMESPACE]" [] "List the Events" => console::list;
-    "ns" "[NAME | all]" [] "List the namespaces, or limit the lists to one" => console::list;
     "run" "[to CONDITION | outcome | placement]" [Word] "Run continuously, or until something happens"
         => history::run;
     "cycle" "[pick [NODE]]" [Word Node] "Run a scheduling cycle, or pick the node of a paused one" => edit::cycle;
     "back" "[phase | cycle | to CONDITION]" [Word] "Step back, or rewind until a condition is true"
         => history::back;
     "goto" "POSITION" [Marker] "Go to start, end, a cycle, a time, 50% or a marker" => history::goto;
-    "next" "[marker | failure | preemption | pod | TEXT]" [Word] "Search forward in the history" => history::next;
-    "previous" "[marker | failure | preemption | pod | change | TEXT]" [Word] "Search backward in the history"
+    "next" of "goto" "[marker | failure | preemption | pod | TEXT]" [Word] "Search forward in the history" => history::next;
+    "previous" of "goto" "[marker | failure | preemption | pod | change | TEXT]" [Word] "Search backward in the history"
         => history::previous;
-    "speed" "N|max" [Speed] if Sandbox "Run at N times wall-clock speed" => history::speed;
+    "speed" of "set" "N|max" [Speed] if Sandbox "Run at N times wall-clock speed" => history::speed;
     "advance" "[DURATION]" [Duration] if Sandbox "Advance simulated time, by default to the next timer"
         => history::advance;
-    "break" "[once | after N] [CONDITION]" [] "Break on a condition, such as node == a-1" => breakpoints::set;
+    "break" "[[once | after N] CONDITION | list | enable N | disable N | delete N]" []
+        "Break on a condition, or list the breakpoints" => breakpoints::set;
     "watch" "VALUE|CONDITION" [] "Show a value as it changes, such as chosen" => breakpoints::watch;
-    "breakpoints" "[enable N | disable N | delete N]" [Word] if Breakpoints
-        "List or change the breakpoints and watches" => breakpoints::list;
-    "branch" "[N]" [Branch] if Branches "List the branches, or go to one" => history::branch;
-    "compare" "[A B]" [Branch Branch] if Branches "List the pods that two branches place differently"
+    "branch" "[N]" [Branch] if Branches "List or compare the branches, or go to one" => history::branch;
+    "compare" of "branch" "[A B]" [Branch Branch] if Branches "List the pods that two branches place differently"
         => history::compare;
     "mark" "NAME | --note TEXT" [] "Add a marker or a note at this position" => history::mark;
-    "record" "[FILE|stop]" [] "Record the session from here on, or stop recording" => history::record;
-    "save-last" "[FILE]" [] "Save the session as a recording" => history::save_last;
+    "record" "[FILE|stop]" [File] "Start or stop recording, or save the past" => history::record;
+    "save-last" of "record" "[FILE]" [File] "Save the session as a recording" => history::save_last;
     "export" "[FILE.svg]" [File] "Save the screen as an SVG image" => console::export;
     "edit" "[KIND/NAME | config | workload [POD]]" [Editable] "Edit in $EDITOR, and retry on a new branch"
         => editor::edit;
     "create" "pod | node NAME [cpu=.. memory=..]" [Word] if Sandbox "Create a pod or a node" => edit::create;
     "apply" "FILE" [File] if Sandbox "Create or update the objects of a manifest" => change::apply;
     "delete" "[KIND/NAME]" [Kind] if Sandbox "Delete an object, after confirmation" => change::change;
-    "cordon" "[NODE]" [Node] "Mark a node as unschedulable" => change::change;
-    "uncordon" "[NODE]" [Node] "Mark a node as schedulable" => change::change;
-    "drain" "[NODE] [--force]" [Node] "Cordon a node and evict its pods" => change::change;
-    "taint" "NODE KEY=VALUE:EFFECT" [Node Taint] "Taint a node; KEY:EFFECT- removes a taint" => change::change;
-    "label" "NODE KEY=VALUE" [Node Label] "Label a node; KEY- removes a label" => change::change;
+    "node" "[cordon | uncordon | drain | taint | label]" [] "Show the nodes, or change one" => console::nodes;
+    "cordon" of "node" "[NODE]" [Node] "Mark a node as unschedulable" => change::change;
+    "uncordon" of "node" "[NODE]" [Node] "Mark a node as schedulable" => change::change;
+    "drain" of "node" "[NODE] [--force]" [Node] "Cordon a node and evict its pods" => change::change;
+    "taint" of "node" "NODE KEY=VALUE:EFFECT" [Node Taint] "Taint a node; KEY:EFFECT- removes a taint" => change::change;
+    "label" of "node" "NODE KEY=VALUE" [Node Label] "Label a node; KEY- removes a label" => change::change;
     "scale" "KIND/NAME N" [Workload] if Controllers "Scale a workload" => change::change;
     "rollout" "restart KIND/NAME" [Word Workload] if Controllers "Restart all pods of a workload"
         => change::change;
-    "controllers" "[NAME] on | off" [Word] if Sandbox "Enable or disable the simulated controllers"
+    "controllers" of "set" "[NAME] on | off" [Word] if Sandbox "Enable or disable the simulated controllers"
         => controllers::controllers;
     "fault" "[bind fail | down NODE | clear | ...]" [Fault] if Sandbox "Inject a fault, or list the faults"
         => fault::fault;
-    "weight" "PLUGIN N" [Plugin Weight] if Sandbox "Change the weight of a Score plugin" => edit::weight;
+    "weight" of "set" "PLUGIN N" [Plugin Weight] if Sandbox "Change the weight of a Score plugin" => edit::weight;
     "rule" "[filter|score NAME CEL | delete NAME]" [Word Rule] if Sandbox
         "Add a plugin written in CEL, or list the rules" => rule::rule;
-    "config" "FILE" [File] if Sandbox "Restart the scheduler with another configuration"
+    "config" of "set" "FILE" [File] if Sandbox "Restart the scheduler with another configuration"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Config, call.text()?));
     "permit" "allow | reject [POD]" [Word WaitingPod] if WaitingPods "Allow or reject a pod that waits at Permit"
         => edit::permit;
@@ -186,13 +199,13 @@ pub const COMMANDS: &[CommandInfo] = commands! {
         "Review the waiting plan, ask before each decision, or release a held pod" => live::confirm;
     "control" "take | release" [Word] if SharedSession "Take or release control of a shared session"
         => live::control;
-    "answer" "[ANSWER]" [] if Lesson "Answer the lesson's question, or continue" => console::answer;
+    "answer" of "lesson" "[ANSWER]" [] if Lesson "Answer the lesson's question, or continue" => console::answer;
     "lesson" "[hint | reveal | next | previous | restart | list | N]" [Word] if Lesson
         "Show a hint or the answer, or open another lesson" => console::lesson;
-    "group" "[LABEL [LABEL]]" [NodeLabel NodeLabel] "Group the map by node labels, or by pool and zone"
+    "group" of "set" "[LABEL [LABEL]]" [NodeLabel NodeLabel] "Group the map by node labels, or by pool and zone"
         => console::group;
     "pane" "fold|unfold|follow|copy|..." [PaneAction] "Act on the focused pane" => console::pane;
-    "set" "SETTING VALUE" [Setting Setting] "Set theme, ascii, mouse or reduced-motion" => console::set;
+    "set" "SETTING VALUE" [Setting Setting] "Set the theme, the speed, a weight and more" => console::set;
     "help" "[WORD]" [Term] "Show the keys, or define a term" => console::help;
 };
 
@@ -203,7 +216,8 @@ fn resolve_alias(alias: &str) -> Option<&'static str> {
         "n" => "cycle",
         "q" | "q!" | "exit" => "quit",
         "h" => "help",
-        "nodes" | "node" | "no" => "show nodes",
+        "nodes" | "no" => "node",
+        "breakpoints" => "break list",
         _ => return None,
     })
 }
@@ -221,13 +235,19 @@ enum Resolved<'a> {
     Action(Action),
 }
 
+/// Returns a command line from the name of its form on, if it starts with that form's parent.
+fn without_parent(line: &str) -> &str {
+    let Some((first, rest)) = line.trim_start().split_once(char::is_whitespace) else { return line };
+    let form = rest.split_whitespace().next().and_then(CommandInfo::find);
+    if form.is_some_and(|form| form.parent == Some(first)) { rest.trim_start() } else { line }
+}
+
 fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
-    let mut words = schedscope_sandbox::edit::command_words(line).into_iter();
+    let mut words = schedscope_sandbox::edit::command_words(without_parent(line)).into_iter();
     let typed = words.next().ok_or(CommandLineError::Empty)?;
 
     // A resource kind on its own is short for `get KIND`.
-    if CommandInfo::find(typed).is_none()
-        && ResourceKind::parse(typed).is_some()
+    if ResourceKind::parse(typed).is_some()
         && let Some(get) = CommandInfo::find("get")
     {
         return Ok(Resolved::Command(get, [typed].into_iter().chain(words).collect()));
@@ -241,9 +261,14 @@ fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
         (Some(info), _) if args.is_empty() || !info.arguments.is_empty() => Ok(Resolved::Command(info, args)),
         (None, Some(action)) if args.is_empty() => Ok(Resolved::Action(action)),
         (None, _) if let Some(verb) = change_verb(name) => Ok(Resolved::Change(verb, args)),
+        (None, None) if matches!(name, "ctx" | "context" | "contexts") => Err(CommandLineError::FixedContext),
         (None, None) => {
             let actions = Action::TABLE.iter().filter(|info| info.action.is_runnable());
-            let names = COMMANDS.iter().map(|info| info.name).chain(actions.map(|info| info.name));
+            let names = COMMANDS
+                .iter()
+                .map(|info| info.name)
+                .chain(ResourceKind::names())
+                .chain(actions.map(|info| info.name));
             Err(CommandLineError::UnknownCommand { name: name.to_owned(), hint: nearest(name, names) })
         }
         _ => Err(CommandLineError::UnexpectedArguments { command: name.to_owned() }),

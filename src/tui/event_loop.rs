@@ -134,7 +134,10 @@ impl Console {
             if self.is_dirty && Instant::now() >= next_frame {
                 self.limiter.record_frame(Instant::now());
                 self.sync_pending_state();
-                self.terminal.draw(|buf| self.shell.draw(buf))?;
+                self.terminal.draw(|buf| {
+                    self.shell.draw(buf);
+                    self.shell.caret()
+                })?;
                 self.is_dirty = false;
             }
 

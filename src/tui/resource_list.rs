@@ -42,6 +42,11 @@ impl ResourceKind {
         NAMES.iter().find(|(kind, ..)| *kind == self).map_or("workloads", |(_, plural, _)| plural)
     }
 
+    /// Returns the plural of each kind.
+    pub(crate) fn names<'a>() -> impl Iterator<Item = &'a str> {
+        NAMES.iter().map(|(_, plural, _)| *plural)
+    }
+
     /// Parses any of the names, or the singular.
     pub(crate) fn parse(name: &str) -> Option<Self> {
         let found = NAMES.iter().find(|(_, plural, short)| {

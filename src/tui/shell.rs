@@ -31,6 +31,7 @@ use crate::action::{Action, Context};
 use crate::chrome::SessionRole;
 use crate::commands::{CommandCx, ConsoleFeatures, FileKind, LessonCommand, ParsedCommand, Setting};
 use crate::console_view::ConsoleView;
+use crate::keymap::key::Code;
 use crate::keymap::{Key, KeyTarget, Keymap};
 use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
@@ -172,9 +173,15 @@ impl Shell {
 
     /// Draws a frame. `buf` is the whole screen.
     pub fn draw(&mut self, buf: &mut Buffer) {
+        self.model.caret.set(None);
         self.model.poll_changes();
         self.screen =
             draw::draw(buf, &self.model, &mut self.workspace, &mut self.overlays, self.lesson.as_mut());
+    }
+
+    /// Returns where text is being typed in the last frame. Input methods compose at the terminal's cursor.
+    pub(crate) fn caret(&self) -> Option<Position> {
+        self.model.caret.get()
     }
 
     /// Returns the area of the panes in the last frame.
@@ -365,6 +372,12 @@ impl Shell {
         }
 
         let target = self.model.appearance.keymap.lookup(&contexts, key).cloned();
+        // tmux holds back esc, and then sends it with the next key, which is how terminals encode alt.
+        if key.alt && target.is_none() {
+            let effects = self.on_key(Key::plain(Code::Esc));
+            return [effects, self.on_key(Key { alt: false, ..key })].concat();
+        }
+
         // A damaged screen is redrawn in order to read it, including the notice.
         if target != Some(KeyTarget::Action(Action::Redraw)) {
             self.model.dismiss_notice();
@@ -629,7 +642,11 @@ impl Shell {
             }
             Request::OpenDetails(subject) => self.open_details(subject),
             Request::Notice(level, text) => self.notify(level, text),
-            Request::Copy(text) => self.copy(text.clone(), format!("copied {text}")),
+            Request::Copy(text) => {
+                let n_lines = text.lines().count();
+                let what = if n_lines > 1 { counted(n_lines, "line") } else { text.clone() };
+                self.copy(text, format!("copied {what}"));
+            }
             Request::Command(line) => self.execute(&line),
             Request::List(list) => self.workspace.open_list(&list, &self.model),
         }

@@ -2,7 +2,9 @@
 
 /// Returns `"; did you mean \"x\"?"` with the closest of `valid`, or an empty string if none is close.
 pub fn nearest<'a>(name: &str, valid: impl IntoIterator<Item = &'a str>) -> String {
-    let limit = 1 + name.chars().count() / 3;
+    let length = name.chars().count();
+    let limit = (1 + length / 3).min(length / 2).max(1);
+
     valid
         .into_iter()
         .map(|candidate| (strsim::osa_distance(name, candidate), candidate))

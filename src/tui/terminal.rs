@@ -20,7 +20,7 @@ use crossterm::terminal::{
 use crossterm::{cursor, execute, queue};
 use ratatui::backend::CrosstermBackend;
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Position, Rect};
 
 use crate::exit::TuiError;
 use crate::widgets::glyphs;
@@ -115,8 +115,11 @@ impl Terminal {
         })
     }
 
-    /// Draws one frame as a synchronized update.
-    pub(crate) fn draw(&mut self, draw: impl FnOnce(&mut Buffer)) -> Result<(), TuiError> {
+    /// Draws one frame as a synchronized update. `draw` returns where to leave the hidden cursor.
+    pub(crate) fn draw(
+        &mut self,
+        draw: impl FnOnce(&mut Buffer) -> Option<Position>,
+    ) -> Result<(), TuiError> {
         if !IS_ACQUIRED.load(Ordering::SeqCst) {
             return Ok(());
         }
@@ -128,12 +131,16 @@ impl Terminal {
             self.inner.resize(Rect::new(0, 0, size.width, size.height))?;
         }
 
+        let mut caret = None;
         self.inner.draw(|frame| {
-            draw(frame.buffer_mut());
+            caret = draw(frame.buffer_mut());
             if self.has_small_font {
                 glyphs::fit_to_small_font(frame.buffer_mut());
             }
         })?;
+        if let Some(caret) = caret {
+            self.inner.set_cursor_position(caret)?;
+        }
 
         queue!(self.inner.backend_mut(), EndSynchronizedUpdate)?;
         Write::flush(self.inner.backend_mut())?;

@@ -167,3 +167,40 @@ fn the_mouse_can_be_turned_off() {
         .send(":set mouse off\r")
         .wait("no mouse", |screen| screen.mouse_protocol_mode() == MouseProtocolMode::None);
 }
+
+#[test]
+fn esc_and_the_next_key_both_arrive_when_tmux_sends_them_together() {
+    let mut terminal = console();
+    terminal.send(":pods\r").wait_text("READY");
+    terminal.send("\x1b:sts").wait_text("tab complete").wait_gone("READY");
+    terminal.send("\r").wait_text("statefulsets 5");
+}
+
+#[test]
+fn the_cursor_of_the_terminal_follows_the_caret() {
+    let mut terminal = console();
+    terminal.send(":mark --note abc\x1b[D").wait("the cursor before the last letter", |screen| {
+        let (row, column) = screen.cursor_position();
+        screen.contents_between(row, 0, row, column).ends_with("--note ab")
+            && screen.contents().contains("abc")
+    });
+}
+
+#[test]
+fn every_command_reads_a_path_with_a_tilde_and_quotes() {
+    let home = tempfile::tempdir().unwrap();
+    let manifest = "apiVersion: v1\nkind: Node\nmetadata: {name: extra}\n";
+    std::fs::write(home.path().join("my node.yaml"), manifest).unwrap();
+    let mut terminal = PtyCommand::new(&[]).env("HOME", home.path().to_str().unwrap()).start();
+    terminal.wait_console();
+
+    terminal.send(":whatif add '~/my node.yaml'\r").wait_text("nodes 12 to 13");
+    terminal.escape().send(":apply '~/my node.yaml'\r").wait_text("nodes 13");
+    for (command, file) in [
+        ("save-last \"~/my  run.rec\"", "my  run.rec"),
+        ("export ~/\"my screen.svg\"", "my screen.svg"),
+        ("record ~/next run.rec", "next run.rec"),
+    ] {
+        terminal.send(format!(":{command}\r")).wait_until(file, || home.path().join(file).exists());
+    }
+}

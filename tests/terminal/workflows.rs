@@ -214,7 +214,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
     // Inspect the plugin's cycle state.
     terminal.send("3").wait_text("next panel");
     terminal.send("/n_nodes\r").wait_text("n_nodes: 4");
-    terminal.escape().wait_text("API SERVER");
+    terminal.escape().wait_text("API WATCH");
     terminal.escape().wait_text("2 of 4 fit");
     // Step back to before Filter, then forward through it.
     terminal.send("\x7f").wait_text("next: Filter");

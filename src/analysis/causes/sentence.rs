@@ -163,11 +163,14 @@ impl Wording {
 
     /// Returns "Insufficient cpu", with the nodes unless it applies to all eligible ones.
     fn insufficient(self, resource: &str, nodes: &NodeSet) -> String {
-        if nodes.names.len() < nodes.n_eligible {
-            format!("Insufficient {resource} on {}", self.nodes(nodes))
-        } else {
-            format!("Insufficient {resource}")
+        if nodes.names.len() >= nodes.n_eligible {
+            return format!("Insufficient {resource}");
         }
+
+        // "2 of 3 nodes" alone would suggest that the pod fits on the third.
+        let is_counted = nodes.names.len() > 1 && !self.is_nested;
+        let rest = if is_counted { " (other obstacles on the rest)" } else { "" };
+        format!("Insufficient {resource} on {}{rest}", self.nodes(nodes))
     }
 
     pub(super) fn too_large(self, it: &Oversize) -> String {

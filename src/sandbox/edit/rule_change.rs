@@ -14,7 +14,7 @@ pub enum RuleChange {
 }
 
 /// Splits a command into words. The expression of a `rule` command is one word, because its whitespace can be part of a
-/// string or end a comment.
+/// string or end a comment. So is a quoted text, such as a path, which keeps its quotes.
 pub fn command_words(line: &str) -> Vec<&str> {
     let mut words = Vec::new();
     let mut rest = line.trim();
@@ -25,11 +25,17 @@ pub fn command_words(line: &str) -> Vec<&str> {
             break;
         }
 
-        let (word, after) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
+        let (word, after) = rest.split_at(word_end(rest));
         words.push(word);
         rest = after.trim_start();
     }
     words
+}
+
+fn word_end(text: &str) -> usize {
+    let after_quotes = |quote: char| Some(text.strip_prefix(quote)?.find(quote)? + 2);
+    let start = after_quotes('"').or_else(|| after_quotes('\'')).unwrap_or(0);
+    text[start..].find(char::is_whitespace).map_or(text.len(), |length| start + length)
 }
 
 impl RuleChange {

@@ -14,6 +14,7 @@ const BREAK_SYNOPSIS: &str = "CONDITION, such as :break node == a-1 && code == U
 /// Without a condition, breaks on the selection.
 pub(super) fn set(call: &Invocation<'_>) -> ParseResult {
     let (is_once, n_ignored, words) = match call.args {
+        ["list", words @ ..] | words @ ["enable" | "disable" | "delete", ..] => return manage(call, words),
         ["once", words @ ..] => (true, 0, words),
         ["after", n, words @ ..] => (false, number(n, "a number of hits")?, words),
         words => (false, 0, words),
@@ -54,8 +55,8 @@ pub(super) fn watch(call: &Invocation<'_>) -> ParseResult {
     session(DebugCommand::Watch(WatchExpression::parse(&text)?))
 }
 
-pub(super) fn list(call: &Invocation<'_>) -> ParseResult {
-    session(match call.args {
+fn manage(call: &Invocation<'_>, words: &[&str]) -> ParseResult {
+    session(match words {
         [] => return Ok(ParsedCommand::Action(Action::Breakpoints)),
         ["delete", "all"] => DebugCommand::DeleteAll,
         ["delete", n] => DebugCommand::Delete(number(n, BREAKPOINT_NUMBER)?),

@@ -12,6 +12,7 @@ use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, session, unique_or_default};
 use super::parsed::{FileKind, ParsedCommand};
 use super::requirement::shows_live_cluster;
+use crate::event_loop::files::typed_path;
 use crate::panes::Subject;
 
 /// A command line with everything that the user left out.
@@ -24,7 +25,7 @@ struct Completed {
 
 impl Completed {
     fn new(call: &Invocation<'_>, verb: &str, args: &[&str]) -> ParseResult<Self> {
-        let mut words: Vec<String> = [verb].iter().chain(args).map(|word| (*word).to_owned()).collect();
+        let mut words: Vec<String> = [verb].iter().chain(args).map(|word| with_home(word)).collect();
         let mut added_node = None;
         let lacks_node =
             starts_with_node(verb) && matches!(parse(&words), Err(EditParseError::Usage(of)) if of == verb);
@@ -53,6 +54,16 @@ impl Completed {
     fn what_if(&self) -> ParseResult {
         session(AnalysisCommand::WhatIf(self.words.join(" ")))
     }
+}
+
+/// Expands a path in the home directory, which the session that reads the file does not know.
+fn with_home(word: &str) -> String {
+    if !word.trim_start_matches(['"', '\'']).starts_with("~/") {
+        return word.to_owned();
+    }
+
+    let path = typed_path(word).display().to_string();
+    shlex::try_quote(&path).map_or_else(|_| word.to_owned(), Into::into)
 }
 
 /// Parsing has no side effects, so files are read when the command is executed.

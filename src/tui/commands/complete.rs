@@ -16,10 +16,11 @@ use schedscope_scheduler::view::View;
 
 use super::{
     Arg, COMMANDS, CommandCx, CommandInfo, Requirement, Setting, analysis, console, controllers, editor,
-    resolve_alias,
+    resolve_alias, without_parent,
 };
 use crate::action::Action;
-use crate::event_loop::files::expand_home;
+use crate::event_loop::files::typed_path;
+use crate::panes::Subject;
 use crate::resource_list::ResourceKind;
 
 /// Maximum number of candidates. The best matches are kept.
@@ -28,13 +29,45 @@ pub(crate) const MAX_COMPLETIONS: usize = 200;
 /// Returns the completions of `line`, as whole lines with descriptions.
 pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<CompletionItem> {
     let line = line.trim_start();
-    match line.split_once(char::is_whitespace) {
-        None => complete_name(line),
-        Some((name, rest)) => {
-            let Some(info) = CommandInfo::find(name) else { return Vec::new() };
-            complete_argument(info, rest.trim_start(), cx)
-        }
+    if line.is_empty() {
+        return first_commands(cx.selected);
     }
+    if !line.contains(char::is_whitespace) {
+        return complete_name(line);
+    }
+    let Some((info, rest)) = CommandInfo::of_line(line) else { return Vec::new() };
+    if rest.is_empty() {
+        return vec![command_candidate(info)];
+    }
+
+    let typed_name = &line[..line.len() - rest.len()];
+    let rest = rest.trim_start();
+    let forms = COMMANDS.iter().filter(|form| form.parent == Some(info.name) && form.name.starts_with(rest));
+    forms.map(command_candidate).chain(complete_argument(info, typed_name, rest, cx)).collect()
+}
+
+/// Returns the commands that apply to the selection, and then the others without their forms.
+fn first_commands(selected: Option<&Subject>) -> Vec<CompletionItem> {
+    let relevant: &[&str] = match selected {
+        Some(Subject::Pod(_) | Subject::Evaluation(..) | Subject::Event(_)) => {
+            &["explain", "fix", "capacity", "describe", "edit", "break", "delete"]
+        }
+        Some(Subject::Node(_)) => {
+            &["whatif", "drain", "cordon", "uncordon", "taint", "label", "describe", "edit"]
+        }
+        Some(Subject::Cell { .. } | Subject::Plugin { .. } | Subject::Phase(_)) => {
+            &["explain", "break", "weight", "rule"]
+        }
+        Some(Subject::Workload(..) | Subject::WorkloadHistory(..)) => {
+            &["describe", "fix", "edit", "scale", "rollout"]
+        }
+        Some(Subject::Attempt(_)) => &["goto", "back", "mark"],
+        Some(Subject::Object(..) | Subject::Profile(_)) | None => &[],
+    };
+
+    let first = relevant.iter().filter_map(|name| CommandInfo::find(name)).map(command_candidate);
+    let others = command_names().filter(|it| !it.line.contains(' ') && !relevant.contains(&it.line.as_str()));
+    first.chain(others).collect()
 }
 
 /// A completion candidate.
@@ -56,21 +89,24 @@ pub struct CompletionItem {
     pub(crate) requirement: Option<Requirement>,
 }
 
-/// Returns every command that the palette lists, each once.
+/// Returns every command and every form of one, each once.
 pub(crate) fn command_names() -> impl Iterator<Item = CompletionItem> {
-    let commands = COMMANDS.iter().map(|info| CompletionItem {
-        line: info.name.to_owned(),
+    let actions =
+        Action::TABLE.iter().filter(|info| info.action.is_listed()).map(|info| action_candidate(info.action));
+    COMMANDS.iter().map(command_candidate).chain(actions)
+}
+
+fn command_candidate(info: &CommandInfo) -> CompletionItem {
+    let is_optional = info.arguments.starts_with('[') && info.arguments.ends_with(']');
+    CompletionItem {
+        line: info.full_name(),
         arguments: info.arguments,
         description: info.description,
         action: Action::parse(info.name),
-        is_complete: info.arguments.is_empty()
-            || info.arguments.starts_with('[') && info.arguments.ends_with(']'),
+        is_complete: info.arguments.is_empty() || is_optional,
         continues: false,
         requirement: info.requirement,
-    });
-    let actions =
-        Action::TABLE.iter().filter(|info| info.action.is_listed()).map(|info| action_candidate(info.action));
-    commands.chain(actions)
+    }
 }
 
 fn action_candidate(action: Action) -> CompletionItem {
@@ -81,8 +117,20 @@ fn action_candidate(action: Action) -> CompletionItem {
 
 /// The first candidate of an alias or a full name is what that text runs.
 fn complete_name(typed: &str) -> Vec<CompletionItem> {
-    let mut ranked: Vec<(u32, CompletionItem)> =
-        command_names().filter_map(|candidate| Some((rank(&candidate.line, typed)?, candidate))).collect();
+    let commands =
+        command_names().map(|it| CompletionItem { line: without_parent(&it.line).to_owned(), ..it });
+    let lists = ResourceKind::names().map(|kind| CompletionItem {
+        line: kind.to_owned(),
+        arguments: "[NAMESPACE]",
+        description: "List the objects of this kind",
+        is_complete: true,
+        ..CompletionItem::default()
+    });
+    let mut ranked: Vec<(u32, CompletionItem)> = commands
+        .chain(lists)
+        .filter_map(|candidate| Some((rank(&candidate.line, typed)?, candidate)))
+        .collect();
+
     let exact = Action::parse(resolve_alias(typed).unwrap_or(typed)).filter(|action| action.is_runnable());
     if let Some(action) = exact {
         match ranked.iter_mut().find(|(_, candidate)| candidate.action == Some(action)) {
@@ -94,7 +142,12 @@ fn complete_name(typed: &str) -> Vec<CompletionItem> {
     ranked.into_iter().map(|(_, candidate)| candidate).collect()
 }
 
-fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<CompletionItem> {
+fn complete_argument(
+    info: &CommandInfo,
+    typed_name: &str,
+    rest: &str,
+    cx: &CommandCx<'_>,
+) -> Vec<CompletionItem> {
     if info.completions == [Arg::Fault] && !rest.starts_with("down ") && !rest.starts_with("up ") {
         return complete_fault(rest);
     }
@@ -106,7 +159,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
     let n_previous = given.len();
     let Some(kind) = argument_kind(info, &given) else { return Vec::new() };
 
-    let prefix = if previous.is_empty() { info.name.to_owned() } else { format!("{} {previous}", info.name) };
+    let prefix = if previous.is_empty() { typed_name.to_owned() } else { format!("{typed_name} {previous}") };
     let matcher = Matcher::new(typed);
     let mut ranked: Vec<(u32, String)> = words(info, kind, &given, typed, cx)
         .into_iter()
@@ -152,6 +205,7 @@ fn argument_kind(info: &CommandInfo, given: &[&str]) -> Option<Arg> {
         ("edit", ["rule"]) => Some(Arg::Rule),
         ("rule", ["filter" | "score", _, ..]) => Some(Arg::RuleField),
         ("edit", [_]) => Some(Arg::Editable),
+        ("break", ["list" | "enable" | "disable" | "delete", ..]) => None,
         ("break" | "watch", _) | ("run" | "back", ["to", ..]) => Some(Arg::Condition),
         ("whatif", ["drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up"]) => {
             Some(Arg::Node)
@@ -208,6 +262,7 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
             kinds.extend(others.map(|kind| kind.as_str().to_lowercase()));
             kinds
         }
+        Arg::Resource => ResourceKind::names().map(str::to_owned).collect(),
         Arg::Editable => {
             previous.first().map_or_else(editor::kinds, |kind| editor::workload_names(kind, cx.view))
         }
@@ -325,7 +380,7 @@ fn condition_words(previous: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<St
 /// Lists the directory of a partially typed path. Returns an empty list if the directory does not exist.
 fn paths(typed: &str) -> Vec<String> {
     let directory = typed.trim_end_matches(|c| !std::path::is_separator(c));
-    let entries = std::fs::read_dir(expand_home(if directory.is_empty() { "." } else { directory }))
+    let entries = std::fs::read_dir(typed_path(if directory.is_empty() { "." } else { directory }))
         .into_iter()
         .flatten()
         .flatten();

@@ -10,6 +10,7 @@ use super::invocation::{Invocation, ParseResult, invalid};
 use super::parsed::{LessonCommand, ParsedCommand, Setting};
 use crate::action::Action;
 use crate::console_view::ConsoleView;
+use crate::event_loop::files::typed_path;
 use crate::panes::PaneId;
 use crate::panes::map::Grouping;
 use crate::resource_list::{ResourceKind, ResourceList};
@@ -52,7 +53,9 @@ pub(super) fn pane_actions() -> Vec<String> {
 
 pub(super) fn export(call: &Invocation<'_>) -> ParseResult {
     match call.optional_text() {
-        Some(path) if !path.ends_with(".svg") => Err(invalid(&path, "the name of an .svg file")),
+        Some(path) if typed_path(&path).extension() != Some("svg".as_ref()) => {
+            Err(invalid(&path, "the name of an .svg file"))
+        }
         path => Ok(ParsedCommand::Export(path)),
     }
 }
@@ -83,14 +86,16 @@ pub(super) fn node_labels(view: &SessionView) -> BTreeSet<&str> {
     keys
 }
 
-/// Lists the resources that the command is named after. The namespace can also be given with kubectl's flags.
+pub(super) fn nodes(call: &Invocation<'_>) -> ParseResult {
+    if call.args.is_empty() { Ok(ParsedCommand::Show(PaneId::Nodes)) } else { Err(call.usage()) }
+}
+
+/// Lists the resources of a kind. The namespace can also be given with kubectl's flags.
 pub(super) fn list(call: &Invocation<'_>) -> ParseResult {
-    let (name, args) = match (call.name, call.args) {
-        ("get", [name, args @ ..]) => (*name, args),
-        other => other,
-    };
-    let kind = ResourceKind::parse(name)
-        .ok_or(call.usage_with("pods|deploy|sts|ds|rs|jobs|cronjobs|pvc|pdb|events|ns [NAMESPACE]"))?;
+    let usage =
+        || call.usage_with("pods|deploy|sts|ds|rs|jobs|cronjobs|workloads|pvc|pdb|events|ns [NAMESPACE]");
+    let (name, args) = call.args.split_first().ok_or_else(usage)?;
+    let kind = ResourceKind::parse(name).ok_or_else(usage)?;
 
     let namespace = match args {
         [] if kind != ResourceKind::Namespaces => return Ok(ParsedCommand::ListInNamespace(kind)),
@@ -117,7 +122,9 @@ pub(super) fn set(call: &Invocation<'_>) -> ParseResult {
         ["theme", name] => Some(ParsedCommand::Theme((*name).to_owned())),
         args => Setting::all().find(|setting| setting.to_string() == args.join(" ")).map(ParsedCommand::Set),
     };
-    parsed.ok_or(call.usage_with("theme NAME | ascii|mouse|reduced-motion on|off"))
+    parsed.ok_or(call.usage_with(
+        "theme NAME | ascii|mouse|reduced-motion on|off | speed|weight|config|group|controllers ...",
+    ))
 }
 
 pub(super) fn answer(call: &Invocation<'_>) -> ParseResult {

@@ -31,6 +31,8 @@ pub enum CommandLineError {
     Empty,
     #[error("unknown command {name:?}{hint}")]
     UnknownCommand { name: String, hint: String },
+    #[error("a session keeps its context: quit, and run schedscope live --context NAME")]
+    FixedContext,
     #[error(":{command} takes no arguments")]
     UnexpectedArguments { command: String },
     #[error("usage: :{command} {synopsis}")]

@@ -17,6 +17,7 @@ use super::error::{CommandLineError, DurationError};
 use super::invocation::{Invocation, ParseResult, invalid, kind_and_name, number, session};
 use super::parsed::ParsedCommand;
 use crate::action::Action;
+use crate::event_loop::files::typed_path;
 use crate::panes::{PaneId, Subject};
 
 const BRANCH_NUMBER: &str = "a branch number";
@@ -158,5 +159,5 @@ pub(super) fn save_last(call: &Invocation<'_>) -> ParseResult {
 }
 
 fn destination(call: &Invocation<'_>) -> RecordTo {
-    call.optional_text().map_or(RecordTo::AnyFile, |path| RecordTo::File(path.into()))
+    call.optional_text().map_or(RecordTo::AnyFile, |path| RecordTo::File(typed_path(&path)))
 }

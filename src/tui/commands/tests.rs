@@ -120,7 +120,41 @@ fn palette_lists_each_name_and_description_once_and_no_cursor_movement() {
         let command = info.name.split(' ').next().unwrap();
         assert!(names.contains(command), "{} has no key and is not in the palette", info.name);
     }
-    assert!(names.len() <= 60, "{} commands: make a new one a form of an existing one", names.len());
+
+    let n_commands = completions("", None).len();
+    assert!(n_commands <= 40, "{n_commands} commands: make a new one a form of an existing one");
+}
+
+fn completions(line: &str, selected: Option<&Subject>) -> Vec<String> {
+    let cx = CommandCx { view: &view(), selected, pod: None, themes: &Themes::default() };
+    complete(line, &cx).into_iter().map(|candidate| candidate.line).collect()
+}
+
+#[test]
+fn palette_starts_with_the_commands_for_the_selection() {
+    assert_eq!(
+        completions("", Some(&Subject::Node("a-1".into())))[..3],
+        ["whatif", "node drain", "node cordon"]
+    );
+    assert_eq!(
+        completions("", Some(&Subject::Pod(NamespacedName::new("shop", "web"))))[..2],
+        ["explain", "fix"]
+    );
+}
+
+#[test]
+fn a_form_is_completed_after_its_parent_and_also_runs_without_it() {
+    for form in COMMANDS {
+        let Some(parent) = form.parent else { continue };
+        assert!(completions(&format!("{parent} "), None).contains(&form.full_name()), "{}", form.name);
+    }
+    assert_eq!(completions("node cordon b", None), ["node cordon b-1"]);
+
+    for line in ["set speed 5", "node cordon a-1", "branch compare 0 1", "goto next failure", "get pods shop"]
+    {
+        let (_, short) = line.split_once(' ').unwrap();
+        assert_eq!(parse_line(line, None).unwrap(), parse_line(short, None).unwrap(), "{line}");
+    }
 }
 
 #[test]
@@ -148,12 +182,7 @@ fn explain_evaluates_a_pod_and_help_defines_a_term() {
 
 #[test]
 fn completion_offers_commands_then_their_arguments() {
-    let view = view();
-    let lines = |line: &str| -> Vec<String> {
-        let themes = Themes::default();
-        let cx = CommandCx { view: &view, selected: None, pod: None, themes: &themes };
-        complete(line, &cx).into_iter().map(|candidate| candidate.line).collect()
-    };
+    let lines = |line| completions(line, None);
     assert_eq!(lines("unc")[0], "uncordon");
     assert_eq!(lines("q")[0], "quit");
     assert_eq!(lines("cordon a"), ["cordon a-1", "cordon a-2"]);

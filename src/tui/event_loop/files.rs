@@ -20,7 +20,7 @@ pub(crate) struct ReadError {
 /// Reads a file and returns the edit that applies it. Fails for anything but a regular file, because reading
 /// it might never finish.
 pub(crate) fn read_edit(kind: FileKind, source: String) -> Result<Edit, ReadError> {
-    let path = expand_home(&source);
+    let path = typed_path(&source);
     let text = read_regular_text(&path).map_err(|error| ReadError { path, error })?;
     Ok(match kind {
         FileKind::Manifest => Edit::Apply { source, text },
@@ -28,10 +28,17 @@ pub(crate) fn read_edit(kind: FileKind, source: String) -> Result<Edit, ReadErro
     })
 }
 
-/// Expands a leading `~/` to the home directory, as a shell does.
-pub(crate) fn expand_home(name: &str) -> PathBuf {
-    match (name.strip_prefix("~/"), std::env::home_dir()) {
-        (Some(rest), Some(home)) => home.join(rest),
-        _ => name.into(),
+/// Returns the path that the user has typed. A leading `~/` is the home directory, and quotes around the path or around
+/// the part after `~/` are removed. Everything else, including spaces and backslashes, is literal.
+pub(crate) fn typed_path(text: &str) -> PathBuf {
+    let text = unquoted(text);
+    match (text.strip_prefix("~/"), std::env::home_dir()) {
+        (Some(rest), Some(home)) => home.join(unquoted(rest)),
+        _ => text.into(),
     }
+}
+
+fn unquoted(text: &str) -> &str {
+    let inside = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote);
+    inside('"').or_else(|| inside('\'')).unwrap_or(text)
 }

@@ -7,7 +7,7 @@ use thiserror::Error;
 
 use schedscope_files::secret_file;
 
-use super::files::expand_home;
+use super::files::typed_path;
 use crate::export::offscreen::RenderOptions;
 use crate::export::svg;
 use crate::shell::Shell;
@@ -27,7 +27,7 @@ pub(super) fn save(shell: &mut Shell, name: Option<&str>) -> Result<PathBuf, Sav
     let rows = screen.area.height;
     let options = RenderOptions { columns, rows, theme, is_ascii: false, keys: Vec::new() };
     let image = svg::draw(&screen, &options, &clean(&shell.view().source));
-    let path = name.map_or_else(unused_path, expand_home);
+    let path = name.map_or_else(unused_path, typed_path);
     let file = secret_file::options().create_new(true).open(&path);
     match file.and_then(|mut file| file.write_all(image.as_bytes())) {
         Ok(()) => Ok(path),

@@ -92,7 +92,7 @@ impl Overlay for Filter {
         let rest = line.right().saturating_sub(x);
         let hints_width = if rest > 60 { 26 } else { 0 };
         let field = Rect { x, width: rest - hints_width, ..line };
-        self.editor.render(field, buf, cx.theme, cx.glyphs);
+        cx.put_input(field, buf, &self.editor);
 
         let hints = Rect { x: field.right(), width: hints_width, ..line };
         put_hints(hints, buf, &[(Action::Accept, "keep"), (Action::Cancel, "clear")], CONTEXTS, cx);

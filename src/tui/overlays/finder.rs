@@ -374,7 +374,7 @@ impl Overlay for Finder {
         let count_width = u16::try_from(text::width(&count)).unwrap_or(0);
         let has_room = line.width > count_width + 20;
         let end = if has_room { line.right() - count_width - 1 } else { line.right() };
-        self.editor.render(Rect { x, width: end.saturating_sub(x), ..line }, buf, cx.theme, cx.glyphs);
+        cx.put_input(Rect { x, width: end.saturating_sub(x), ..line }, buf, &self.editor);
         if has_room {
             cx.put(buf, end + 1, line.y, count_width, &count, Role::Muted);
         }

@@ -3,10 +3,11 @@
 //! Overlays form a stack, and only the top one receives keys. An overlay has no side effects: it returns an
 //! [`OverlayOutcome`] that the shell acts on.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
 use schedscope_analysis::document::{Detail, Document};
@@ -64,6 +65,8 @@ pub struct OverlayCx<'a> {
     pub selected: Option<&'a Subject>,
     /// The focused pane below the overlay.
     pub pane: PaneId,
+    /// Receives the position of the text cursor.
+    pub caret: &'a Cell<Option<Position>>,
     /// The contexts of that pane, global ones included.
     pub pane_contexts: &'a [Context],
     /// The command history, oldest first.
@@ -73,6 +76,11 @@ pub struct OverlayCx<'a> {
 }
 
 impl OverlayCx<'_> {
+    /// Draws a text input.
+    fn put_input(&self, area: Rect, buf: &mut Buffer, editor: &LineEditor) {
+        self.caret.set(editor.render(area, buf, self.theme, self.glyphs));
+    }
+
     /// Calls `f` with the context for a pane that is part of an overlay.
     fn with_pane_cx<T>(&self, f: impl FnOnce(&Cx<'_>) -> T) -> T {
         f(&Cx {
@@ -408,5 +416,5 @@ fn put_table<T: Item>(
 /// Draws the prompt glyph and an input field in `line`.
 fn put_prompt(line: Rect, buf: &mut Buffer, editor: &LineEditor, cx: &OverlayCx<'_>) {
     let x = cx.put(buf, line.x, line.y, line.width, &format!("{} ", cx.glyphs.prompt), Role::Accent);
-    editor.render(Rect { x, width: line.right().saturating_sub(x), ..line }, buf, cx.theme, cx.glyphs);
+    cx.put_input(Rect { x, width: line.right().saturating_sub(x), ..line }, buf, editor);
 }

@@ -7,7 +7,8 @@ use ratatui::text::{Line, Span};
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, below, boxed, key};
 use crate::action::{Action, Context};
 use crate::commands::{
-    CommandCx, CommandInfo, CompletionItem, ConsoleFeatures, MAX_COMPLETIONS, complete, is_partial_name,
+    CommandCx, CommandInfo, CompletionItem, ConsoleFeatures, MAX_COMPLETIONS, check_name, complete,
+    is_partial_name,
 };
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -15,6 +16,7 @@ use crate::widgets::line_editor::LineEditor;
 use crate::widgets::text;
 
 const WIDTH: u16 = 96;
+const WITH_ARGUMENTS_FROM: u16 = 90;
 const N_VISIBLE: u16 = 12;
 
 /// The command palette.
@@ -116,9 +118,10 @@ impl Palette {
         let Some((name, _)) = typed.split_once(char::is_whitespace) else {
             return String::from("no matching command");
         };
-        match CommandInfo::find(name) {
-            Some(info) if info.arguments.is_empty() => format!(":{name} takes no arguments"),
-            Some(info) => format!(":{name} {}", info.arguments),
+        match CommandInfo::of_line(typed) {
+            Some((info, _)) if info.arguments.is_empty() => format!(":{name} takes no arguments"),
+            Some((info, _)) => format!(":{} {}", info.full_name(), info.arguments),
+            None if check_name(name).is_ok() => String::new(),
             None => format!("there is no command {name:?}"),
         }
     }
@@ -126,9 +129,8 @@ impl Palette {
     /// Draws the argument syntax after a complete command name.
     fn render_synopsis(&self, field: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let typed = self.editor.text();
-        let name = typed.split_whitespace().next().unwrap_or_default();
-        let Some(info) = CommandInfo::find(name) else { return };
-        if typed.trim() != name || !self.editor.is_at_end() {
+        let Some((info, rest)) = CommandInfo::of_line(typed) else { return };
+        if !rest.trim().is_empty() || !self.editor.is_at_end() {
             return;
         }
 
@@ -150,16 +152,20 @@ impl Palette {
         let keys_width = u16::try_from(text::width(&keys)).unwrap_or(0);
         let name_width = if row.width < 60 || candidate.description.is_empty() {
             row.width.saturating_sub(keys_width + 3)
-        } else if row.width < 90 {
+        } else if row.width < WITH_ARGUMENTS_FROM {
             row.width / 4
         } else {
             38
         };
 
+        // The input line has the arguments once the name is typed.
+        let has_room = row.width >= WITH_ARGUMENTS_FROM
+            && candidate.line.len() + candidate.arguments.len() < usize::from(name_width);
+        let arguments = if has_room { candidate.arguments } else { "" };
         let name = Line::from(vec![
             text::span(&candidate.line, style(Role::Name)),
             Span::raw(" "),
-            Span::styled(candidate.arguments, style(Role::Muted)),
+            Span::styled(arguments, style(Role::Muted)),
         ]);
         let x = row.x + 1;
         let end =
@@ -256,7 +262,7 @@ impl Overlay for Palette {
         let line = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), height: 1, ..inner };
         let x = cx.put(buf, line.x, line.y, line.width, ":", Role::Accent);
         let field = Rect { x, width: line.right().saturating_sub(x), ..line };
-        self.editor.render(field, buf, cx.theme, cx.glyphs);
+        cx.put_input(field, buf, &self.editor);
         self.render_synopsis(field, buf, cx);
 
         let list = below(inner, 2);

@@ -439,6 +439,9 @@ impl<'a> Console<'a> {
                 self.sync_pending_reply();
                 self.shell.set_redraw_pending(workers.has_late_job());
                 self.terminal.draw(|frame| self.shell.draw(frame.buffer_mut()))?;
+                if let Some(caret) = self.shell.caret() {
+                    self.terminal.set_cursor_position(caret)?;
+                }
             }
 
             workers.start(self.shell.take_jobs());

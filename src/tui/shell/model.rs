@@ -1,9 +1,12 @@
 //! The state that panes, overlays and the renderer read but do not change.
 
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::channel::oneshot::Receiver;
+
+use ratatui::layout::Position;
 
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{Notice, NoticeLevel, RunCommand, RunState, SessionView};
@@ -23,6 +26,8 @@ const NOTICE_TIME: Duration = Duration::from_secs(8);
 const NOTICE_MIN_TIME: Duration = Duration::from_secs(2);
 
 pub(super) struct Model {
+    /// The position of the text cursor, which a text input sets while it is drawn.
+    pub(super) caret: Cell<Option<Position>>,
     pub(super) view: Arc<SessionView>,
     /// The time since the console started.
     pub(super) now: Duration,
@@ -82,6 +87,7 @@ impl Model {
             appearance: ActiveAppearance::new(appearance),
             history: CommandHistory::default(),
             run_request: RunRequest::default(),
+            caret: Cell::new(None),
             session_role: None,
             job_progress: None,
             job_queue: None,

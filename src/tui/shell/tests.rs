@@ -363,7 +363,7 @@ fn help_fits_one_screen_in_every_pane_and_is_searchable() {
         console.press("esc");
     }
     let help = console.press("?").type_("cordon").screen(80, 24);
-    assert!(help.contains(":cordon [NODE]") && !help.contains("previous cycle"), "{help}");
+    assert!(help.contains(":node cordon [NODE]") && !help.contains("previous cycle"), "{help}");
     console.press("esc esc");
     assert!(!console.shell.has_overlay());
 }

@@ -117,6 +117,7 @@ impl Workspace {
             pane_contexts: &self.contexts(),
             history: model.history.lines(),
             jobs: model.jobs(),
+            caret: &model.caret,
         })
     }
 

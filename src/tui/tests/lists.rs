@@ -265,3 +265,17 @@ fn compare_counts_tie_breaks_and_pods_of_one_branch_apart() {
         "{deleted}"
     );
 }
+
+#[test]
+fn copied_yaml_is_a_manifest() {
+    let manifest = node("a", "4") + &pod("web", "1", "", "");
+    let mut shell = dark_shell(SandboxBackend::new(sandbox(&manifest)).view(0));
+    after(&mut shell, ":pods");
+    after(&mut shell, "y");
+
+    let [ShellEffect::Copy(copied)] = &press(&mut shell, ":pane_copy")[..] else {
+        panic!("nothing is copied")
+    };
+    assert!(copied.contains("\nkind: Pod\n"), "{copied}");
+    assert_eq!(sandbox(copied).scheduler().n_pending(), 1);
+}

@@ -277,7 +277,9 @@ impl Grid {
             if let Some((_, sign)) =
                 sorted.filter(|(index, _)| *index == slot.index && end <= self.area.right())
             {
-                cx.put(buf, end, y, 1, sign, Role::Accent);
+                // The sign must not join two headings.
+                let is_tight = self.slots.iter().any(|next| self.cell_area(next, y).x == end + 1);
+                cx.put(buf, end - u16::from(is_tight), y, 1, sign, Role::Accent);
             }
         }
     }

@@ -6,7 +6,7 @@
 //! they stop at punctuation.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Position, Rect};
 use tui_input::{Input, InputRequest};
 use unicode_segmentation::UnicodeSegmentation;
 
@@ -80,10 +80,11 @@ impl LineEditor {
     }
 
     /// Draws the line, scrolled so that the cursor is visible.
-    pub fn render(&self, area: Rect, buf: &mut Buffer, theme: &Theme, glyphs: &Glyphs) {
+    /// Returns the position of the cursor.
+    pub fn render(&self, area: Rect, buf: &mut Buffer, theme: &Theme, glyphs: &Glyphs) -> Option<Position> {
         let area = area.intersection(buf.area);
         if area.is_empty() {
-            return;
+            return None;
         }
 
         let mut graphemes = self.after_cursor().graphemes(true);
@@ -97,9 +98,12 @@ impl LineEditor {
 
         let style = theme.style(Role::Input);
         let (x, _) = buf.set_stringn(area.x, area.y, visible, available, style);
+        let caret = Position::new(x, area.y);
+
         let remaining = usize::from(area.right().saturating_sub(x));
         let (x, _) = buf.set_stringn(x, area.y, &under_cursor, remaining, theme.style(Role::Cursor));
         text::put(buf, x, area.y, area.right().saturating_sub(x), after, style, glyphs);
+        Some(caret)
     }
 
     fn before_cursor(&self) -> &str {

@@ -325,6 +325,12 @@ impl Pane for DetailsPane {
                 };
             }
             Action::Open => return self.follow_link(cx),
+            Action::CopyText if self.mode == Mode::Yaml => {
+                return match self.subject(cx).map(|subject| objects::yaml(subject, cx).code_text()) {
+                    Some(yaml) if !yaml.is_empty() => Outcome::Request(Request::Copy(yaml)),
+                    _ => Outcome::Ignored,
+                };
+            }
             Action::ToggleFollow => {
                 self.pinned = match self.pinned {
                     Some(_) => None,

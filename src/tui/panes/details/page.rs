@@ -127,6 +127,15 @@ impl Page {
         self.blocks.extend(text.lines().map(|line| Block::Code(line.to_owned())));
     }
 
+    /// Returns the code on the page, sanitized but not wrapped.
+    pub(super) fn code_text(&self) -> String {
+        let lines = self.blocks.iter().filter_map(|block| match block {
+            Block::Code(line) => Some(format!("{}\n", text::clean(line))),
+            _ => None,
+        });
+        lines.collect()
+    }
+
     /// Adds what `write` adds to a document, as the command line prints it by default.
     pub(super) fn report<T>(&mut self, write: impl FnOnce(&mut Document) -> T) -> T {
         let mut document = Document::new(Detail::Normal);

@@ -15,7 +15,7 @@ use crate::widgets::grid::{Cell, GridColumn, cell};
 
 const COLUMNS: [GridColumn; 9] = [
     GridColumn::name("NODE"),
-    GridColumn::left("API SERVER"),
+    GridColumn::left("API WATCH"),
     GridColumn::left("CACHE"),
     GridColumn::right("CPU").optional(1),
     GridColumn::right("GEN"),
@@ -74,7 +74,7 @@ impl Panel for NodesPanel {
             notes.push(PanelRow::new(labeled("API", calls, cx)));
         }
         if is_expanded {
-            let text = "API SERVER omits Succeeded and Failed pods, as the scheduler's watch does.";
+            let text = "The scheduler's watch omits Succeeded and Failed pods.";
             notes.push(PanelRow::new(span(text, Role::Muted, cx)));
         }
 

@@ -24,6 +24,8 @@ pub(super) const MAX_NODES: usize = 16;
 const WIDE_FROM: u16 = 160;
 /// The number of nodes up to which the blocks have names even without space between the bars.
 const FEW_NODES: usize = 4;
+/// The width from which more than a few bars are long enough for the names of their pods.
+const NAMED_FROM: u16 = 100;
 const MIN_WIDTH: u16 = 40;
 /// The width beside the notes from which each bar has the names of its groups, such as its pool and its zone.
 const GROUPS_FROM: u16 = 40;
@@ -115,7 +117,11 @@ impl<'a> Bars<'a> {
             picture,
             resource,
             scale: scale.max(1),
-            pitch: if height >= 2 * (n_nodes + 1) { 2 } else { 1 },
+            pitch: if height >= 2 * (n_nodes + 1) && (nodes.len() <= FEW_NODES || width >= NAMED_FROM) {
+                2
+            } else {
+                1
+            },
             has_axis: height >= n_nodes + 2,
             has_priorities: pods.map(|pod| pod.priority).collect::<BTreeSet<_>>().len() > 1,
             name_width,

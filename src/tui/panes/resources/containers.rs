@@ -18,6 +18,8 @@ pub(super) enum Containers {
     Implied,
     /// The simulation has bound the pod, and no kubelet runs it.
     NotSimulated,
+    /// A sandbox has defined the pod as running, so there is no kubelet that could know better.
+    Assumed,
     Unknown,
 }
 
@@ -33,6 +35,12 @@ impl Containers {
             None if !pod.is_assigned() => Self::Implied,
             None if is_watched(view) => Self::Unknown,
             None if is_scheduled && view.input.inventory.pending_pod(pod).is_none() => Self::NotSimulated,
+            None if !view.input.inventory.is_snapshot
+                && pod.status.phase == "Running"
+                && pod.readiness() == PodReadiness::Unreported =>
+            {
+                Self::Assumed
+            }
             None => Self::Implied,
         }
     }
@@ -41,6 +49,7 @@ impl Containers {
         let n = pod.n_lasting_containers();
         match self {
             Self::Reported(columns) => columns.ready.to_string(),
+            Self::Assumed => format!("{n}/{n}"),
             _ if is_ready(pod) => format!("{n}/{n}"),
             Self::Implied if pod.status.phase != "Running" || pod.readiness() != PodReadiness::Unreported => {
                 format!("0/{n}")
@@ -52,7 +61,7 @@ impl Containers {
     pub(super) fn restarts(&self) -> String {
         match self {
             Self::Reported(columns) => columns.restarts.to_string(),
-            Self::Implied | Self::NotSimulated => String::from("0"),
+            Self::Assumed | Self::Implied | Self::NotSimulated => String::from("0"),
             Self::Unknown => String::from("?"),
         }
     }

@@ -338,8 +338,11 @@ fn workloads(cluster: &Sandbox, kind: Option<WorkloadKind>) -> Vec<Record> {
         let is_inferred = entry.origin == WorkloadOrigin::Inferred;
         let created = cluster.inventory().workloads_created.get(&(workload.kind(), workload.key())).copied();
         let default_status = if is_inferred { "inferred" } else { "" };
+        // A real controller may want more replicas than it has pods.
+        let is_unknown = is_inferred && !entry.is_simulated && cluster.inventory().is_snapshot;
+
         let values = vec![
-            if is_inferred && !entry.is_simulated { text("?", Role::Muted) } else { count(desired, false) },
+            if is_unknown { text("?", Role::Muted) } else { count(desired, false) },
             count(pods.len(), false),
             count(n_ready, n_ready < desired),
             count(n_pending, n_pending > 0),
