@@ -3,7 +3,7 @@
 //! This crate contains the command line, and exports what a plugin needs. To add a plugin, implement the traits in
 //! [`framework`] over the Kubernetes objects in [`api`], register it with [`Main`], and test it with [`testkit`].
 //!
-//! `docs/ARCHITECTURE.md` in the repository describes the design and its invariants.
+//! `docs/development/architecture.md` in the repository describes the design and its invariants.
 
 // Public for the tests that check the documentation against `cli::command`.
 #[doc(hidden)]
@@ -26,5 +26,5 @@ pub mod testkit {
 
 /// The plugin author guide, included so that its examples run as doctests.
 #[cfg(doctest)]
-#[doc = include_str!("../docs/plugins.md")]
+#[doc = include_str!("../docs/development/plugins.md")]
 pub struct PluginGuide;

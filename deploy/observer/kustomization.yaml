@@ -1,4 +1,4 @@
-# Records what the cluster's own scheduler does. See docs/observer.md.
+# Records what the cluster's own scheduler does. See docs/reference/observer.md.
 #
 #   kubectl apply -k deploy/observer
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -3,7 +3,7 @@
 //! The file is append-only, has one JSON object per line, and is readable only by its owner. It contains
 //! names, conditions and messages, but never credentials, which are not available to this code.
 //! It is rotated by size, and written by a thread, so that a slow file does not stall scheduling.
-//! `docs/live.md` describes the fields.
+//! `docs/reference/live.md` describes the fields.
 
 use std::fs::{self, File};
 use std::io;

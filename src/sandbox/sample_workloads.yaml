@@ -1,6 +1,6 @@
 # A small cluster with simulated controllers: five nodes in two zones, a Deployment, a StatefulSet with volumes, a
 # DaemonSet, a Job, a CronJob, a PodDisruptionBudget, and a node group that the autoscaler can scale up.
-# It is an ordinary manifest; docs/controllers.md describes the annotations and NodeGroup.
+# It is an ordinary manifest; docs/reference/controllers.md describes the annotations and NodeGroup.
 apiVersion: v1
 kind: Node
 metadata: {name: a-1, labels: {kubernetes.io/hostname: a-1, topology.kubernetes.io/zone: eu-1a}}

@@ -95,7 +95,7 @@ fn explain_json_with_warnings_matches_the_published_schema() {
     let codes = &schema["properties"]["warnings"]["items"]["properties"]["code"]["enum"];
     assert_eq!(*codes, json!(schedscope_analysis::warnings::CODES));
     for code in schedscope_analysis::warnings::CODES {
-        assert!(include_str!("../../docs/input.md").contains(&format!("| `{code}` |")), "{code}");
+        assert!(include_str!("../../docs/reference/input.md").contains(&format!("| `{code}` |")), "{code}");
     }
     let (_, report) = document(&TestDir::with(&[("dump.yaml", ONE_NAMESPACE)]), &["explain", WEB]);
     assert_eq!(report["clusterVerdicts"][0]["agreement"], "disagrees");

@@ -33,7 +33,7 @@ fn drain_that_depends_on_the_order_of_evictions_is_unsafe_under_any_names() {
     }
 }
 
-/// kube-scheduler v1.36.3 puts nearly all pods with requests of 0 on one node: see docs/conformance.md.
+/// kube-scheduler v1.36.3 puts nearly all pods with requests of 0 on one node: see docs/reference/conformance.md.
 #[test]
 fn one_run_piles_up_tied_pods_so_that_a_daemon_set_finds_a_node_full() {
     let dir = TestDir::new();

@@ -407,7 +407,7 @@ fn devices_are_read_from_a_server_that_serves_only_v1beta1() {
 
 /// Returns the lists of resources in the `kubectl get` commands that the user guide gives for a complete dump.
 fn documented_resources() -> Vec<String> {
-    let guide = include_str!("../../docs/input.md");
+    let guide = include_str!("../../docs/reference/input.md");
     let section = guide.split("## Create a dump").nth(1).unwrap();
     let lines = section.split("\n## ").next().unwrap().lines();
     lines.filter_map(|line| line.strip_prefix("kubectl get ")?.split(' ').next()).map(str::to_owned).collect()

@@ -1,4 +1,4 @@
-//! Runs the `[sig-scheduling]` end-to-end specs of Kubernetes against `serve`. See docs/testing.md.
+//! Runs the `[sig-scheduling]` end-to-end specs of Kubernetes against `serve`. See docs/development/testing.md.
 
 use std::fs::File;
 use std::time::Duration;

@@ -343,7 +343,7 @@ fn pod_deleted_during_binding_frees_capacity_for_next_pod() {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn scheduling_pauses_while_too_many_writes_are_pending_and_then_resumes() {
-    // docs/live.md has these limits.
+    // docs/reference/live.md has these limits.
     const PENDING_MAX: usize = 1_024;
     const IN_FLIGHT_MAX: usize = 64;
     const N_PODS: usize = PENDING_MAX + 400;

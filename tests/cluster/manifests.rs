@@ -175,7 +175,7 @@ fn commands_that_the_guide_runs_in_the_observer_are_valid_and_name_its_pod_and_d
     let observer = objects(OBSERVER).remove(0);
     let [namespace, name] = ["namespace", "name"].map(|key| observer["metadata"][key].as_str().unwrap());
     let prefix = format!("kubectl exec -n {namespace} {name}-0 -- /");
-    let guide = include_str!("../../docs/observer.md");
+    let guide = include_str!("../../docs/reference/observer.md");
     for line in guide.lines().filter(|line| line.starts_with("kubectl exec")) {
         let words = line.strip_prefix(&prefix).unwrap().split(' ').take_while(|word| *word != ">");
         schedscope::cli::command().try_get_matches_from(words).unwrap();

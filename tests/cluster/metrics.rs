@@ -100,7 +100,7 @@ fn is_compared(name: &str, metric: &Printed) -> bool {
 }
 
 fn is_equivalent(name: &str, own: &Printed, their: &Printed) -> bool {
-    // The label values of these differ as docs/metrics.md describes, or depend on random sampling, or on whether a
+    // The label values of these differ as docs/reference/metrics.md describes, or depend on random sampling, or on whether a
     // probe arrived before the scheduler was ready.
     let values_differ = [
         "kubernetes_healthchecks_total",

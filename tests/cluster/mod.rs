@@ -1,7 +1,7 @@
 //! Tests against a real kube-apiserver, etcd and kube-scheduler.
 //!
 //! These tests are ignored by default. They build the control plane with Go, and fail if it cannot be built.
-//! docs/testing.md has the commands.
+//! docs/development/testing.md has the commands.
 
 #![allow(
     clippy::disallowed_methods,

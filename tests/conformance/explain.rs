@@ -28,7 +28,7 @@ pub(super) fn whole_cluster(scheduler: &Scheduler) -> Sandbox {
 
 type Files = BTreeMap<String, String>;
 
-/// Plugins, messages of kube-scheduler, and the codes that `docs/explain.md` gives them.
+/// Plugins, messages of kube-scheduler, and the codes that `docs/reference/explain.md` gives them.
 const PUBLISHED_CODES: &[(&str, &str, &str)] = &[
     ("NodeResourcesFit", "Insufficient cpu", "insufficient-cpu"),
     ("NodeResourcesFit", "Insufficient nvidia.com/gpu", "insufficient-extended-resource"),
@@ -345,13 +345,17 @@ fn the_published_schema_lists_every_reason_code() {
     let codes: Vec<&str> = ReasonCode::ALL.iter().map(|code| code.as_str()).collect();
     assert_eq!(listed, codes);
     // The reference page must also document each code.
-    let page = include_str!("../../docs/explain.md");
+    let page = include_str!("../../docs/reference/explain.md");
     for code in ReasonCode::ALL {
         assert!(
             page.contains(&format!("| `{}` |", code.as_str())),
-            "docs/explain.md does not document {}",
+            "docs/reference/explain.md does not document {}",
             code.as_str()
         );
-        assert!(page.contains(code.meaning()), "docs/explain.md does not contain: {}", code.meaning());
+        assert!(
+            page.contains(code.meaning()),
+            "docs/reference/explain.md does not contain: {}",
+            code.meaning()
+        );
     }
 }

@@ -1,8 +1,10 @@
-//! Checks the commands and outputs in the README, the user guide and `--help`. See docs/testing.md for the rules.
+//! Checks the commands and outputs in the README, the user guide and `--help`. See docs/development/testing.md for the rules.
 
+mod generated;
 mod output;
 mod page;
 mod shell;
+mod structure;
 mod syntax;
 
 use std::fs;
@@ -12,6 +14,7 @@ use crate::support::{is_updating, svg};
 use page::{Example, Page};
 use shell::{Fixtures, Shell};
 
+const DIRECTORIES: [&str; 3] = ["docs", "docs/reference", "docs/development"];
 const GALLERY: &str = "docs/gallery.md";
 const IMAGES: &str = "docs/gallery";
 /// Maximum size of an image.
@@ -32,11 +35,16 @@ fn read_page(name: &str) -> Page {
     Page::parse(name, &fs::read_to_string(root().join(name)).unwrap())
 }
 
+/// Returns the paths of the README and of all pages of the guide, from the root of the repository.
+fn page_names() -> Vec<String> {
+    let files = DIRECTORIES.iter().flat_map(|directory| files_in(&root().join(directory)));
+    let pages = files.filter(|path| path.extension() == Some("md".as_ref()));
+    let names = pages.map(|path| path.strip_prefix(root()).unwrap().display().to_string());
+    std::iter::once("README.md".to_owned()).chain(names).collect()
+}
+
 fn pages() -> Vec<Page> {
-    let guide =
-        files_in(&root().join("docs")).into_iter().filter(|path| path.extension() == Some("md".as_ref()));
-    let guide = guide.map(|path| read_page(path.strip_prefix(root()).unwrap().to_str().unwrap()));
-    std::iter::once(read_page("README.md")).chain(guide).collect()
+    page_names().iter().map(|name| read_page(name)).collect()
 }
 
 /// Returns the examples in the help of a command and of its subcommands, as one page each.

@@ -32,7 +32,7 @@ CONTROLLER_MANAGER_FLAGS = [
 
 
 def program(variable):
-    return os.environ.get(variable) or sys.exit(f"error: set {variable}; docs/testing.md describes how to build the program")
+    return os.environ.get(variable) or sys.exit(f"error: set {variable}; docs/development/testing.md describes how to build the program")
 
 
 def collection_path(item):

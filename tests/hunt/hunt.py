@@ -2,7 +2,7 @@
 """Searches for differences between schedscope and kube-scheduler on generated clusters and scripts.
 
 `record` stores the answers of an oracle. `compare` compares schedscope with all stored answers, and exits with code 1
-if a difference remains. `search` does both, on as many fresh seeds as fit in a time. docs/conformance.md describes the
+if a difference remains. `search` does both, on as many fresh seeds as fit in a time. docs/reference/conformance.md describes the
 method.
 """
 

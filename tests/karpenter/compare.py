@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares schedscope's answers on new nodes with those of Karpenter's provisioner. See docs/autoscalers.md."""
+"""Compares schedscope's answers on new nodes with those of Karpenter's provisioner. See docs/reference/autoscalers.md."""
 
 import argparse
 import collections

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Generates a workload for `schedscope-conformance bench`: DIR/cluster.json and DIR/pending.json.
 
-docs/performance.md describes the workloads.
+docs/reference/performance.md describes the workloads.
 """
 
 import argparse

@@ -152,9 +152,10 @@ fn truncated_recording_is_redacted_up_to_the_truncation() {
 
 #[test]
 fn unredacted_data_is_documented() {
-    let docs = include_str!("../../docs/recording.md").split_whitespace().collect::<Vec<_>>().join(" ");
+    let docs =
+        include_str!("../../docs/reference/recording.md").split_whitespace().collect::<Vec<_>>().join(" ");
     for sentence in REDACTION_NOTICE {
-        assert!(docs.contains(sentence), "docs/recording.md does not contain: {sentence}");
+        assert!(docs.contains(sentence), "docs/reference/recording.md does not contain: {sentence}");
     }
 }
 

@@ -46,7 +46,9 @@ fn alerts_use_only_metrics_and_labels_that_an_observer_serves() {
         metrics.contains("\nschedscope_pending_pods{")
     });
 
-    let causes = [include_str!("../../docs/explain.md"), include_str!("../../docs/pending.md")].concat();
+    let causes =
+        [include_str!("../../docs/reference/explain.md"), include_str!("../../docs/reference/pending.md")]
+            .concat();
     for expression in expressions() {
         let selectors: Vec<_> = expression
             .match_indices("schedscope_")

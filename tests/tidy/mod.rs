@@ -463,7 +463,8 @@ fn sources_contain_no_unfinished_work_markers() {
 
 #[test]
 fn intentional_differences_from_kube_scheduler_are_documented() {
-    let page = fs::read_to_string(root().join("docs/conformance.md")).expect("docs/conformance.md");
+    let page = fs::read_to_string(root().join("docs/reference/conformance.md"))
+        .expect("docs/reference/conformance.md");
     let page = page.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut missing = Vec::new();
     for (file, text) in sources() {
@@ -477,7 +478,7 @@ fn intentional_differences_from_kube_scheduler_are_documented() {
             }
         }
     }
-    assert!(missing.is_empty(), "not in docs/conformance.md:\n{}", missing.join("\n"));
+    assert!(missing.is_empty(), "not in docs/reference/conformance.md:\n{}", missing.join("\n"));
 }
 
 /// Checks the table between two markers of a page, or replaces it in an update.
@@ -497,7 +498,7 @@ fn check_generated_table(page: &str, [begin, end]: [&str; 2], table: &str) {
 fn documented_key_table_matches_the_keymap() {
     let markers = ["<!-- keys: made from the keymap -->", "<!-- end of keys -->"];
     let table = schedscope_tui::keymap::load::built_in().markdown();
-    check_generated_table("docs/keys.md", markers, &table);
+    check_generated_table("docs/reference/keys.md", markers, &table);
 }
 
 #[test]
@@ -515,5 +516,5 @@ fn documented_behaviors_match_the_release_table() {
         table += &row(&format!("`{behavior}`"), &cell, behavior.description());
     }
     let markers = ["<!-- behaviors: generated from the release table -->", "<!-- end of behaviors -->"];
-    check_generated_table("docs/conformance.md", markers, &table);
+    check_generated_table("docs/reference/conformance.md", markers, &table);
 }

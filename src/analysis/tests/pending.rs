@@ -479,7 +479,7 @@ fn workload_that_lacks_replicas_is_listed_only_with_evidence_of_a_rejection() {
 
 #[test]
 fn other_codes_are_documented() {
-    let page = include_str!("../../../docs/pending.md");
+    let page = include_str!("../../../docs/reference/pending.md");
     let documented = page.lines().filter_map(|line| line.strip_prefix("| `")?.split_once('`')).map(|it| it.0);
     let mut documented: Vec<&str> = documented.filter(|code| code.starts_with(char::is_lowercase)).collect();
     let mut codes = PendingReason::CODES.to_vec();

@@ -35,7 +35,7 @@ const SCHEMA: &str = "schedscope.dev/fix/v2";
 /// Arguments of `schedscope fix`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. See docs/fix.md for how fixes are verified and ranked. -v shows every fix in full, with its change for the manifest. The cluster is not modified: every fix is simulated in a copy.\n\n\
+    after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. See docs/reference/fix.md for how fixes are verified and ranked. -v shows every fix in full, with its change for the manifest. The cluster is not modified: every fix is simulated in a copy.\n\n\
                   Exit codes: 0 a fix was found, or none is needed; 1 no safe fix was found; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 pub struct FixArgs {

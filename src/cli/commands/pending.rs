@@ -32,7 +32,7 @@ const SCHEMA: &str = "schedscope.dev/pending/v1";
 #[command(
     mut_arg("namespace", |arg| arg.help("List only this namespace")),
     after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. Without -n, all namespaces are \
-                  listed. See docs/pending.md for the JSON format.\n\n\
+                  listed. See docs/reference/pending.md for the JSON format.\n\n\
                   Exit codes: 0 no pod is Pending, or all of them fit; 1 some pods stay Pending or are not created; 2 \
                   invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]

@@ -27,7 +27,7 @@ pub struct InputArgs {
     /// Seed for random tie-breaking
     #[arg(long, value_name = "N", default_value_t = Self::SEED)]
     pub seed: u64,
-    /// Load the devices that simulated drivers publish for each node from this file (see docs/sandbox.md for the
+    /// Load the devices that simulated drivers publish for each node from this file (see docs/reference/sandbox.md for the
     /// format)
     #[arg(long, value_name = "FILE")]
     pub device_drivers: Option<PathBuf>,

@@ -98,7 +98,7 @@ impl Keymap {
         binding.target.is_some() && self.lookup(contexts, binding.key) == binding.target.as_ref()
     }
 
-    /// Renders all bound actions as a Markdown table: the key table of docs/keys.md.
+    /// Renders all bound actions as a Markdown table: the key table of docs/reference/keys.md.
     pub fn markdown(&self) -> String {
         let mut table = String::from("| Key | Command | Context | Description |\n|---|---|---|---|\n");
         for info in Action::TABLE {

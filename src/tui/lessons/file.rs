@@ -1,4 +1,4 @@
-//! Strict parser for TOML lesson files (see docs/lessons.md). Every error includes its source location.
+//! Strict parser for TOML lesson files (see docs/reference/lessons.md). Every error includes its source location.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Parses the sentences of a lesson that tell the learner which keys to press (see docs/lessons.md).
+//! Parses the sentences of a lesson that tell the learner which keys to press (see docs/reference/lessons.md).
 
 use super::EvidenceRow;
 use crate::keymap::Key;

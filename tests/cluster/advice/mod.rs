@@ -1,6 +1,6 @@
 //! Runs the commands that `fix` and `whatif drain` print on a control plane with controllers and simulated kubelets.
 //!
-//! The cases are in the YAML files of this directory. docs/testing.md describes how to select them.
+//! The cases are in the YAML files of this directory. docs/development/testing.md describes how to select them.
 
 mod drain;
 mod fault_matrix;

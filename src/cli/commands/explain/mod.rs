@@ -43,7 +43,7 @@ const ALONE_NOTE: &str =
 #[command(after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. \
                   With --rec FILE, the pod's real decision and eviction are explained, even if it was deleted later, and a workload's events are listed. \
                   -v adds the scheduler's message, the queue, every plugin's results and the scores. \
-                  See docs/explain.md for the causes and the JSON format.\n\n\
+                  See docs/reference/explain.md for the causes and the JSON format.\n\n\
                   Exit codes: 0 the pod is scheduled or schedulable; 1 it is not; 2 invalid input; 3 inconclusive: the input is incomplete, something relevant is not simulated, or a decision is not reproduced.")]
 pub struct ExplainArgs {
     /// The pod or workload.
@@ -101,7 +101,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     ensure!(
         args.since.is_none(),
         "--since requires a recorded decision or the events of a workload, but this query evaluates one state of the \
-         cluster. Omit it, or see docs/explain.md#recorded-decisions"
+         cluster. Omit it, or see docs/reference/explain.md#recorded-decisions"
     );
 
     let target = AnalysisTarget::load_with(&args.target, recording.as_mut(), program)?;

@@ -1,7 +1,7 @@
 //! Simulated kubelets, which start pods once their images are pulled, and run, restart and terminate them.
 //!
 //! This is a stand-in for `pkg/kubelet`, not a port: a state machine whose durations are set by pod
-//! annotations (`docs/controllers.md`). The visible state matches real kubelets: phase, conditions and the node's
+//! annotations (`docs/reference/controllers.md`). The visible state matches real kubelets: phase, conditions and the node's
 //! images. A container that exits is restarted according to the pod's `restartPolicy`, with CrashLoopBackOff
 //! delays (10 s, doubling up to 5 min, reset after 10 min of running). A terminal pod is removed from the
 //! store because the scheduler's watch excludes it; its owner is notified and API clients still see it. A

@@ -1,4 +1,4 @@
-//! Parses scenario files in TOML (if the name ends in `.toml`) or YAML, as described in `docs/scenarios.md`.
+//! Parses scenario files in TOML (if the name ends in `.toml`) or YAML, as described in `docs/reference/scenarios.md`.
 //!
 //! Parsing is strict: all unknown, duplicate and invalid fields are reported together, each with file, line
 //! and field. Manifests are fully validated when they are loaded. Referenced files are read through callbacks

@@ -106,7 +106,12 @@ impl ExplainPlugin for RulePlugin {
                  value outside 0 to 100 ends the cycle with an Error."
             }
         };
-        About { text, see: "docs/rules.md", requeued_by: Some("any cluster event"), ..About::default() }
+        About {
+            text,
+            see: "docs/reference/rules.md",
+            requeued_by: Some("any cluster event"),
+            ..About::default()
+        }
     }
 
     fn explain_filter(

@@ -98,7 +98,7 @@ fn blocks<'a>(text: &'a str, language: &str) -> Vec<&'a str> {
 
 #[test]
 fn documentation_covers_all_functions_and_keywords() {
-    let text = include_str!("../../../../docs/lessons.md");
+    let text = include_str!("../../../../docs/reference/lessons.md");
     for function in FUNCTIONS {
         assert!(text.contains(&format!("`{}`", function.usage())), "{}", function.usage());
         assert!(text.contains(function.about), "{}", function.about);
