@@ -46,8 +46,9 @@ fn an_operator_finds_why_a_pod_is_pending_and_what_would_fix_it() {
     // Three keys: run a cycle, open the pod, and evaluate every plugin on every node.
     terminal.send("n").wait_text("cycle 1");
     terminal.send("\r").wait_text("0/5000 nodes are available");
-    terminal.wait_text("didn't match Pod's node affinity/selector");
-    terminal.send("\r").wait_text("None of 5000 nodes fits").wait_text("For the same reason: ");
+    terminal.wait_text("5000 affinity/selector mismatch");
+    terminal.send("\r").wait_text("None of 5000 nodes fits").wait_text("would fit otherwise");
+    terminal.send("G").wait_text("For the same reason: ");
     // List the fixes and copy the kubectl command.
     terminal.send("f").wait_text("fixes for shop/checkout-0").wait_text("disk=nvme");
     terminal.wait_text("kubectl label node");
