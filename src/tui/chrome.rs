@@ -211,7 +211,9 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
     if let Some(stopped) = &view.debug.stopped {
         // Show only the number. The breakpoint list has the details.
         let label = stopped.split(" at ").next().unwrap_or_default();
-        segments.push(Segment { rank: 2, line: Line::styled(label.to_owned(), style(Role::Warning)) });
+        let label =
+            if label.starts_with("breakpoint") { format!("at {label}") } else { "condition met".to_owned() };
+        segments.push(Segment { rank: 0, line: Line::styled(label, style(Role::Warning)) });
     }
 
     segments.extend(position(cx));
@@ -307,9 +309,9 @@ fn position(cx: &ChromeCx<'_>) -> Vec<Segment> {
         // The first operation loads the cluster, and a replay starts after it.
         let [done, total] = [position.index, position.end].map(|n| n.saturating_sub(1));
         segments.push(segment(format!("replayed {}%", (done * 100).checked_div(total).unwrap_or(100))));
-    } else if cx.view.debug.stopped.is_some() {
-        segments.push(segment("at breakpoint".to_owned()));
-    } else if position.is_past() {
+    } else if position.is_past() && cx.view.debug.stopped.is_none() {
+        // A stop within a cycle is before the end of the history, although the user only ran forward.
+
         segments.push(segment("rewound".to_owned()));
     }
     if position.n_branches > 1 && !is_live {

@@ -136,9 +136,12 @@ fn hints(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Vec<KeyHint> {
         let in_table = if is_in_table { pending_table_hint(info.action) } else { None };
         let steps_pod = footer.steps_selected_pod && footer.selected.is_some();
         let for_pod = if steps_pod { selected_pod_hint(info.action, cx.view) } else { None };
+        // The only way between the matrix and the map.
+        let is_switch = info.action == Action::NextMode && footer.contexts.contains(&Context::Matrix);
+        let to_map = is_switch.then_some(Hint { rank: 5, label: "mode" });
         let is_return = info.action == Action::Back && !footer.can_escape;
         let to_cluster = is_return.then_some(Hint { rank: 0, label: "live cluster" });
-        Some((info.action, to_cluster.or(in_table).or(for_pod).or(info.hint)?))
+        Some((info.action, to_cluster.or(in_table).or(for_pod).or(to_map).or(info.hint)?))
     });
     let table = table.filter(|(action, _)| applies(*action, footer, cx));
 

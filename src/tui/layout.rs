@@ -147,6 +147,10 @@ pub(crate) fn layout(area: Rect, arrangement: &Arrangement, contents: &SessionCo
         ConsoleView::Step if is_large => planner.step_in_two_columns(body),
         ConsoleView::Step => planner.step_in_one_column(body),
         ConsoleView::Inspect => planner.inspect(body),
+        // The counts of the timeline would give away an answer that is covered in the log.
+        ConsoleView::History if contents.has_lesson => {
+            column(body, &[planner.slot(arrangement.focus, body, 1)])
+        }
         ConsoleView::History => planner.history(body),
     };
     Layout::Panes { status: line(area.y), tabs: line(area.y + 1), panes, footer: line(area.bottom() - 1) }
@@ -269,6 +273,7 @@ impl Planner<'_> {
         let matrix = self.slot(Matrix, body, 8);
 
         let stack = |slots: &[Slot], order: &[PaneId]| column(body, &fitting(body, slots, order));
+        let is_below_lesson = self.contents.has_lesson && body.height < 2 * RESULT && !cycle.is_empty();
         // A few nodes keep their names.
         let small_matrix = match matrix.content {
             Content::Shrinking { from, .. } if from <= USEFUL + 2 => matrix.at_least(from.max(3)),
@@ -276,6 +281,12 @@ impl Planner<'_> {
         };
 
         match self.arrangement.focus {
+            // The text of a lesson leaves few lines, and the focused pane has its evidence.
+            Matrix if is_below_lesson => {
+                stack(&[queues.at_least(2), cycle, matrix.at_least(u16::MAX)], &[Queues])
+            }
+            Queues if is_below_lesson => stack(&[queues.at_least(3), cycle, small_matrix], &[Matrix]),
+            Cycle if is_below_lesson => stack(&[cycle.at_least(RESULT), small_matrix], &[Matrix]),
             Details if cycle.is_empty() => column(body, &[self.slot(Details, body, 1)]),
             Details => column(body, &[cycle.at_most(cycle.minimum), self.slot(Details, body, 1)]),
             Queues if cycle.is_empty() || !self.arrangement.is_stepping => {

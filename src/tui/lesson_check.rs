@@ -77,7 +77,8 @@ fn take_in_console(
 
         report("do", learner.is_at(played.posed_at, played.digests[0]));
         report("hints", follow_hints(question, &course));
-        report("ask", learner.follow(&question.ask));
+        report("given", learner.knows(&question.given));
+        report("ask", learner.can_read(&question.ask).and_then(|()| learner.follow(&question.ask)));
 
         learner.enter("lesson reveal");
         report("until", learner.is_at(played.answered_at, played.digests[1]));
@@ -112,7 +113,7 @@ fn answer_incorrectly(question: &Question, played: &PlayedQuestion, course: &Cou
     learner.cannot_see(evidence)?;
     learner.enter(&format!("answer {guess}"));
     learner.cannot_see(evidence)?;
-    learner.follow(&learner.feedback())?;
+    learner.follow_feedback()?;
     learner.sees(evidence).map_err(|_| Obstacle::NotUncovered)
 }
 

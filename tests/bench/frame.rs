@@ -288,7 +288,7 @@ fn cases() -> Vec<Case> {
         case("map, zoomed, still", "5 z", FrameInput::Nothing),
         case("map, zoomed, newer views", "5 z", FrameInput::View),
         case("map of a pod, moving", "j 5 z", FrameInput::Keys("right j right k")),
-        case("table of nodes, newer views", "5 m", FrameInput::View),
+        case("table of nodes, newer views", "5 m z", FrameInput::View),
         case("details of a cell, still", "3 enter", FrameInput::Nothing),
         case("details of a node, newer views", "5 j j enter", FrameInput::View),
         case(
@@ -310,14 +310,16 @@ fn cases() -> Vec<Case> {
             FrameInput::Keys("r 4 9 backspace backspace backspace"),
         ),
         case("help, moving", "?", DOWN),
-        case("every pane by turns", "", FrameInput::ViewsAndKeys("tab")),
+        case("every pane by turns", "", FrameInput::ViewsAndKeys("0 1 2 3 4 5 6 7 8 9")),
+        // Each newer view would run the report of the Pending pods, so the cases of the map that have one are zoomed.
+        case("pending, moving", "0", DOWN),
     ];
     let panes = [
         ("queues", "1"),
         ("cycle", "2"),
         ("matrix", "3"),
         ("branches", "4"),
-        ("nodes", "5"),
+        ("nodes", "5 z"),
         ("log", "7"),
         ("timeline", "8"),
     ];

@@ -64,7 +64,7 @@ fn lesson_runs_in_plain_mode_and_saves_progress() {
     let list = dir.learn(&["--list"], "").stdout;
     assert!(list.contains(" 1/2 ") && list.contains(&format!("Completed: 1 of {n}")), "{list}");
     let has_row = |start: [&str; 3]| list.lines().any(|row| row.split_whitespace().take(3).eq(start));
-    assert!(has_row(["24", "basics", "placement"]) && has_row(["25", "internals", "skip"]), "{list}");
+    assert!(has_row(["25", "basics", "startup"]) && has_row(["26", "internals", "skip"]), "{list}");
     assert_eq!(dir.learn(&["--forget"], "").code, 0);
     assert!(dir.learn(&["--list"], "").stdout.contains(&format!("Completed: 0 of {n}")));
 }

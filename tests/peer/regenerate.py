@@ -172,7 +172,8 @@ def lesson_queries():
     for path in sorted((ROOT / "recordings/lessons").glob("*.toml")):
         lesson = tomllib.loads(path.read_text())
         steps = [step for question in lesson["question"] for step in question.get("do", [])]
-        manifests = [lesson["cluster"], *(step for step in steps if "\n" in step)]
+        applied = [step for step in steps if "\n" in step and "kind: KubeSchedulerConfiguration" not in step]
+        manifests = [lesson["cluster"], *applied]
         inputs = {f"{number}.yaml": text.encode() for number, text in enumerate(manifests)}
         inputs |= {name: lesson[name].encode() for name in ("config", "gates") if name in lesson}
         yield Query(path.stem, DEFAULT_RELEASE, CALLS, inputs, f"{path.stem}/calls.txt")

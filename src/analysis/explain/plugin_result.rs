@@ -153,6 +153,9 @@ fn preemption_hint(trace: &CycleTrace, node: &NodeInfo, code: Code) -> Option<&'
         Code::Unschedulable if was_evaluated() => {
             Some("Preemption was evaluated on this node and cannot help.")
         }
+        Code::Unschedulable if trace.pod_info.pod.spec.preemption_policy.as_deref() == Some("Never") => {
+            Some("The pod never preempts.")
+        }
         Code::Unschedulable => Some("Preemption may help."),
         Code::UnschedulableAndUnresolvable => Some("Preemption cannot help."),
         _ => None,

@@ -8,7 +8,7 @@ use ratatui::layout::{Margin, Rect};
 use schedscope_session::{Backend as _, SandboxBackend};
 
 use crate::keymap::Key;
-use crate::lessons::instruction::{Input, InvalidInput, instructions};
+use crate::lessons::instruction::{Input, Instruction, InvalidInput, instructions};
 use crate::lessons::{Course, EvidenceRow};
 use crate::settings::Appearance;
 use crate::shell::{Shell, ShellEffect};
@@ -26,6 +26,8 @@ pub(super) enum Obstacle {
     OtherState,
     #[error("at 80x24, no row of the panes contains {:?}", .0.text())]
     MissingRow(EvidenceRow),
+    #[error("at 80x24, the screen does not show {:?} with the question", .0.text())]
+    MissingFact(EvidenceRow),
     #[error("{:?} is visible before the answer", .0.text())]
     NotCovered(EvidenceRow),
     #[error("the keys that are named after an incorrect answer do not lead to the row")]
@@ -93,18 +95,29 @@ impl Learner {
     /// Plays the instructions in a paragraph. Each must stay on the screen until it is done.
     pub(super) fn follow(&mut self, paragraph: &str) -> Result<(), Obstacle> {
         for instruction in instructions(paragraph)? {
-            for input in &instruction.inputs {
-                self.can_read(instruction.sentence)?;
-                match input {
-                    Input::Repeat(key, n) => (0..*n).try_for_each(|_| self.press(*key))?,
-                    Input::Until(key, row) => self.press_until(*key, row)?,
-                    Input::Command(line) => self.enter(line),
-                }
-            }
+            self.play(&instruction)?;
             self.can_read(instruction.sentence)?;
             self.sees(&instruction.promised)?;
         }
         Ok(())
+    }
+
+    fn play(&mut self, instruction: &Instruction<'_>) -> Result<(), Obstacle> {
+        for input in &instruction.inputs {
+            self.can_read(instruction.sentence)?;
+            match input {
+                Input::Repeat(key, n) => (0..*n).try_for_each(|_| self.press(*key))?,
+                Input::Until(key, row) => self.press_until(*key, row)?,
+                Input::Command(line) => self.enter(line),
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that each fact is in the lesson panel or in a pane.
+    pub(super) fn knows(&self, facts: &[EvidenceRow]) -> Result<(), Obstacle> {
+        let missing = facts.iter().find(|fact| !self.is_drawn(fact) && self.can_read(fact.text()).is_err());
+        missing.map_or(Ok(()), |fact| Err(Obstacle::MissingFact(fact.clone())))
     }
 
     pub(super) fn is_at(&self, n_operations: usize, digest: u64) -> Result<(), Obstacle> {
@@ -141,8 +154,10 @@ impl Learner {
         if is_drawn { Ok(()) } else { Err(Obstacle::Unreadable(text.to_owned())) }
     }
 
-    /// Returns the text that follows an incorrect answer.
-    pub(super) fn feedback(&self) -> String {
-        self.lesson_text().rsplit_once("Incorrect: ").unwrap_or_default().1.to_owned()
+    /// Plays the instruction that follows an incorrect answer. Once it is done, the reason can take its place.
+    pub(super) fn follow_feedback(&mut self) -> Result<(), Obstacle> {
+        let text = self.lesson_text();
+        let (_, feedback) = text.rsplit_once("Incorrect: ").unwrap_or_default();
+        instructions(feedback)?.iter().try_for_each(|instruction| self.play(instruction))
     }
 }

@@ -34,6 +34,7 @@ const BASICS: &[(&str, &str)] = files! {
     "sampling"
     "reading"
     "placement"
+    "startup"
 };
 
 /// The files of the course on how the framework runs plugins.

@@ -249,8 +249,21 @@ impl Course {
     }
 
     /// Whether the learner has given an incorrect answer to the current question.
-    pub(crate) const fn has_incorrect_answer(&self) -> bool {
+    const fn has_incorrect_answer(&self) -> bool {
         !self.state.wrong.is_empty()
+    }
+
+    /// Whether the panes uncover the evidence of the open question: after an incorrect answer, and after a step
+    /// outside the inspector, where the cycle pane would state its result anyway.
+    pub(crate) fn may_see_evidence(&self) -> bool {
+        let has_stepped =
+            self.played_question().is_some_and(|question| self.n_operations > question.posed_at);
+        let look = self
+            .question()
+            .and_then(|question| question.look.as_deref())
+            .or_else(|| self.lesson()?.look.as_deref());
+
+        self.has_incorrect_answer() || has_stepped && !look.is_some_and(|look| look.starts_with("inspector"))
     }
 
     /// Returns the rows that show the answer to the current question.
@@ -258,11 +271,15 @@ impl Course {
         self.question().map_or(&[], |question| &question.evidence)
     }
 
-    /// Whether the reason for an incorrect answer would reveal the evidence, or the results of steps that the learner
-    /// has not run.
+    /// Whether the reason for an incorrect answer would reveal evidence or results that the learner has not stepped to.
     fn is_reason_withheld(&self) -> bool {
-        let is_ahead = |it: &PlayedQuestion| it.answered_at > it.posed_at && self.n_operations <= it.posed_at;
-        let reveals = !self.evidence().is_empty() || self.played_question().is_some_and(is_ahead);
+        let Some(PlayedQuestion { posed_at, answered_at, .. }) = self.played_question() else { return false };
+        let needs_steps = answered_at > posed_at;
+
+        let reveals = match self.evidence() {
+            [] => needs_steps && self.n_operations <= *posed_at,
+            _ => !needs_steps || self.n_operations < *answered_at,
+        };
         !self.is_revealed() && self.has_incorrect_answer() && reveals
     }
 
@@ -290,7 +307,11 @@ impl Course {
         let n_ops = self.played_question().map_or(0, |question| question.posed_at);
         // The pane of the answer can be shown at once if the rows that have the answer are covered.
         let covered = self.question().filter(|question| !question.evidence.is_empty());
-        let look = covered.and_then(|question| question.look.clone()).or_else(|| self.lesson()?.look.clone());
+        let of_question = covered.and_then(|question| question.look.clone());
+        let of_lesson = self.lesson().and_then(|lesson| lesson.look.clone());
+        let is_introduction = self.question == 0 && !self.has_incorrect_answer();
+        let look = if is_introduction { of_lesson.or(of_question) } else { of_question.or(of_lesson) };
+
         let evidence = self.evidence().to_vec();
         CourseStep { preset: Some(self.preset(n_ops)), look, evidence, ..CourseStep::default() }
     }
@@ -334,8 +355,12 @@ impl Course {
                 Ok(self.finish_question(true, is_first))
             }
             Some(false) => {
-                let reason = feedback::explain_incorrect(&question.answer, &played.lesson_state, &typed);
-                let reason = reason.iter().map(|line| feedback::conceal(line, &played.answer)).collect();
+                let mut reason = feedback::explain_incorrect(&question.answer, &played.lesson_state, &typed);
+                // With evidence, the reason is shown only beside the answer.
+                if question.evidence.is_empty() {
+                    reason = reason.iter().map(|line| feedback::conceal(line, &played.answer)).collect();
+                }
+
                 self.state.wrong.retain(|before| before.typed != typed);
                 self.state.wrong.push(Wrong { typed, reason, n_hints: self.state.n_hints });
                 // The actions that lead to the evidence start where the question is posed.

@@ -117,6 +117,8 @@ pub struct Question {
     pub look: Option<String>,
     /// The rows of that pane that show the answer. They are covered until the learner has answered.
     pub evidence: Vec<EvidenceRow>,
+    /// The facts from which the answer follows, as texts that the screen has while the question is open.
+    pub given: Vec<EvidenceRow>,
     /// The line and column of `expect`, for error messages.
     pub place: (usize, usize),
     /// The line and column of `answer`.
@@ -166,6 +168,8 @@ struct RawQuestion {
     look: Option<Text>,
     #[serde(default)]
     evidence: Vec<Text>,
+    #[serde(default)]
+    given: Vec<String>,
 }
 
 /// The value of `expect`: a string, an integer or a boolean.
@@ -281,6 +285,7 @@ impl Reader<'_> {
             hints: document.hints.iter().map(|hint| reflow(hint)).collect(),
             because: reflow(&document.because),
             look,
+            given: document.given.iter().map(|text| EvidenceRow::new(text)).collect(),
             evidence,
             place,
             answer_location: self.place(answer_at),

@@ -48,7 +48,7 @@ pub const UNTIL: &str = "`rest`, `settled`, `now`, `attempt N`, `tried POD`, `ph
 /// The syntax of a step, for error messages.
 pub const STEP_NAMES: &str = "`wait TIME`, `delete pod POD`, `delete node NODE`, `delete KIND NAME`, `cordon NODE`, `uncordon NODE`, \
      `taint NODE KEY=VALUE:EFFECT`, `label NODE KEY=VALUE`, `allow POD`, `reject POD`, `fault ...`, \
-     `add N like NODE`, `rule ...`, `run UNTIL`, or a manifest";
+     `add N like NODE`, `rule ...`, `run UNTIL`, a manifest, or a KubeSchedulerConfiguration";
 
 /// An invalid script step or stop condition.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -122,6 +122,9 @@ impl ScriptStep {
     /// # Errors
     /// Returns an error if the text is invalid.
     pub fn parse(text: &str, source: &str) -> Result<Self, ScriptError> {
+        if text.contains("kind: KubeSchedulerConfiguration") {
+            return Ok(Self::Edit(Edit::Configure { source: source.to_owned(), text: text.to_owned() }));
+        }
         if text.contains("kind:") || text.trim_start().starts_with('{') {
             return Ok(Self::Edit(Edit::Apply { source: source.to_owned(), text: text.to_owned() }));
         }

@@ -57,6 +57,8 @@ pub struct PendingPane {
     listing: Prepared<usize, Result<Listing, AnalysisError>>,
     /// The workloads with an unmet placement rule, by branch. The report does not wait for them.
     unmet: Prepared<usize, Vec<Arc<Group>>>,
+    /// The groups before the filter. They can be too many to collect in every frame.
+    groups: Vec<Arc<Group>>,
     table: Table<Key>,
     /// The rows on the screen with their query, or `None` if they must be selected again.
     shown: Option<(Query, Rows<Arc<Group>>)>,
@@ -302,8 +304,8 @@ impl PendingPane {
         {
             return;
         }
-        let groups = self.groups();
-        self.shown = Some((self.table.query.clone(), self.table.arrange(groups, cx)));
+        self.groups = self.collect_groups();
+        self.shown = Some((self.table.query.clone(), self.table.arrange(self.groups.iter().cloned(), cx)));
     }
 
     fn forget_reports(&mut self) {
@@ -317,7 +319,7 @@ impl PendingPane {
     }
 
     /// Returns the groups to list. A filter must find each workload.
-    fn groups(&self) -> Vec<Arc<Group>> {
+    fn collect_groups(&self) -> Vec<Arc<Group>> {
         let pending = match self.listing() {
             Some(listing) if self.is_unfolded || self.table.query.find.is_on() => &listing.groups,
             Some(listing) => &listing.folded,
@@ -339,8 +341,8 @@ impl PendingPane {
         let text_width = usize::from(width.saturating_sub(2));
         let preamble = listing.preamble(self.unmet().len(), cx.view).into_iter();
         let n_above: usize = preamble.map(|(text, _)| text::wrap(&text, text_width).len()).sum();
-        let n_least = if self.groups().is_empty() { 1 } else { 4 };
-        (n_above + table::height(&COLUMNS, &self.groups(), width, cx)).max(n_least)
+        let n_least = if self.groups.is_empty() { 1 } else { 4 };
+        (n_above + table::height(&COLUMNS, &self.groups, width, cx)).max(n_least)
     }
 
     fn selected_group(&self) -> Option<&Group> {
@@ -412,7 +414,7 @@ impl Pane for PendingPane {
         let n_footnote = footnote(cx.view, width.saturating_sub(2)).len();
         let whole = self.answer_height(listing, width, cx);
         let compact =
-            listing.preamble(self.unmet().len(), cx.view).len() + 1 + self.groups().len() + SELECTION_LINES;
+            listing.preamble(self.unmet().len(), cx.view).len() + 1 + self.groups.len() + SELECTION_LINES;
         let [lines, from, small] = [whole + n_footnote, whole, compact.min(whole)].map(text::length);
         Content::Shrinking { lines, from, small }
     }
@@ -489,7 +491,7 @@ impl Pane for PendingPane {
 
         for (sentence, role) in listing.preamble(self.unmet().len(), cx.view) {
             // The table keeps at least half of the lines.
-            let room = if self.groups().is_empty() { area.height } else { area.height / 2 };
+            let room = if self.groups.is_empty() { area.height } else { area.height / 2 };
             for line in text::wrap(&sentence, usize::from(width)).iter().take(usize::from(room)) {
                 cx.put(buf, x, area.y, width, line, role);
                 area = frame::below(area, 1);

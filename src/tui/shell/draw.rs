@@ -14,7 +14,7 @@ use super::{live, watches, welcome};
 use crate::action::Context;
 use crate::footer::{self, Footer};
 use crate::layout::{Layout, MIN_HEIGHT, MIN_WIDTH, PanePosition};
-use crate::panes::Content;
+use crate::panes::{Content, Cx};
 use crate::theme::Role;
 use crate::widgets::{frame, text};
 use crate::{chrome, input};
@@ -201,6 +201,7 @@ impl PaneRenderer<'_> {
         frame::stacked(area, self.buf, (place.is_first, place.is_last), border, glyphs);
 
         let (mut title, n_hidden) = self.workspace.with_pane(id, self.model, |pane, cx| {
+            let cx = &Cx { focused: cx.focused && self.has_focus, ..*cx };
             pane.render(place.inner(), self.buf, cx);
             // Get the title after rendering, so that its counts match.
             let mut title = pane.title(cx).style(theme.style(title_role));

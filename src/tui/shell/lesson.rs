@@ -244,16 +244,39 @@ impl LessonPanel {
         let width = usize::from(width.saturating_sub(2 * MARGIN.horizontal));
         let selected = self.is_focused.then_some(self.selected);
         let menu = lesson_text::menu(&self.course.menu(), selected, width, glyphs);
-        (lesson_text::lines(&self.course.blocks(), width, glyphs, keymap), menu)
+        (lesson_text::lines(&self.blocks(), width, glyphs, keymap), menu)
     }
 
-    /// Returns the text of a panel of this width that has shrunk: the question with its last instruction, or else the
-    /// result with the takeaway.
+    /// Returns the course's text. Beside its evidence and its takeaway, an answer has a third explanation only
+    /// if the learner scrolls.
+    fn blocks(&self) -> Vec<LessonBlock> {
+        let is_explained =
+            self.course.question().is_some_and(|it| !it.evidence.is_empty() && !it.because.is_empty());
+
+        let mut blocks = self.course.blocks();
+        for block in &mut blocks {
+            if is_explained
+                && self.scroll.requested.is_none()
+                && let LessonBlock::Correct(_, lines) | LessonBlock::Revealed(_, lines) = block
+            {
+                lines.clear();
+            }
+        }
+        blocks
+    }
+
+    /// Returns the text of a panel of this width that has shrunk: the question with its last instruction, why an answer
+    /// is incorrect, or the result with the takeaway.
     fn summary(&self, width: u16, appearance: &ActiveAppearance) -> Vec<LessonLine> {
         let all = self.course.blocks();
         let last = all.len().saturating_sub(1);
+        let has_reason = matches!(all.last(), Some(LessonBlock::Incorrect(..)));
+
         let kept = all.into_iter().enumerate().filter_map(|(index, block)| match block {
-            LessonBlock::Question(..) if !self.course.is_revealed() => Some(block),
+            LessonBlock::Question(..) if !self.course.is_revealed() && !has_reason => Some(block),
+            LessonBlock::Incorrect(answer, reason) if has_reason => {
+                Some(LessonBlock::Incorrect(answer, reason.into_iter().take(1).collect()))
+            }
             LessonBlock::Hint(_) | LessonBlock::Actions(_) if index == last => Some(block),
             LessonBlock::Correct(answer, _) if self.is_focused || index == last => {
                 Some(LessonBlock::Correct(answer, Vec::new()))
@@ -278,11 +301,10 @@ impl LessonPanel {
         self.course.is_revealed() && !self.course.evidence().is_empty() && self.scroll.requested.is_none()
     }
 
-    /// Covers or marks the question's evidence in the drawn contents of a pane. After an incorrect answer, the learner
-    /// uncovers it by going to the panes.
+    /// Covers or marks the question's evidence in the drawn contents of a pane.
     pub(super) fn draw_evidence(&self, contents: Rect, buf: &mut Buffer, appearance: &ActiveAppearance) {
         let ActiveAppearance { theme, glyphs, .. } = appearance;
-        let is_visible = self.course.is_revealed() || self.course.has_incorrect_answer() && !self.is_focused;
+        let is_visible = self.course.is_revealed() || self.course.may_see_evidence() && !self.is_focused;
         let is_evidence =
             |row: &Rect| self.course.evidence().iter().any(|it| it.matches(&text::drawn(buf, *row)));
         let rows: Vec<Rect> = contents.intersection(buf.area).rows().filter(is_evidence).collect();

@@ -314,7 +314,7 @@ fn verdict_is_updated_after_each_phase() {
     assert_eq!(
         verdict(Stage::Preempted),
         "nominated to b-1, preempting batch/train-3 and batch/train-4; none of 12 nodes fits: 9 Insufficient cpu, \
-         2 untolerated taint(s), 1 unschedulable, 1 Insufficient memory"
+         2 untolerated taint, 1 cordoned, 1 Insufficient memory"
     );
 }
 

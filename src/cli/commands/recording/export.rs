@@ -68,7 +68,7 @@ pub struct ExportArgs {
     /// Use only ASCII characters
     #[arg(long, conflicts_with = "markdown")]
     pub ascii: bool,
-    /// Press these keys before the first frame, such as "3 z" to show only the matrix
+    /// Press these keys before the first frame, such as "tab tab z" to show only the matrix
     #[arg(long, value_name = "KEYS", default_value = "", conflicts_with = "markdown")]
     pub keys: String,
     /// Playback speed, as a multiple of the recorded speed

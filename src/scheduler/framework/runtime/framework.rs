@@ -413,6 +413,9 @@ impl Framework {
             if !status.is_success() {
                 return status;
             }
+        } else if state.is_observed() && !handle.nominator.nominated_pods_for_node(node.name()).is_empty() {
+            // kube-scheduler makes the copy even if it then adds no pod, as when only this pod is nominated.
+            state.clone_for_nominated_pods(self, node);
         }
 
         self.run_filter_plugins(handle, state, pod, node)

@@ -75,7 +75,11 @@ fn attempt_of(page: &mut Page, pod: &NamespacedName, number: u64, view: &View) {
     let description = explain::describe_attempt(attempt, before);
     page.item("attempt", attempt.attempt.to_string());
     page.item("trigger", description.trigger);
-    page.item("nodes", description.verdicts);
+    // The matrix has the verdicts of the current cycle.
+    if view.cycle.as_ref().is_none_or(|trace| trace.number != number) {
+        page.item("nodes", description.verdicts);
+    }
+
     if let Some(before) = before {
         page.heading(format!("changes since cycle {}", before.number));
         for difference in description.differences {

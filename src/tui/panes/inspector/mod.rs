@@ -362,7 +362,7 @@ impl Pane for InspectorPane {
             .cycle
             .as_ref()
             .map(|it| format!(" {dot} {}, {}", cycle_name(cx.view, it.number), it.pod_key()));
-        let key = cx.key_in(Action::NextMode, self.contexts());
+        let key = cx.key(Action::FocusNext);
         Line::from(vec![
             text::span(format!("inspector{}", cycle.unwrap_or_default()), Style::new()),
             span(format!(" {dot} {key} next panel {dot} * changed"), Role::Muted, cx),

@@ -27,6 +27,8 @@ const COLUMNS: [GridColumn; 6] = [
 ];
 /// Maximum number of pods below the name of a heap.
 const N_STACKED: usize = 3;
+/// The width of a large screen, which has room for twice as many.
+const LARGE_FROM: usize = 160;
 /// The width of the bar of a backoff.
 const BAR: u16 = 4;
 /// The width from which the column of a heap has room for bars and labels.
@@ -133,7 +135,8 @@ fn heaps(queue: &QueueInternals, width: usize, is_expanded: bool, cx: &Cx<'_>) -
         span(heap.name.as_str(), role, cx).into()
     })];
 
-    let depth = queue.heaps.iter().map(|heap| heap.len).max().unwrap_or(0).clamp(1, N_STACKED);
+    let max_depth = if width >= LARGE_FROM { 2 * N_STACKED } else { N_STACKED };
+    let depth = queue.heaps.iter().map(|heap| heap.len).max().unwrap_or(0).clamp(1, max_depth);
     for rank in 0..depth {
         let is_changed =
             queue.heaps.iter().filter_map(|heap| heap.first.get(rank)).any(|it| has_moved(it, cx));

@@ -142,8 +142,12 @@ impl Layer {
     /// Returns what the layer states about a node, unless that is only its load.
     pub(super) fn describe(&self, node: usize) -> Option<&str> {
         let class = self.class_of(node).filter(|class| class.sign != Sign::Load);
-        let words = class.map(|class| if class.is_result { &class.label } else { &class.brief });
-        self.details.get(&node).or(words).map(String::as_str)
+        let words = class.map(|class| match class.sign {
+            Sign::Feasible => "fits",
+            _ if class.is_result => &class.label,
+            _ => &class.brief,
+        });
+        self.details.get(&node).map(String::as_str).or(words)
     }
 
     /// Returns a node after the moves that the layer shows.

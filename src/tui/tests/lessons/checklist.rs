@@ -88,7 +88,7 @@ fn the_keys_of_each_mechanism_show_it_at_80x24() {
 }
 
 fn play_checklist(width: u16, height: u16) {
-    let (mut numbers, mut unplayed, mut n_taught, mut missing) = (Vec::new(), Vec::new(), 0, Vec::new());
+    let (mut numbers, mut n_taught, mut missing) = (Vec::new(), 0, Vec::new());
     for line in PAGE.lines() {
         let cells: Vec<&str> = line.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
         let ["", number, mechanism, arguments, question, keys, texts, taught, ""] = cells[..] else {
@@ -97,10 +97,6 @@ fn play_checklist(width: u16, height: u16) {
         let Ok(number) = number.parse::<usize>() else { continue };
         numbers.push(number);
         n_taught += usize::from(taught == "yes" && !question.is_empty());
-        if arguments.is_empty() {
-            unplayed.push(mechanism);
-            continue;
-        }
         let mut console = start(arguments, question);
         for step in keys.split("`, `") {
             if let Some(command) = step.strip_prefix(':') {
@@ -122,6 +118,6 @@ fn play_checklist(width: u16, height: u16) {
     }
     assert!(missing.is_empty(), "{}", missing.join("\n"));
     assert_eq!(numbers, (1..=59).collect::<Vec<_>>());
-    assert_eq!(unplayed, ["Startup"], "only this needs a cluster");
+
     assert!(n_taught >= 50, "{n_taught}");
 }

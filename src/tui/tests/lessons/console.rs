@@ -238,13 +238,16 @@ fn the_explanation_that_gives_way_to_the_evidence_is_one_key_away() {
 }
 
 #[test]
-fn an_incorrect_answer_leaves_the_map_on_the_screen() {
+fn an_incorrect_answer_leaves_the_map_on_the_screen_and_its_key_shows_the_reason() {
     for (width, height) in [(80, 24), (120, 36)] {
         let mut console = Console::open("preemption");
-        console.keys("n b esc enter");
+        console.keys("enter");
+        let screen = console.screen(width, height);
+        assert!(screen.contains("Incorrect: catalog") && screen.contains("catalog prio 100"), "{screen}");
+
+        console.keys("n");
         let screen = console.screen(width, height);
         assert!(screen.contains("catalog is a victim only on node-1"), "{screen}");
-        assert!(screen.contains("Incorrect: catalog") && screen.contains("catalog prio 100"), "{screen}");
     }
 }
 

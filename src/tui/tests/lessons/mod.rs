@@ -66,7 +66,8 @@ fn lessons_are_short_and_explain_every_answer() {
         for question in &lesson.questions {
             assert!(!question.because.is_empty(), "{}: {}", lesson.id, question.ask);
             assert!(question.because.chars().count() <= 330, "{}: {}", lesson.id, question.because);
-            assert!(lesson.course != "internals" || !question.evidence.is_empty(), "{}", question.ask);
+            assert!(!question.evidence.is_empty(), "{}", question.ask);
+            assert!(lesson.course != "basics" || !question.given.is_empty(), "{}", question.ask);
             assert!(question.ask.ends_with(['?', '.']), "{}: {}", lesson.id, question.ask);
         }
     }
