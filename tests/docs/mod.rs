@@ -14,7 +14,7 @@ use crate::support::{is_updating, svg};
 use page::{Example, Page};
 use shell::{Fixtures, Shell};
 
-const DIRECTORIES: [&str; 3] = ["docs", "docs/reference", "docs/development"];
+const DIRECTORIES: [&str; 4] = ["docs", "docs/guides", "docs/reference", "docs/development"];
 const GALLERY: &str = "docs/gallery.md";
 const IMAGES: &str = "docs/gallery";
 /// Maximum size of an image.

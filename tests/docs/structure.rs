@@ -51,3 +51,11 @@ fn index_lists_every_page() {
     });
     assert_none(&missing);
 }
+
+#[test]
+fn tutorial_and_guides_have_under_12000_words() {
+    let pages = ["tutorial", "guides/operate", "guides/learn", "guides/debug", "guides/record"];
+    let n_words: usize =
+        pages.iter().map(|page| read(&format!("docs/{page}.md")).split_whitespace().count()).sum();
+    assert!(n_words < 12_000, "{n_words} words");
+}
