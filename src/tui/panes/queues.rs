@@ -382,7 +382,8 @@ impl Pane for QueuesPane {
             return Content::Empty("empty");
         }
         // A single list has one line for each pod, which is too short for a reason.
-        if (1..=N_SECTIONS).contains(&n_pods) && n_with_reason == 0 && width >= SINGLE_LIST_WIDTH {
+        let has_reason = n_with_reason > 0 || view.binding.iter().any(|row| !row.waits.is_empty());
+        if (1..=N_SECTIONS).contains(&n_pods) && !has_reason && width >= SINGLE_LIST_WIDTH {
             return Content::lines(1 + n_pods);
         }
         Content::lines(

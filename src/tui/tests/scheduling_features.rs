@@ -11,6 +11,7 @@ use schedscope_scheduler::{SchedulerOptions, TieBreak};
 use schedscope_tui::action::Action::{NextSection, Open};
 use schedscope_tui::panes::cycle::CyclePane;
 use schedscope_tui::panes::details::DetailsPane;
+use schedscope_tui::panes::inspector::InspectorPane;
 use schedscope_tui::panes::nodes::NodesPane;
 use schedscope_tui::panes::queues::QueuesPane;
 use schedscope_tui::panes::{CellKind, Outcome, Pane, Request, Subject};
@@ -143,8 +144,19 @@ fn pending_volumes_show_assumptions_and_the_deadline() {
     }
     assert!(simulator.step_phase());
     check!("waiting_assumed", screen(QueuesPane::new(), &simulator, 76, 10));
+
+    let mut inspector = screen(InspectorPane::default(), &simulator, 100, 120);
+    inspector.view.internals = Some(simulator.scheduler().internals().into());
+    let inspector = inspector.text();
+    for assumption in ["disk bound to claim default/logs", "data to be provisioned on a"] {
+        assert!(inspector.contains(assumption), "{inspector}");
+    }
+
     drain(&mut simulator);
     advance(&mut simulator, 5);
+    let queues = screen(QueuesPane::new(), &simulator, 76, 11).text();
+    assert!(queues.contains("VolumeBinding, timeout in 9m55s"), "{queues}");
+
     check!("waiting_for_volumes", screen(QueuesPane::new(), &simulator, 76, 8));
     check!("waiting_for_volumes_narrow", screen(QueuesPane::new(), &simulator, 30, 8).ascii());
     check!(

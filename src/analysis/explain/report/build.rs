@@ -283,7 +283,7 @@ fn attempt(evaluation: &PodEvaluation) -> AttemptReport {
 }
 
 /// Counts rejections by plugin and reason as `FitError.Error` does, most frequent first.
-pub fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
+fn reasons(trace: &CycleTrace) -> Vec<ReasonCount> {
     let name = |position: &usize| Some(trace.nodes().get(*position)?.name().to_string());
     let counts =
         FilterSummary::of_cycle_with_pre_filter(trace).by_reason().into_iter().map(|it| ReasonCount {

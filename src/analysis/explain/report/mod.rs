@@ -13,7 +13,7 @@ mod history;
 mod model;
 mod summary;
 
-pub use build::{EXTENDERS_NOTE, explain, reasons};
+pub use build::{EXTENDERS_NOTE, explain};
 pub use decision::RecordedCycle;
 pub use document::{
     N_EVENTS, write_dry_run, write_evidence, write_explanation, write_funnel, write_headline, write_history,

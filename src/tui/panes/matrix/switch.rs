@@ -145,7 +145,9 @@ impl Pane for MatrixOrMap {
     }
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
-        if let (Subject::Cell { .. }, Some(trace)) = (subject, &cx.view.scheduler.cycle) {
+        if matches!(subject, Subject::Cell { .. })
+            && let Some(trace) = &cx.view.scheduler.cycle
+        {
             self.choice = Choice::Matrix(trace.number);
         }
 
