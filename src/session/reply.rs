@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use schedscope_analysis::StopReason;
 use schedscope_analysis::causes::{Cause, WorkloadName};
 use schedscope_analysis::explain::counted;
 use schedscope_analysis::fix::{FixReport, document};
@@ -375,7 +376,7 @@ fn analysis_text(result: &AnalysisResult) -> String {
     };
 
     let pod = if report.is_misplaced() { report.workload.to_string() } else { report.pod.to_string() };
-    match report.fixes.as_slice() {
+    let found = match report.fixes.as_slice() {
         [] if report.cause().is_none() && !report.is_misplaced() => document::headline(report),
         [] if report.awaits_node() => format!("{pod} only has to wait for a new node"),
         [] if awaits_termination(report) => format!("{pod} has to wait for other pods to terminate"),
@@ -386,5 +387,11 @@ fn analysis_text(result: &AnalysisResult) -> String {
             let title = first.title();
             format!("{} fixes for {pod}, the best: {title} (:fix apply 1 applies it)", fixes.len())
         }
+    };
+
+    if report.stopped_early == Some(StopReason::Canceled) {
+        format!("search canceled after {found}")
+    } else {
+        found
     }
 }

@@ -533,15 +533,20 @@ impl Backend for SandboxBackend {
             self.debugger.breakpoints_mut().run_to(None);
         }
         self.shows_explained_cycle = false;
+
         let job = job_label(&command).map(|label| self.job.begin(label));
         let reports_cancellation = matches!(
             command,
             SessionCommand::Run(RunCommand::Advance(_)) | SessionCommand::Record(RecordCommand::Save(_))
         );
         let mut result = self.dispatch(command);
-        if job.is_some_and(|job| job.is_canceled()) && !reports_cancellation {
+
+        // A canceled analysis keeps what it has found so far, and its reply states that.
+        let has_result = matches!(result, Ok(Reply::Analyzed(_)));
+        if job.is_some_and(|job| job.is_canceled()) && !reports_cancellation && !has_result {
             result = Err(CommandError::Canceled);
         }
+
         log_internal_errors(self.debugger.target_mut().scheduler_mut());
         let position_report = navigation::report_position(&mut self.debugger);
         result.map(|reply| position_report.unwrap_or(reply))

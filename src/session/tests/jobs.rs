@@ -1,5 +1,9 @@
 //! Tests that canceling a long-running command leaves the session unchanged.
 
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use schedscope_analysis::fix::FixQuery;
 use schedscope_api::{Duration, Kind, NamespacedName};
 use schedscope_debugger::PositionSpec;
 use schedscope_debugger::breakpoints::{Condition, DebugCommand};
@@ -145,4 +149,30 @@ fn canceled_time_advance_reports_its_progress() {
     let by = session.target().now() - before;
     assert!(by < Duration::from_secs(3600), "{by:?}");
     assert_notice_starts_with(&session, "interrupted: time advanced by");
+}
+
+#[test]
+fn canceled_search_for_fixes_has_a_result_exactly_if_its_notice_names_one() {
+    let cluster =
+        sandbox(&(node("a", "4") + &pod("db", "3", "", ", nodeName: a") + &pod("web", "2", "", "")));
+    let mut outcomes = BTreeSet::new();
+
+    // Cancel at each of the search's checks in turn, until it completes.
+    for n_passing in 0.. {
+        let n_checks = AtomicUsize::new(0);
+        let mut session = SandboxBackend::new(cluster.clone());
+        session
+            .set_job(&JobHandle::cancel_when(move |_| n_checks.fetch_add(1, Ordering::Relaxed) >= n_passing));
+
+        session.command(AnalysisCommand::Fix(FixQuery::new(NamespacedName::new("default", "web"))));
+        if !notice(&session).contains("canceled") {
+            break;
+        }
+
+        let has_result = session.view(0).analysis.is_some();
+        assert_notice_starts_with(&session, if has_result { "search canceled after" } else { "canceled: " });
+        outcomes.insert(has_result);
+    }
+
+    assert_eq!(outcomes, BTreeSet::from([false, true]));
 }
