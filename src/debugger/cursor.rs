@@ -317,9 +317,11 @@ impl Cursor {
     }
 
     pub fn back_cycle(&mut self) -> bool {
-        if self.mid_cycle.take().is_some() {
+        // The operation that was stepped into can be the rest of a cycle that began with single phases.
+        if self.mid_cycle.take().is_some() && !self.target().scheduler().is_in_cycle() {
             return true;
         }
+
         let cycles = self.target().scheduler().counts().cycles;
         if cycles == 0 {
             return self.back_to_start();
