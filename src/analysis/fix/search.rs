@@ -17,7 +17,9 @@ use super::report::{Fix, FixQuery, FixReport, RejectedFix};
 use super::trial::{Baseline, Blocked, Success, Verdict};
 use crate::analysis::{Analysis, AnalysisError, StopReason};
 use crate::autoscaling::{PoolAnswer, shortage};
-use crate::causes::{self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, missing_pods};
+use crate::causes::{
+    self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, diagnose_causes, missing_pods,
+};
 use crate::explain::report::Summary;
 use crate::findings::{Stuck, workload_findings, workload_reports};
 use crate::placement::{AcceptingExtenders, Placement, PlacementReport};
@@ -86,7 +88,13 @@ impl Analysis for FixQuery {
 
         let is_running = is_bound && diagnosis.cause().is_none();
         let placement = if is_running { Placement::of(ClusterState::of(base), &loaded, job)? } else { None };
-        let mut summary = Summary::new(&pod, &diagnosis);
+
+        let mut summary = if !self.is_hypothetical && depends_on_other_pods(base, &cluster, &pod, &diagnosis)
+        {
+            Summary::after_other_pods(&pod, &diagnosis)
+        } else {
+            Summary::new(&pod, &diagnosis)
+        };
         summary.add_placement(placement.as_ref().and_then(PlacementReport::new), true);
 
         let mut search = Search {
@@ -168,6 +176,23 @@ impl Analysis for FixQuery {
             warnings,
         })
     }
+}
+
+/// Returns whether Pending pods of `base` have a node in `settled`, and the cause of `pod` reads differently there.
+/// The pod's siblings do not count, because a fix is for the whole workload.
+fn depends_on_other_pods(base: &Sandbox, settled: &Sandbox, pod: &Pod, diagnosis: &Diagnosis) -> bool {
+    let pending = base.api().objects().pods.unassigned();
+    let Some(original) = pending.get(&pod.key()) else { return false };
+
+    let cluster = ClusterState::of(settled);
+    let workload = cluster.workload_of(pod);
+    let mut others = pending.keys().filter_map(|key| cluster.objects().pods.get(key));
+    if pod.is_assigned() || !others.any(|it| it.is_assigned() && cluster.workload_of(it) != workload) {
+        return false;
+    }
+
+    let before = diagnose_causes(ClusterState::of(base), original);
+    before.cause().map(Cause::brief) != diagnosis.cause().map(Cause::brief)
 }
 
 /// Returns the report for a pod that is stuck only in the cluster, so that no simulation can verify a fix.

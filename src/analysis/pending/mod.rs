@@ -11,4 +11,4 @@ mod report;
 mod together;
 
 pub use query::{PendingQuery, age_in_snapshot};
-pub use report::{Displacement, PendingGroup, PendingPod, PendingReason, PendingReport};
+pub use report::{Displacement, PendingGroup, PendingPod, PendingReason, PendingReport, Turnover};

@@ -282,14 +282,14 @@ fn fit_together(
 
 /// Gives each pod that a run has left over the cause that blocks it there, if its reason `is_due` to be checked.
 fn mark_displaced(run: &JointRun, entries: &mut [&mut DiagnosedPod<'_>], is_due: fn(&PendingReason) -> bool) {
-    let placed = run.placed();
+    let turnover = LazyCell::new(|| Arc::new(run.turnover()));
     let mut by_identity: BTreeMap<Option<usize>, Option<Arc<PendingReason>>> = BTreeMap::new();
 
     for entry in entries.iter_mut().filter(|entry| is_due(&entry.reason)) {
         let Some(pod) = run.left_over(entry.pod) else { continue };
 
         let reason = by_identity.entry(entry.identity).or_insert_with(|| {
-            run.displacement(pod, &placed).map(|it| Arc::new(PendingReason::Displaced(Box::new(it))))
+            run.displacement(pod, &turnover).map(|it| Arc::new(PendingReason::Displaced(Box::new(it))))
         });
         if let Some(reason) = reason {
             entry.reason = Arc::clone(reason);

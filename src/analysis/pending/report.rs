@@ -141,10 +141,19 @@ pub struct Displacement {
     pub cause: Cause,
     /// Why each node is ruled out in that state.
     pub funnel: Funnel,
-    /// The Pending pods that have a node in that state.
-    pub placed: Arc<[Arc<Pod>]>,
-    /// Those of them on the nodes that the cause is about.
+    /// How that state differs from the present one.
+    pub turnover: Arc<Turnover>,
+    /// The pods that were placed on the nodes that the cause is about.
     pub rivals: Vec<NamespacedName>,
+}
+
+/// The pods that arrive on and leave the nodes while the Pending pods are scheduled.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Turnover {
+    /// The Pending pods that have got a node, which is in their spec.
+    pub placed: Vec<Arc<Pod>>,
+    /// The pods that no longer exist, because they were terminating or have been preempted.
+    pub gone: Vec<NamespacedName>,
 }
 
 impl PendingReason {

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_api::{Kind, NamespacedName, PodTable, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 
-use super::report::Displacement;
+use super::report::{Displacement, Turnover};
 use crate::analysis::scratch_copy;
 use crate::causes::{ClusterState, diagnose_causes, leaving_pods};
 use crate::findings::is_stuck_terminating;
@@ -19,6 +19,8 @@ const MAX_TERMINATION_ROUNDS: usize = 4;
 /// A copy of a cluster in which the scheduler has attempted some of the Pending pods, and no others.
 pub(super) struct JointRun {
     sandbox: Sandbox,
+    /// The pods before the run.
+    original: PodTable,
     attempted: BTreeSet<NamespacedName>,
 }
 
@@ -39,8 +41,9 @@ impl JointRun {
         let pending = base.api().objects().pods.unassigned().values();
         let others: Vec<Arc<Pod>> = pending.filter(|pod| !is_needed(pod)).cloned().collect();
 
+        let original = base.scheduler().objects().pods.clone();
         // With an injected fault, a pod that fits might not be bound.
-        let mut run = Self { sandbox: scratch_copy(base).without_faults(), attempted };
+        let mut run = Self { sandbox: scratch_copy(base).without_faults(), original, attempted };
         run.attempt_without(&others, job)?;
         Ok(run)
     }
@@ -84,27 +87,37 @@ impl JointRun {
         pod.filter(|pod| !pod.is_assigned() && pod.status.nominated_node_name.is_empty())
     }
 
-    /// Returns the attempted pods that have a node, and the assumed ones.
-    pub fn placed(&self) -> Arc<[Arc<Pod>]> {
+    /// Returns what the run has changed on the nodes. Assumed pods count as placed. It reads every pod.
+    pub fn turnover(&self) -> Turnover {
         let scheduler = self.sandbox.scheduler();
-        let attempted = self.attempted.iter().filter_map(|key| scheduler.objects().pods.get(key));
-        attempted.filter(|pod| pod.is_assigned()).chain(scheduler.assumed_pods()).cloned().collect()
+        let pods = &scheduler.objects().pods;
+
+        let bound = self.attempted.iter().filter_map(|key| pods.get(key)).filter(|pod| pod.is_assigned());
+        let gone = self.original.iter().filter(|(key, pod)| pod.is_assigned() && !pods.contains_key(*key));
+
+        Turnover {
+            placed: bound.chain(scheduler.assumed_pods()).cloned().collect(),
+            gone: gone.map(|(key, _)| key.clone()).collect(),
+        }
     }
 
-    /// Returns what blocks a pod that is left over, or `None` if it still fits. `placed` is [`Self::placed`].
-    pub fn displacement(&self, pod: &Arc<Pod>, placed: &Arc<[Arc<Pod>]>) -> Option<Displacement> {
+    /// Returns what blocks a pod that is left over, or `None` if it still fits. `turnover` is [`Self::turnover`].
+    pub fn displacement(&self, pod: &Arc<Pod>, turnover: &Arc<Turnover>) -> Option<Displacement> {
         let diagnosis = diagnose_causes(ClusterState::of(&self.sandbox), pod);
         let cause = diagnosis.cause()?.clone();
 
-        let mut rivals: Vec<&Arc<Pod>> =
-            placed.iter().filter(|it| diagnosis.nodes.binary_search(&it.spec.node_name).is_ok()).collect();
+        let mut rivals: Vec<&Arc<Pod>> = turnover
+            .placed
+            .iter()
+            .filter(|it| diagnosis.nodes.binary_search(&it.spec.node_name).is_ok())
+            .collect();
         // A pod of lower priority usually gets only what this one could not use.
         if rivals.iter().any(|it| it.priority() >= pod.priority()) {
             rivals.retain(|it| it.priority() >= pod.priority());
         }
 
         let rivals = rivals.into_iter().map(|it| it.key()).collect();
-        Some(Displacement { cause, funnel: diagnosis.funnel, placed: Arc::clone(placed), rivals })
+        Some(Displacement { cause, funnel: diagnosis.funnel, turnover: Arc::clone(turnover), rivals })
     }
 
     /// Removes pods without replacing them, and runs one cycle for each Pending pod.

@@ -381,7 +381,7 @@ impl Pane for QueuesPane {
         if n_pods == 0 && width >= SINGLE_LIST_WIDTH && input::why_unknown(cx.view, Kind::Pod).is_none() {
             return Content::Empty("empty");
         }
-        // A single list has one line for each pod, which is too short for a reason.
+        // One line for each pod is too short for a reason.
         let has_reason = n_with_reason > 0 || view.binding.iter().any(|row| !row.waits.is_empty());
         if (1..=N_SECTIONS).contains(&n_pods) && !has_reason && width >= SINGLE_LIST_WIDTH {
             return Content::lines(1 + n_pods);
@@ -503,16 +503,22 @@ impl QueuesPane {
         if rows.total() == 0 {
             return frame::empty(area, buf, &self.empty_message(cx), cx);
         }
+
         let body = table::body(area);
         self.table.cursor.set_height(usize::from(body.height));
         let visible = self.table.cursor.visible();
-        let built = self.build(std::slice::from_ref(&visible), rows, cx);
-        let grid = row::grid(false, built.iter().flatten(), area);
+
+        let mut built = self.build(std::slice::from_ref(&visible), rows, cx);
+        let grid = self.table.with_sort_sign(row::grid(false, built.iter().flatten(), area));
+        row::wrap(&mut built, &grid, 0, usize::from(body.height).saturating_sub(rows.total()));
+
         if body != area {
             self.table.draw_headings(&grid, area.y, buf, cx);
         }
-        for (row, line) in visible.zip(built.iter().flatten()).zip(body.rows()) {
-            self.draw_row(row, &grid, line, buf, cx);
+        let mut rest = body;
+        for row in visible.zip(built.iter().flatten()) {
+            let height = self.draw_row(row, &grid, rest, buf, cx);
+            rest = frame::below(rest, height.into());
         }
         frame::scrollbar(body, buf, self.table.cursor.offset(), rows.total(), cx);
     }
@@ -525,8 +531,8 @@ impl QueuesPane {
         let windows = Section::ALL.map(|section| self.scroll(section, heights[section as usize], rows));
 
         let mut built = self.build(&windows, rows, cx);
-        let grid = row::grid(true, built.iter().flatten(), area);
-        row::wrap(&mut built, &grid, usize::from(available).saturating_sub(rows.total()));
+        let grid = self.table.with_sort_sign(row::grid(true, built.iter().flatten(), area));
+        row::wrap(&mut built, &grid, 1, usize::from(available).saturating_sub(rows.total()));
 
         let row_heights: Vec<Vec<usize>> =
             built.iter().map(|section| section.iter().map(|row| grid.height(row)).collect()).collect();

@@ -95,6 +95,12 @@ impl TimelinePane {
         }
     }
 
+    /// Returns whether there is no need for room for lanes or notes.
+    fn has_only_charts(&self, cx: &Cx<'_>) -> bool {
+        let has_more = self.find.is_on() || cx.view.timeline.marks.iter().any(|mark| mark.is_note);
+        !(self.shows_lanes || cx.focused && has_more)
+    }
+
     fn rows(&self, height: u16, n_lanes: usize, view: &SessionView) -> Rows {
         let timeline = &view.timeline;
         let marks = u16::from(height >= 6 && !(timeline.marks.is_empty() && timeline.edits.is_empty()));
@@ -338,8 +344,9 @@ impl Pane for TimelinePane {
         } else if cx.view.timeline.total.attempts == 0 && cx.view.live.is_none() && !cx.focused {
             // The charts would be flat.
             Content::Empty("no scheduling cycle yet")
-        } else if !cx.focused && !self.shows_lanes && self.is_flat(cx.view) {
-            Content::lines(usize::from(FLAT_ROWS) + 2 * Track::of(&cx.view.timeline.total).len() + 1)
+        } else if self.is_flat(cx.view) && self.has_only_charts(cx) {
+            let n_tracks = Track::of(&cx.view.timeline.total).len();
+            Content::lines(usize::from(FLAT_ROWS) + 2 * n_tracks + 1)
         } else {
             Content::Fill
         }

@@ -279,3 +279,69 @@ fn the_plugin_that_rejects_a_node_comes_before_those_that_accept_it() {
     let mut lines = shown.lines().skip_while(|line| !line.starts_with("│ Filter "));
     assert!(lines.nth(1).is_some_and(|line| line.contains("Unschedulable  NodeResourcesFit")), "{shown}");
 }
+
+#[test]
+fn the_load_after_the_other_pending_pods_omits_their_victims() {
+    let manifest = [
+        node("a", "4"),
+        pod("victim", "3", "", ", nodeName: a, priority: 1"),
+        pod("first", "3", "", ", priority: 9"),
+        pod("second", "3", "", ", priority: 5"),
+    ];
+
+    let shown = Console::new(sandbox(&manifest.concat()), LARGE).keys("1");
+
+    assert_shows(&shown, &["rejects default/second after the other Pending pods", "cpu 75%"], &["cpu 150%"]);
+}
+
+#[test]
+fn fix_says_when_its_figures_are_those_after_the_other_pending_pods() {
+    let fix_beside = |other: &str| {
+        let manifest =
+            node("a", "4") + &pod("db", "2", "", ", nodeName: a") + &pod("web", "3", "", "") + other;
+        Console::new(sandbox(&manifest), LARGE).keys(":fix_web")
+    };
+
+    let with_rival = fix_beside(&pod("small", "1", "", ""));
+    assert_shows(&with_rival, &["web stays Pending once the other Pending pods are scheduled"], &[]);
+
+    let without_rival = fix_beside(&pod("huge", "9", "", ""));
+    assert_shows(&without_rival, &["fixes for default/web", "web is Pending: "], &["once the other"]);
+}
+
+#[test]
+fn back_undoes_the_whole_cycle_however_it_was_stepped() {
+    for steps in ["n", "s s", "n backspace", "s s n", "s s n backspace", "s s n b s s s"] {
+        let mut console = Console::sample(SMALL);
+        let before = console.backend.target().scheduler().digest();
+
+        console.keys(steps);
+        console.keys("b");
+
+        assert_eq!(console.backend.target().scheduler().digest(), before, "{steps}");
+    }
+}
+
+#[test]
+fn the_log_gets_the_lines_that_a_low_chart_leaves() {
+    let shown = Console::sample(SMALL).keys("n 4");
+    let line_of = |text| shown.lines().position(|line| line.contains(text)).unwrap();
+
+    // The line below the axis is for markers.
+    assert_eq!(line_of("log ·"), line_of("┴step 0") + 2, "{shown}");
+}
+
+#[test]
+fn a_sort_sign_neither_hides_a_letter_nor_joins_two_headings() {
+    assert_shows(&Console::sample(SMALL).keys(":sts R"), &[" READY↓ PENDING"], &[]);
+}
+
+#[test]
+fn the_loads_of_the_rows_of_the_map_line_up_behind_a_long_reason() {
+    let shown = Console::sample(SMALL).keys("n n n n n n");
+
+    let rows = shown.lines().filter_map(|line| line.split_once("  cpu "));
+    let columns: Vec<usize> = rows.map(|(before, _)| before.chars().count()).collect();
+
+    assert_eq!(columns, [columns[0]; 6], "{shown}");
+}

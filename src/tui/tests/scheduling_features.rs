@@ -156,6 +156,8 @@ fn pending_volumes_show_assumptions_and_the_deadline() {
     advance(&mut simulator, 5);
     let queues = screen(QueuesPane::new(), &simulator, 76, 11).text();
     assert!(queues.contains("VolumeBinding, timeout in 9m55s"), "{queues}");
+    let single_list = screen(QueuesPane::new(), &simulator, 76, 6).text();
+    assert!(single_list.contains("9m55s"), "{single_list}");
 
     check!("waiting_for_volumes", screen(QueuesPane::new(), &simulator, 76, 8));
     check!("waiting_for_volumes_narrow", screen(QueuesPane::new(), &simulator, 30, 8).ascii());

@@ -177,6 +177,8 @@ struct Slot {
     index: usize,
     column: GridColumn,
     width: usize,
+    /// The columns after it, in addition to the gap.
+    padding: usize,
     /// Filled only if names are truncated.
     shared: SharedWords,
 }
@@ -204,7 +206,7 @@ impl Grid {
                 Kind::Message => min_width,
                 _ => lines(index).map(text::line_width).fold(min_width, usize::max),
             };
-            Slot { index, column: *column, width, shared: SharedWords::default() }
+            Slot { index, column: *column, width, padding: 0, shared: SharedWords::default() }
         };
         let slots = columns.iter().enumerate().map(slot).collect();
         let mut grid = Self { slots, gap: 1, area, below: None };
@@ -218,10 +220,7 @@ impl Grid {
         {
             grid.slots.retain(|slot| slot.column.drop_rank != Some(rank));
         }
-        let limits = [(Kind::Message, TEXT_MIN), (Kind::Text, TEXT_MIN), (Kind::Name, CELL_MIN)];
-        for (kind, min) in limits.into_iter().chain([(Kind::Text, CELL_MIN), (Kind::Message, CELL_MIN)]) {
-            grid.shrink(kind, min);
-        }
+        grid.shrink_to_fit();
         if grid.excess(2) == 0 {
             grid.gap = 2;
         }
@@ -234,17 +233,38 @@ impl Grid {
         grid
     }
 
+    /// Keeps a sign after the heading of the table column `index` from joining the next heading.
+    pub(super) fn make_room_for_sign(&mut self, index: usize) {
+        // The last column is followed by the margin.
+        let Some((_, inner)) = self.slots.split_last_mut() else { return };
+        let Some(slot) = inner.iter_mut().find(|slot| slot.index == index) else { return };
+
+        let ends_at_edge = slot.column.kind == Kind::Right || slot.width <= slot.column.heading.len();
+        if self.gap == 1 && ends_at_edge {
+            slot.padding = 1;
+            self.shrink_to_fit();
+        }
+    }
+
     /// Returns the column at which the cells of the table column `index` start.
     fn x_of(&self, index: usize) -> u16 {
         let before = self.slots.iter().take_while(|slot| slot.index < index);
-        let offset = before.map(|slot| slot.width + self.gap).sum::<usize>();
+        let offset = before.map(|slot| slot.width + slot.padding + self.gap).sum::<usize>();
         self.area.x.saturating_add(text::length(offset))
     }
 
     /// Returns by how much the columns exceed the available width.
     fn excess(&self, gap: usize) -> usize {
-        let needed: usize = self.slots.iter().map(|slot| slot.width + gap).sum();
+        let needed: usize = self.slots.iter().map(|slot| slot.width + slot.padding + gap).sum();
         needed.saturating_sub(gap + usize::from(self.area.width))
+    }
+
+    fn shrink_to_fit(&mut self) {
+        self.shrink(Kind::Message, TEXT_MIN);
+        self.shrink(Kind::Text, TEXT_MIN);
+        self.shrink(Kind::Name, CELL_MIN);
+        self.shrink(Kind::Text, CELL_MIN);
+        self.shrink(Kind::Message, CELL_MIN);
     }
 
     /// Narrows the columns of a kind, widest one first, until all columns fit or they are `min` wide.
@@ -277,9 +297,7 @@ impl Grid {
             if let Some((_, sign)) =
                 sorted.filter(|(index, _)| *index == slot.index && end <= self.area.right())
             {
-                // The sign must not join two headings.
-                let is_tight = self.slots.iter().any(|next| self.cell_area(next, y).x == end + 1);
-                cx.put(buf, end - u16::from(is_tight), y, 1, sign, Role::Accent);
+                cx.put(buf, end, y, 1, sign, Role::Accent);
             }
         }
     }

@@ -284,7 +284,7 @@ impl<K: Clone + PartialEq> Table<K> {
             row
         };
         let built: Vec<Row> = window.clone().map(build).collect();
-        let grid = Grid::fit(columns, &built.iter().collect::<Vec<_>>(), area);
+        let grid = self.with_sort_sign(Grid::fit(columns, &built.iter().collect::<Vec<_>>(), area));
 
         if body != area {
             self.draw_headings(&grid, area.y, buf, cx);
@@ -317,6 +317,14 @@ impl<K: Clone + PartialEq> Table<K> {
 
         self.cursor.show(top..if top == 0 { end + usize::from(rest.height) } else { end });
         frame::scrollbar(body, buf, top, height + rows.len() - (end - top), cx);
+    }
+
+    /// Returns a grid with room for the sign of the sorted column.
+    pub(crate) fn with_sort_sign(&self, mut grid: Grid) -> Grid {
+        if let Some(sort) = self.cursor_sort {
+            grid.make_room_for_sign(sort.column);
+        }
+        grid
     }
 
     /// Draws the headings of a grid on line `y`.

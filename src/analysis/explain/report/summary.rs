@@ -209,6 +209,16 @@ impl Summary {
         }
     }
 
+    /// Like [`Self::new`], for a diagnosis that holds only once the other Pending pods are scheduled.
+    pub(crate) fn after_other_pods(pod: &Pod, diagnosis: &Diagnosis) -> Self {
+        let mut summary = Self::new(pod, diagnosis);
+        if let Some(cause) = diagnosis.cause() {
+            summary.headline =
+                headline_after_others(&format!("Pod {} stays Pending", pod.key()), cause, &diagnosis.pools);
+        }
+        summary
+    }
+
     /// Corrects the summary of a pod with what `report` has found by scheduling the Pending pods together.
     pub fn add_competition(&mut self, pod: &Pod, report: &PendingReport) {
         if let Some((group, listed)) = report.find(&pod.key()) {
@@ -248,8 +258,7 @@ impl Summary {
         };
         let cause = CauseReport::from(&displacement.cause);
         let leading = leading_answer(&displacement.cause, pools);
-        let clause = leading.map_or_else(|| as_clause(&cause.message), ToString::to_string);
-        let headline = format!("{subject} {predicate} once the other Pending pods are scheduled: {clause}");
+        let headline = headline_after_others(&format!("{subject} {predicate}"), &displacement.cause, pools);
 
         let mut remarks = std::mem::take(&mut self.remarks);
         if !displacement.rivals.is_empty() {
@@ -258,7 +267,7 @@ impl Summary {
         }
 
         *self = Self {
-            headline: sentence(headline),
+            headline,
             cause: Some(CauseReport { message: reason.to_string(), ..cause }),
             remarks,
             pools: pools.iter().map(PoolReport::from).collect(),
@@ -349,4 +358,11 @@ fn has_same_constraints(a: &Pod, b: &Pod) -> bool {
 /// Adds a final period unless a quoted message has supplied one.
 pub(crate) fn sentence(text: String) -> String {
     if text.ends_with('.') { text } else { text + "." }
+}
+
+/// Returns `statement` with the cause that applies once the other Pending pods are scheduled.
+fn headline_after_others(statement: &str, cause: &Cause, pools: &[PoolAnswer]) -> String {
+    let clause =
+        leading_answer(cause, pools).map_or_else(|| as_clause(&cause.to_string()), ToString::to_string);
+    sentence(format!("{statement} once the other Pending pods are scheduled: {clause}"))
 }

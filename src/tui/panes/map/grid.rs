@@ -13,6 +13,8 @@ use crate::widgets::text::{self, length};
 const GAP: usize = 2;
 /// The width of a note with a counted reason, or with two loads of 100%.
 const NOTE_WIDTH: usize = 20;
+/// The width of the longest phrase behind which the notes of all rows line up. A longer one would push them out.
+const MAX_ALIGNED_WIDTH: usize = 32;
 /// The narrowest group that is worth a column of its own.
 const MIN_GROUP_WIDTH: usize = 10;
 /// The columns of a cell and the empty lines between rows, most spacious first.
@@ -132,7 +134,8 @@ impl Grid {
         let mut spots = Vec::new();
         let mut top = usize::from(has_headings);
         let phrases = picture.notes.iter().filter_map(|note| note.first());
-        let first_width = phrases.map(|(words, _)| text::width(words)).max().unwrap_or(0).min(NOTE_WIDTH);
+        let first_width =
+            phrases.map(|(words, _)| text::width(words)).max().unwrap_or(0).min(MAX_ALIGNED_WIDTH);
 
         for ((name, row), note) in groups.rows.iter().zip(&groups.blocks).zip(&picture.notes) {
             put_name(buf, part(0, top, self.name_width.saturating_sub(GAP)), name, Role::Name);

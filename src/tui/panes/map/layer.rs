@@ -255,11 +255,12 @@ impl Layer {
             && let Some(PendingReason::Displaced(displacement)) = reason.as_deref()
         {
             layer.title = format!("why each node rejects {} after the other Pending pods", pod.key());
-            for placed in displacement.placed.iter() {
+            for placed in &displacement.turnover.placed {
                 layer.add_arriving(placed);
             }
+            layer.leaving.extend(displacement.turnover.gone.iter().cloned());
             layer.paint_funnel(&displacement.funnel);
-            return Some(Self { pod: Some(info), ..layer });
+            return Some(Self { pod: Some(info), have_left: true, ..layer });
         }
 
         layer.title = match diagnosis.funnel.n_feasible {

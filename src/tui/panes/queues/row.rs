@@ -30,7 +30,7 @@ const REASON_WIDTH: usize = 36;
 const MAX_REASON_LINES: usize = 4;
 
 /// Fits the columns to the rows. Without sections, the first one names the queue instead of the position in activeQ,
-/// and each row has one line.
+/// and a reason stays beside its pod.
 pub(super) fn grid<'r>(has_sections: bool, rows: impl IntoIterator<Item = &'r Row>, area: Rect) -> Grid {
     let rows: Vec<&Row> = rows.into_iter().collect();
     let longest = rows.iter().map(|row| reason_width(row)).max().unwrap_or(0);
@@ -50,9 +50,9 @@ fn reason_width(row: &Row) -> usize {
     row.cells.get(REASON).map_or(0, |cell| text::line_width(&cell.line))
 }
 
-/// Wraps the reasons into as many further lines as `n_spare` allows, but at least one each.
-pub(super) fn wrap(sections: &mut [Vec<Row>], grid: &Grid, n_spare: usize) {
-    for limit in (1..=MAX_REASON_LINES).rev() {
+/// Wraps the reasons into as many further lines as `n_spare` allows, but at least `n_least` each.
+pub(super) fn wrap(sections: &mut [Vec<Row>], grid: &Grid, n_least: usize, n_spare: usize) {
+    for limit in (n_least..=MAX_REASON_LINES).rev() {
         let mut n_needed = 0;
         for row in sections.iter_mut().flatten().filter(|row| reason_width(row) > 0) {
             row.n_extra_lines = limit;
