@@ -74,7 +74,7 @@ pub struct Diagnoser {
     recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
     /// The latest result of [`Self::placement`], with its pod.
     placement: Mutex<Option<(NamespacedName, Option<PlacementReport>)>>,
-    /// The groups whose pods [`Self::pending`] has found to depend on the other Pending pods.
+    /// The groups whose pods [`Self::pending`] has found to depend on the other Pending pods, displaced ones first.
     displaced: Arc<LastReport>,
     /// Whether `displaced` is for this copy, and not for an earlier one.
     has_report: AtomicBool,
@@ -144,9 +144,9 @@ impl Diagnoser {
         let query = PendingQuery::default().at_time_of(&sandbox);
         let report = self.budget.spend(|| query.run(&sandbox, job))?;
 
-        let is_joint =
-            |it: &&PendingGroup| matches!(*it.reason, PendingReason::Displaced(_) | PendingReason::FitsAlone);
-        let groups = report.groups.iter().filter(is_joint).cloned().collect();
+        let displaced = report.groups.iter().filter(|it| is_displaced(it));
+        let alone = report.groups.iter().filter(|it| *it.reason == PendingReason::FitsAlone);
+        let groups = displaced.chain(alone).cloned().collect();
         *lock(&self.displaced) = Arc::new(PendingReport { groups, ..PendingReport::default() });
         self.has_report.store(true, Ordering::Release);
         Ok(report)
@@ -216,9 +216,16 @@ impl Diagnoser {
     /// Finding it takes a simulation of all of them, so the result is `None` until [`Self::pending`] has run.
     pub fn displacement(&self, pod: &NamespacedName) -> Option<Arc<PendingReason>> {
         let report = lock(&self.displaced);
-        let (_, listed) = report.find(pod)?;
-        matches!(*listed.reason, PendingReason::Displaced(_)).then(|| Arc::clone(&listed.reason))
+
+        // The map calls this in every frame, and the groups that follow can be tens of thousands.
+        let groups = report.groups.iter().take_while(|it| is_displaced(it));
+        let listed = groups.flat_map(|it| &it.pods).find(|it| it.key == *pod)?;
+        Some(Arc::clone(&listed.reason))
     }
+}
+
+fn is_displaced(group: &PendingGroup) -> bool {
+    matches!(*group.reason, PendingReason::Displaced(_))
 }
 
 #[derive(Debug, Default)]

@@ -304,8 +304,18 @@ impl PendingPane {
         {
             return;
         }
-        self.groups = self.collect_groups();
-        self.shown = Some((self.table.query.clone(), self.table.arrange(self.groups.iter().cloned(), cx)));
+
+        let groups = self.collect_groups();
+        let rows = self.table.arrange(groups.iter().cloned(), cx);
+        let replaced = (
+            std::mem::replace(&mut self.groups, groups),
+            self.shown.replace((self.table.query.clone(), rows)),
+        );
+
+        // These can be the last references to tens of thousands of groups.
+        if let Some(jobs) = cx.jobs {
+            jobs.discard(replaced);
+        }
     }
 
     fn forget_reports(&mut self) {

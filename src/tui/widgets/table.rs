@@ -350,6 +350,13 @@ impl<K: Clone + PartialEq> Table<K> {
 pub(crate) fn height<T: Item>(columns: &[GridColumn], items: &[T], width: u16, cx: &Cx<'_>) -> usize {
     /// No screen has room for more rows, so the others are not measured.
     const MAX_ROWS: usize = 60;
+    /// A list of this length scrolls however its rows wrap, so none is measured.
+    const ALWAYS_SCROLLS_FROM: usize = 200;
+
+    if items.len() >= ALWAYS_SCROLLS_FROM {
+        return 1 + items.len();
+    }
+
     let built: Vec<Row> = items.iter().take(MAX_ROWS).map(|item| item.row(cx)).collect();
     let grid = Grid::fit(columns, &built.iter().collect::<Vec<_>>(), Rect::new(0, 0, width, 1));
     usize::from(!items.is_empty()) + built.iter().map(|row| grid.height(row)).sum::<usize>()
