@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 
 use peak_alloc::PeakAlloc;
 use ratatui::backend::{Backend, CrosstermBackend};
-use ratatui::buffer::Buffer;
+use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 use schedscope_api::Time;
@@ -40,6 +40,7 @@ use schedscope_tui::settings::Appearance;
 use schedscope_tui::shell::Shell;
 use schedscope_tui::theme::{ColorDepth, Theme};
 
+use FrameInput::{Keys, NewerView, Nothing, ViewWithSameDiagnoser, ViewsAndKeys};
 use large::{Scale, manifest, percentile};
 
 #[global_allocator]
@@ -80,7 +81,11 @@ struct Arbitrary(&'static str);
 
 impl Arbitrary {
     fn number(&self, node: &NodeInfo) -> u32 {
-        crc32fast::hash(format!("{}{}", node.name(), self.0).as_bytes())
+        // This runs 180,000 times in a cycle, so an allocation here would outweigh the scheduler.
+        let mut hasher = crc32fast::Hasher::new();
+        hasher.update(node.name().as_bytes());
+        hasher.update(self.0.as_bytes());
+        hasher.finalize()
     }
 }
 
@@ -116,7 +121,8 @@ fn session(sandbox: &Sandbox) -> Arc<SessionView> {
     let view = SessionView::new("large".into(), Arc::new(sandbox.scheduler().view()));
     let snapshot = ClusterSnapshot::new(sandbox.scheduler(), Arc::clone(sandbox.inventory()), sandbox.now());
     let diagnoser = Some(Diagnoser::new(snapshot));
-    Arc::new(SessionView { elapsed: sandbox.elapsed(), diagnoser, ..view })
+    let internals = Some(sandbox.scheduler().internals().into());
+    Arc::new(SessionView { elapsed: sandbox.elapsed(), diagnoser, internals, ..view })
 }
 
 /// Returns the views of consecutive cycles. The first is of a pod that fits and is scored, the last of a
@@ -194,6 +200,11 @@ impl Console {
         Self { shell, drawn: Buffer::empty(area), next: Buffer::empty(area), out: Vec::new() }
     }
 
+    fn text(&self) -> String {
+        let rows = self.drawn.content().chunks(self.drawn.area.width.into());
+        rows.flat_map(|row| row.iter().map(Cell::symbol).chain(["\n"])).collect()
+    }
+
     fn keys(&mut self, keys: &str) {
         for key in keys.split_whitespace() {
             self.frame(|shell| press(shell, key), &mut Measurements::default());
@@ -240,9 +251,16 @@ fn press(shell: &mut Shell, key: &str) {
     };
 }
 
+/// The cases of one pane or overlay.
+struct Group {
+    /// What the screen has after the setup keys of each case, so that none measures something else unnoticed.
+    shows: &'static str,
+    cases: &'static [Case],
+}
+
 /// A benchmark case: its setup keys and the input before each frame.
 struct Case {
-    name: String,
+    name: &'static str,
     keys: &'static str,
     input: FrameInput,
 }
@@ -253,86 +271,159 @@ enum FrameInput {
     /// These keys, one per frame.
     Keys(&'static str),
     /// A newer view.
-    View,
+    NewerView,
+    /// A newer view with the same diagnoser, which a running session keeps for many views.
+    ViewWithSameDiagnoser,
     /// A newer view and one of these keys, alternating.
     ViewsAndKeys(&'static str),
 }
 
-fn cases() -> Vec<Case> {
-    const DOWN: FrameInput = FrameInput::Keys("j j pgdn j k");
-    let case = |name: &str, keys, input| Case { name: name.to_owned(), keys, input };
-    let mut cases = vec![
-        case("queues, still", "", FrameInput::Nothing),
-        case("queues, filtered, moving", "/ 9 enter", DOWN),
-        case("queues, filtered, newer views", "/ 9 enter", FrameInput::View),
-        case("queues, typing a filter", "/", FrameInput::Keys("p e n backspace backspace backspace")),
-        case("queues, far down, newer views", "J k", FrameInput::View),
-        case("matrix, still", "3", FrameInput::Nothing),
-        case("matrix, zoomed, newer views", "3 z", FrameInput::View),
-        case("matrix, all rows, moving", "3 }", DOWN),
-        case("matrix, filtered, moving", "3 / =zone:zone-3 enter", DOWN),
-        case("matrix, filtered, newer views", "3 / =zone:zone-3 enter", FrameInput::View),
-        case(
-            "matrix, typing a filter",
-            "3 / =label:disk=",
-            FrameInput::Keys("s s d backspace backspace backspace"),
-        ),
-        case("matrix, columns", "3", FrameInput::Keys("right right left")),
-        case("matrix, sorting", "3", FrameInput::Keys("S S S S O O")),
-        case("matrix, by zone, newer views", "3 S S S", FrameInput::View),
-        case("matrix verdicts, moving", "3 m }", DOWN),
-        case("matrix verdicts, sorting", "3 m }", FrameInput::Keys("S S S S O O")),
-        case("matrix verdicts, newer views", "3 m", FrameInput::ViewsAndKeys("m")),
-        case("nodes, filtered, moving", "5 / 7 enter", DOWN),
-        case("nodes, typing a filter", "5 /", FrameInput::Keys("z o n backspace backspace backspace")),
-        case("map, zoomed, still", "5 z", FrameInput::Nothing),
-        case("map, zoomed, newer views", "5 z", FrameInput::View),
-        case("map of a pod, moving", "j 5 z", FrameInput::Keys("right j right k")),
-        case("table of nodes, newer views", "5 m z", FrameInput::View),
-        case("details of a cell, still", "3 enter", FrameInput::Nothing),
-        case("details of a node, newer views", "5 j j enter", FrameInput::View),
-        case(
-            "details of a plugin, newer views",
-            ": =describe_plugin_NodeResourcesFit enter",
-            FrameInput::View,
-        ),
-        case(
-            "details of a pod, newer views",
-            ": =describe_pod_running-004999-checkout-api-24366b47-x2k4q enter",
-            FrameInput::View,
-        ),
-        case("details of spread, newer views", "j enter m", FrameInput::View),
-        case("finder, opening", "", FrameInput::Keys("ctrl-p esc")),
-        case("finder, typing", "ctrl-p", FrameInput::Keys("r u n 4 9 backspace backspace ctrl-u")),
-        case(
-            "command, completing a pod",
-            ": =explain_",
-            FrameInput::Keys("r 4 9 backspace backspace backspace"),
-        ),
-        case("help, moving", "?", DOWN),
-        case("every pane by turns", "", FrameInput::ViewsAndKeys("0 1 2 3 4 5 6 7 8 9")),
-        // Each newer view would run the report of the Pending pods, so the cases of the map that have one are zoomed.
-        case("pending, moving", "0", DOWN),
-    ];
-    let panes = [
-        ("queues", "1"),
-        ("cycle", "2"),
-        ("matrix", "3"),
-        ("branches", "4"),
-        ("nodes", "5 z"),
-        ("log", "7"),
-        ("timeline", "8"),
-    ];
-    cases.extend(panes.map(|(pane, key)| case(&format!("{pane}, moving"), key, DOWN)));
-    cases.extend(panes.map(|(pane, key)| case(&format!("{pane}, newer views"), key, FrameInput::View)));
-    cases
+const fn case(name: &'static str, keys: &'static str, input: FrameInput) -> Case {
+    Case { name, keys, input }
 }
 
-fn measure(case: &Case, views: &[Arc<SessionView>], size: (u16, u16), n_frames: usize) -> Measurements {
-    let mut console = Console::new(&views[0], size);
+const DOWN: FrameInput = Keys("j j pgdn j k");
+
+/// The digits and capital letters are those of keys.toml.
+const GROUPS: &[Group] = &[
+    Group {
+        shows: "activeQ ",
+        cases: &[
+            case("queues, still", "", Nothing),
+            case("queues, moving", "1", DOWN),
+            case("queues, newer views", "1", NewerView),
+            case("queues, filtered, moving", "/ 9 enter", DOWN),
+            case("queues, filtered, newer views", "/ 9 enter", NewerView),
+            case("queues, typing a filter", "/", Keys("p e n backspace backspace backspace")),
+            case("queues, far down, newer views", "J k", NewerView),
+        ],
+    },
+    Group {
+        shows: "cycle 2 ·",
+        cases: &[case("cycle, moving", "2", DOWN), case("cycle, newer views", "2", NewerView)],
+    },
+    Group {
+        shows: " · score · ",
+        cases: &[
+            case("matrix, moving", "3", DOWN),
+            case("matrix, newer views", "3", NewerView),
+            case("matrix, still", "3", Nothing),
+            case("matrix, zoomed, newer views", "3 z", NewerView),
+            case("matrix, all rows, moving", "3 }", DOWN),
+            case("matrix, filtered, moving", "3 / =zone:zone-3 enter", DOWN),
+            case("matrix, filtered, newer views", "3 / =zone:zone-3 enter", NewerView),
+            case("matrix, typing a filter", "3 / =label:disk=", Keys("s s d backspace backspace backspace")),
+            case("matrix, columns", "3", Keys("right right left")),
+            case("matrix, sorting", "3", Keys("S S S S O O")),
+            case("matrix, by zone, newer views", "3 S S S", NewerView),
+        ],
+    },
+    Group {
+        shows: "matrix · filter",
+        cases: &[
+            case("matrix verdicts, moving", "3 m }", DOWN),
+            case("matrix verdicts, sorting", "3 m }", Keys("S S S S O O")),
+            case("matrix verdicts, newer views", "3 m", ViewsAndKeys("m")),
+        ],
+    },
+    Group {
+        shows: "scores for default/",
+        cases: &[
+            case("map of a cycle, moving", "3 m m", Keys("right j right k")),
+            case("map of a cycle, newer views", "3 m m", NewerView),
+        ],
+    },
+    Group {
+        shows: "nodes 50",
+        cases: &[
+            case("nodes, moving", "5 z", DOWN),
+            case("nodes, filtered, moving", "5 / 7 enter", DOWN),
+            case("nodes, typing a filter", "5 /", Keys("z o n backspace backspace backspace")),
+            case("map, zoomed, still", "5 z", Nothing),
+            case("map, zoomed, newer views", "5 z", NewerView),
+            case("map of a pod, moving", "j 5 z", Keys("right j right k")),
+        ],
+    },
+    Group { shows: "node-00000", cases: &[case("table of nodes, newer views", "5 m z", NewerView)] },
+    Group {
+        shows: "pods are Pending",
+        cases: &[
+            case("overview, newer views", "0", ViewWithSameDiagnoser),
+            case("pending, moving", "0", DOWN),
+        ],
+    },
+    Group { shows: "times weight", cases: &[case("details of a cell, still", "3 enter", Nothing)] },
+    Group {
+        shows: "details · node node-",
+        cases: &[case("details of a node, newer views", "5 j j enter", NewerView)],
+    },
+    Group {
+        shows: "NodeResourcesFit at Filter",
+        cases: &[case(
+            "details of a plugin, newer views",
+            ": =describe_plugin_NodeResourcesFit enter",
+            NewerView,
+        )],
+    },
+    Group {
+        shows: "details · pod default/running",
+        cases: &[case(
+            "details of a pod, newer views",
+            ": =describe_pod_running-000599-checkout-api-8c60fbdb-x2k4q enter",
+            NewerView,
+        )],
+    },
+    Group { shows: ", maxSkew ", cases: &[case("details of spread, newer views", "j enter m", NewerView)] },
+    Group {
+        shows: "CycleState",
+        cases: &[case("inspector, moving", "9", DOWN), case("inspector, newer views", "9", NewerView)],
+    },
+    Group {
+        shows: "log · all",
+        cases: &[
+            case("branches, moving", "4", DOWN),
+            case("branches, newer views", "4", NewerView),
+            case("log, moving", "7", DOWN),
+            case("log, newer views", "7", NewerView),
+            case("timeline, moving", "8", DOWN),
+            case("timeline, newer views", "8", NewerView),
+        ],
+    },
+    Group {
+        shows: "activeQ ",
+        cases: &[
+            case("finder, opening", "", Keys("ctrl-p esc")),
+            case("every pane in turn", "", ViewsAndKeys("0 1 2 3 4 5 6 7 8 9")),
+        ],
+    },
+    Group {
+        shows: " find ",
+        cases: &[case("finder, typing", "ctrl-p", Keys("r u n 4 9 backspace backspace ctrl-u"))],
+    },
+    Group {
+        shows: "explain default/",
+        cases: &[case(
+            "command, completing a pod",
+            ": =explain_",
+            Keys("r 4 9 backspace backspace backspace"),
+        )],
+    },
+    Group { shows: "STEP AND RUN", cases: &[case("help, moving", "?", DOWN)] },
+];
+
+/// Opens a console and presses the setup keys of a case.
+fn set_up(group: &Group, case: &Case, view: &Arc<SessionView>, size: (u16, u16)) -> Console {
+    let mut console = Console::new(view, size);
     console.frame(|_| {}, &mut Measurements::default());
     console.keys(case.keys);
     console.frame(|_| {}, &mut Measurements::default());
+
+    let screen = console.text();
+    assert!(screen.contains(group.shows), "{}: no {:?} in\n{screen}", case.name, group.shows);
+    console
+}
+
+fn measure(case: &Case, mut console: Console, views: &[Arc<SessionView>], n_frames: usize) -> Measurements {
     let mut measured = Measurements::default();
     let nth = |keys: &'static str, i: usize| keys.split(' ').cycle().nth(i).unwrap();
     // Allocate on another thread, as a session does: the allocator reclaims memory on the allocating thread.
@@ -342,11 +433,15 @@ fn measure(case: &Case, views: &[Arc<SessionView>], size: (u16, u16), n_frames: 
     };
     for i in 0..n_frames {
         let (view, key) = match case.input {
-            FrameInput::Nothing => (None, None),
-            FrameInput::Keys(keys) => (None, Some(nth(keys, i))),
-            FrameInput::View => (Some(newer(i)), None),
-            FrameInput::ViewsAndKeys(_) if i % 2 == 0 => (Some(newer(i / 2)), None),
-            FrameInput::ViewsAndKeys(keys) => (None, Some(nth(keys, i / 2))),
+            Nothing => (None, None),
+            Keys(keys) => (None, Some(nth(keys, i))),
+            ViewWithSameDiagnoser => {
+                let diagnoser = views[0].diagnoser.clone();
+                (Some(Arc::new(SessionView { diagnoser, ..Arc::unwrap_or_clone(newer(i)) })), None)
+            }
+            NewerView => (Some(newer(i)), None),
+            ViewsAndKeys(_) if i % 2 == 0 => (Some(newer(i / 2)), None),
+            ViewsAndKeys(keys) => (None, Some(nth(keys, i / 2))),
         };
         let action = |shell: &mut Shell| match (view, key) {
             (Some(view), _) => shell.on_view(view),
@@ -372,12 +467,13 @@ fn main() {
         "case", "size", "p50", "p99", "most", "jobs p99", "term p99", "B p50", "B most", "MB"
     );
     let mut n_slow = 0;
-    for case in cases().iter().filter(|case| case.name.contains(&filter)) {
+    let cases = GROUPS.iter().flat_map(|group| group.cases.iter().map(move |case| (group, case)));
+    for (group, case) in cases.filter(|(_, case)| case.name.contains(&filter)) {
         for size in [(120, 36), (200, 60)] {
             HEAP.reset_peak_usage();
             let before = HEAP.current_usage();
             let Measurements { mut frame, mut jobs, mut terminal, mut bytes } =
-                measure(case, &views, size, scale.n_frames);
+                measure(case, set_up(group, case, &views[0], size), &views, scale.n_frames);
             let p99 = percentile(&mut frame, 99);
             n_slow += usize::from(p99 > TARGET);
             println!(

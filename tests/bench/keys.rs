@@ -22,10 +22,11 @@ mod pty;
 #[path = "../support/wait.rs"]
 mod wait;
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
-use large::{manifest, percentile};
-use pty::PtyCommand;
+use large::{Scale, manifest, percentile};
+use pty::{PtyCommand, Terminal};
 
 /// The key latency target at the 99th percentile.
 const TARGET: Duration = Duration::from_millis(30);
@@ -37,14 +38,16 @@ const OPEN_PENDING: &str = ":describe pod pending-019999-checkout-api-ad7b0aad-x
 
 const SORTING: &str = "sorting the matrix";
 
-/// Each case: name, setup keys, keys that make a text appear, that text, and keys that remove it.
-const CASES: &[(&str, &str, &str, &str, &str)] = &[
+/// A case: name, setup keys, keys that make a text appear, that text, and keys that remove it.
+type Case = (&'static str, &'static str, &'static str, &'static str, &'static str);
+
+const CASES: &[Case] = &[
     ("help", "1", "?", "STEP AND RUN", "?"),
     (SORTING, "3", "O", "reversed", "O"),
     ("the map", "5m", "m", "100% requested", "m"),
     ("filtering the queues", "1/gated-01", "7", "unschedulable 1000 of", "\x7f"),
     ("a filter's first letter", "1/", "z", "unschedulable 0 of", "\x7f"),
-    ("filtering the nodes", "5mz/-04", "9", "node-04990", "\x7f"),
+    ("filtering the nodes", "5mz/-04", "9", "nodes 100 of", "\x7f"),
     ("opening the finder", "1", "\x10", " of 105", "\x03"),
     ("finder, a common letter", "5z\x10", "u", "default/urgent", "\x7f"),
     ("finder, a name", "5z\x10running-05", "9", "running-059000", "\x7f"),
@@ -59,7 +62,7 @@ const CASES: &[(&str, &str, &str, &str, &str)] = &[
     ("hidden queues, filtered", "4z", "1/\x15gated-017\r", "unschedulable 1000 of", "4"),
     ("at once: queue filter", "1/", "gated-017", "unschedulable 1000 of", "\x15"),
     ("at once: filter, enter", "1", "/gated-017\r", "unschedulable 1000 of", "/\x15\r"),
-    ("at once: node filter", "5mz/", "node-0499", "node-04990", "\x15"),
+    ("at once: node filter", "5mz/", "node-0499", "nodes 10 of", "\x15"),
     ("at once: finder", "5z\x10", "run059999", "running-059999", "\x15"),
     ("at once: finder, signs", "5z\x10", "!gated 59999 q$", "running-059999", "\x15"),
     ("at once: finder, enter", "6z", "\x10run 054999\r", "node-04999", "\x10urgent\r"),
@@ -95,57 +98,99 @@ const CASES: &[(&str, &str, &str, &str, &str)] = &[
     ("until it has paused", "1", " ", "paused", " "),
 ];
 
+/// The latencies of a case in both directions, and the scheduler's progress meanwhile.
+#[derive(Default)]
+struct Measurements {
+    forward: Vec<Duration>,
+    back: Vec<Duration>,
+    n_cycles: usize,
+    elapsed: Duration,
+}
+
+/// Starts a console whose scheduler runs at full speed, and sends the setup keys of a case.
+fn start((name, setup, ..): Case, cluster: &Path) -> Terminal {
+    let arguments = ["sandbox", "-f", &cluster.display().to_string(), "--keymap", KEYMAP];
+    let mut terminal = PtyCommand::new(&arguments).size(200, 60).start();
+    terminal.wait_console();
+
+    // The first cycle preempts, so its verdicts are behind the map.
+    terminal.send(":speed max\rn").wait_text("preemption for default/urgent");
+    terminal.send("3m").wait_text("matrix · filter");
+
+    // Verdicts and scores have separate sort orders, so set both while paused. Only the order of a column can be
+    // reversed, so that case uses the last Filter column, NodeResourcesFit, which also has scores.
+    let (column, sort) = if name == SORTING { ("llll", "O") } else { ("", "SS") };
+    terminal.send(format!("{column}{sort}n")).wait_text("matrix · score");
+    terminal.send(format!("{sort} ")).wait_text("▶ running");
+
+    terminal.send(setup);
+    std::thread::sleep(Duration::from_millis(500));
+    terminal
+}
+
+/// Returns the number of cycles in the status bar.
+fn cycle(terminal: &Terminal) -> usize {
+    terminal.text().split("cycle ").nth(1).unwrap().split(' ').next().unwrap().parse().unwrap()
+}
+
+/// Measures a case. The scheduler can run out of pods first, and then a new console takes over.
+fn measure(case: Case, cluster: &Path, scale: Scale) -> Measurements {
+    let (name, _, on, text, off) = case;
+    let mut measured = Measurements::default();
+    let mut pauses = (0..23).cycle().map(Duration::from_millis);
+
+    while measured.back.len() < scale.n_frames {
+        let mut terminal = start(case, cluster);
+        let began = Instant::now();
+        let first_cycle = cycle(&terminal);
+        assert!(first_cycle < scale.n_pending, "{name}: the scheduler was done before the first key");
+
+        while measured.back.len() < scale.n_frames && cycle(&terminal) < scale.n_pending {
+            for (keys, is_shown, times) in
+                [(on, false, &mut measured.forward), (off, true, &mut measured.back)]
+            {
+                std::thread::sleep(pauses.next().unwrap());
+                assert_eq!(terminal.text().contains(text), is_shown, "{name}: the key would change nothing");
+
+                let sent = Instant::now();
+                terminal.send(keys);
+                if is_shown {
+                    terminal.wait_gone(text);
+                } else {
+                    terminal.wait_text(text);
+                }
+                times.push(sent.elapsed());
+            }
+        }
+
+        measured.n_cycles += cycle(&terminal) - first_cycle;
+        measured.elapsed += began.elapsed();
+    }
+
+    measured
+}
+
 fn main() {
     let (scale, filter) = large::arguments();
     // A small cluster would become idle, and timings of an unoptimized build are meaningless.
     if cfg!(debug_assertions) {
         return println!("run it with cargo bench");
     }
+
     let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("cluster.yaml");
-    std::fs::write(&path, manifest(scale)).unwrap();
+    let cluster = directory.path().join("cluster.yaml");
+    std::fs::write(&cluster, manifest(scale)).unwrap();
+
     println!("all times in microseconds, the target is {} at the 99th percentile", TARGET.as_micros());
     println!("{:<24} {:>7} {:>7} {:>7}  {:>10}", "case", "p50", "p99", "most", "attempts/s");
-    for (name, setup, on, text, off) in CASES.iter().copied().filter(|(name, ..)| name.contains(&filter)) {
-        let mut terminal =
-            PtyCommand::new(&["sandbox", "-f", &path.display().to_string(), "--keymap", KEYMAP])
-                .size(200, 60)
-                .start();
-        terminal.wait_console();
-        // Verdicts and scores have separate sort orders, so set both while paused. The first cycle fails,
-        // which shows verdicts. Only the order of a column can be reversed, so that case uses the last Filter
-        // column, NodeResourcesFit, which also has scores.
-        let (column, sort) = if name == SORTING { ("llll", "O") } else { ("", "SS") };
-        terminal.send(":speed max\rn").wait_text("matrix · filter");
-        terminal.send(format!("3{column}{sort}n")).wait_text("matrix · score");
-        terminal.send(format!("{sort} ")).wait_text("▶ running");
-        terminal.send(setup);
-        std::thread::sleep(Duration::from_millis(500));
-        let began = Instant::now();
-        let mut took = Vec::new();
-        for (key, pause) in [on, off].into_iter().cycle().zip((0..23).cycle()).take(2 * scale.n_frames) {
-            std::thread::sleep(Duration::from_millis(pause));
-            assert_eq!(
-                terminal.text().contains(text),
-                took.len() % 2 == 1,
-                "{name}: the key would change nothing"
-            );
-            let started = Instant::now();
-            match took.len() % 2 {
-                0 => terminal.send(key).wait_text(text),
-                _ => terminal.send(key).wait_gone(text),
-            };
-            took.push(started.elapsed());
-        }
-        let screen = terminal.text();
-        let n_attempts: f64 =
-            screen.split("cycle ").nth(1).unwrap().split(' ').next().unwrap().parse().unwrap();
-        let (mut forward, mut back): (Vec<_>, Vec<_>) =
-            took.chunks_exact(2).map(|pair| (pair[0], pair[1])).unzip();
+
+    for case @ (name, ..) in CASES.iter().copied().filter(|(name, ..)| name.contains(&filter)) {
+        let Measurements { mut forward, mut back, n_cycles, elapsed } = measure(case, &cluster, scale);
+
         let [p50, p99, most] = [50, 99, 100]
             .map(|percent| percentile(&mut forward, percent).max(percentile(&mut back, percent)).as_micros());
-        let rate = n_attempts / began.elapsed().as_secs_f64();
+        let rate = n_cycles as u128 * 1_000_000 / elapsed.as_micros().max(1);
         let remark = if p99 > TARGET.as_micros() { "  slow" } else { "" };
-        println!("{name:<24} {p50:>7} {p99:>7} {most:>7}  {rate:>10.0}{remark}");
+        println!("{name:<24} {p50:>7} {p99:>7} {most:>7}  {rate:>10}{remark}");
     }
 }

@@ -12,7 +12,7 @@ pub struct Scale {
 
 const LARGE: Scale =
     Scale { n_nodes: 5_000, n_running: 60_000, n_gated: 20_000, n_pending: 20_000, n_frames: 200 };
-const SMALL: Scale = Scale { n_nodes: 50, n_running: 200, n_gated: 50, n_pending: 50, n_frames: 4 };
+const SMALL: Scale = Scale { n_nodes: 50, n_running: 600, n_gated: 50, n_pending: 50, n_frames: 4 };
 
 /// Returns the scale and the case name filter from the command line. The cluster is large under `--bench`
 /// and small otherwise, as under `cargo test`. `--frames=N` sets the length of each case.
