@@ -10,7 +10,7 @@ spec:
   schedulerName: schedscope
   containers:
     - name: pause
-      image: pause:3.10
+      image: registry.k8s.io/pause:3.10
       resources:
         requests: {cpu: 10m, memory: 16Mi}
         limits: {memory: 16Mi}

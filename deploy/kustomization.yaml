@@ -8,3 +8,6 @@ resources:
   - config.yaml
   - network-policy.yaml
   - scheduler.yaml
+images:
+  # Set newName to the name of the image in your registry.
+  - {name: schedscope, newName: schedscope}

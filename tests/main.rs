@@ -10,6 +10,8 @@ mod conformance;
 #[cfg(unix)]
 mod docs;
 mod measure;
+#[cfg(target_os = "linux")]
+mod nodes;
 mod recordings;
 #[cfg(unix)]
 mod release;

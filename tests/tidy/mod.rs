@@ -381,8 +381,12 @@ fn tests_start_processes_and_block_only_through_helpers_with_deadlines() {
 
 /// `.ci/run` runs every ignored test unless its name starts with one of these prefixes. Each comes with the start of the
 /// `#[ignore]` reason that it requires, so that no test is left out of CI by the accident of its name.
-const NOT_IN_CI: &[(&str, &str)] =
-    &[("benchmark_", "benchmark"), ("soak_", "soak test"), ("child_process", "entry point")];
+const NOT_IN_CI: &[(&str, &str)] = &[
+    ("benchmark_", "benchmark"),
+    ("soak_", "soak test"),
+    ("child_process", "entry point"),
+    ("on_real_nodes_", "requires real nodes"),
+];
 
 #[test]
 fn ignored_tests_have_a_reason_that_agrees_with_whether_ci_runs_them() {

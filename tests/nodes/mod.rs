@@ -1,0 +1,4 @@
+//! Tests on nodes with a real kubelet and container runtime. See `README.md` in this directory.
+
+mod deployments;
+mod real_cluster;

@@ -1,0 +1,91 @@
+//! A cluster that `real-node` runs for one test.
+
+use std::ffi::OsStr;
+use std::path::PathBuf;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::support::process::{Command, Process};
+
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/real-node");
+
+/// A control plane with the nodes `n1` and `n2`.
+pub struct RealCluster {
+    /// Stops the cluster when its input is closed, which also happens if the test is killed.
+    cleanup: Process,
+    directory: TempDir,
+}
+
+impl RealCluster {
+    pub fn start() -> Self {
+        let directory = TempDir::new().unwrap();
+        let cleanup = Command::new("setsid")
+            .args(["--wait", "sh", "-c", r#"read line; exec "$0" down "$1""#, SCRIPT])
+            .arg(directory.path().join("cluster"))
+            .keep_stdin_open()
+            .spawn()
+            .unwrap();
+
+        let cluster = Self { cleanup, directory };
+        stdout_of(&mut cluster.script("up"));
+        cluster
+    }
+
+    /// Returns a path in the test's directory. The files of `real-node` are below `cluster`.
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
+    }
+
+    /// Returns the start of a command of `real-node`.
+    pub fn script(&self, verb: &str) -> Command {
+        let mut command = Command::new(SCRIPT);
+        command.arg(verb).arg(self.path("cluster")).current_dir(self.directory.path());
+        command.envs(std::env::var_os("CNI_PATH").map(|path| ("CNI_PATH", path)));
+        command
+    }
+
+    /// Returns a command that runs in the cluster's network, as its administrator. Spaces separate the arguments.
+    pub fn command(&self, program: impl AsRef<OsStr>, arguments: &str) -> Command {
+        let mut command = self.script("run");
+        command.arg(program).args(arguments.split(' '));
+        command
+    }
+
+    /// Runs a shell command on a node.
+    #[track_caller]
+    pub fn on_node(&self, node: &str, line: &str) {
+        stdout_of(self.script("on").args([node, "sh", "-ec", line]));
+    }
+
+    #[track_caller]
+    pub fn kubectl(&self, arguments: &str) -> String {
+        stdout_of(&mut self.command("kubectl", arguments))
+    }
+
+    #[track_caller]
+    pub fn apply(&self, manifests: &str) {
+        stdout_of(self.command("kubectl", "apply -f -").input(manifests));
+    }
+
+    #[track_caller]
+    pub fn get(&self, arguments: &str) -> Value {
+        serde_json::from_str(&self.kubectl(&format!("get {arguments} -o json"))).unwrap()
+    }
+}
+
+impl Drop for RealCluster {
+    fn drop(&mut self) {
+        self.cleanup.close_stdin();
+        let status = self.cleanup.wait();
+        assert!(status.success() || std::thread::panicking(), "the cluster did not stop");
+    }
+}
+
+/// Runs a command that must succeed.
+#[track_caller]
+pub fn stdout_of(command: &mut Command) -> String {
+    let process = command.spawn().unwrap();
+    assert!(process.wait().success());
+    process.stdout()
+}
