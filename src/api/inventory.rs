@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::autoscaling::Autoscaling;
 use crate::control_plane::Component;
+use crate::finished_pod::{FinishedPod, is_start_error};
 use crate::lifecycle::LifecycleEvent;
 use crate::objects::{ObjectMeta, Pod, PodReadiness};
 use crate::reported::Reported;
@@ -128,6 +129,9 @@ pub struct UnreadyContainer {
     pub name: Str,
     /// Whether it is an init container.
     pub is_init: bool,
+    /// Whether it is an init container that keeps running, and holds up the pod only until it has started (KEP-753).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_sidecar: bool,
     /// The reason of its waiting or terminated state, such as `ImagePullBackOff`. Empty while it runs.
     pub reason: Str,
     /// The recognized error in the message of its waiting state.
@@ -139,7 +143,7 @@ pub struct UnreadyContainer {
 impl UnreadyContainer {
     /// Returns false if the container runtime has failed to start the container, which then has no log.
     pub fn has_log(&self) -> bool {
-        !matches!(&*self.reason, "RunContainerError" | "StartError")
+        !is_start_error(&self.reason)
     }
 }
 
@@ -155,6 +159,9 @@ pub struct PodColumns {
     pub status: Str,
     /// RESTARTS.
     pub restarts: u32,
+    /// A container whose process the runtime cannot start. STATUS shows that only until the back-off begins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unstarted_container: Option<Str>,
 }
 
 /// An object of the input that was not loaded because it is invalid.
@@ -277,7 +284,7 @@ pub struct Inventory {
     /// The pods with container states, except those that are ready and have never restarted.
     pub pod_columns: BTreeMap<NamespacedName, PodColumns>,
     /// The pods that have succeeded or failed. No scheduler sees them.
-    pub finished_pods: Vec<Arc<Pod>>,
+    pub finished_pods: Arc<BTreeMap<NamespacedName, FinishedPod>>,
     /// The creation times of the workloads in the input. A sandbox moves them to its own clock.
     pub workloads_created: BTreeMap<(WorkloadKind, NamespacedName), Time>,
     /// The pods that are terminating in the input, each with the end of its grace period.
@@ -417,6 +424,12 @@ impl Inventory {
             if self.has_only_watches { !is_bound_by_sandbox(pod) } else { self.pending_pod(pod).is_some() }
         };
         !pod.is_assigned() || pod.status.phase == "Pending" && is_reported()
+    }
+
+    /// Returns the finished pods of a namespace, sorted by name.
+    pub fn finished_pods_in<'a>(&'a self, namespace: &'a Str) -> impl Iterator<Item = &'a FinishedPod> {
+        let following = self.finished_pods.range(NamespacedName::new(namespace.clone(), "")..);
+        following.take_while(move |(key, _)| key.namespace == *namespace).map(|(_, finished)| finished)
     }
 
     /// Returns the failure Events of an object, without those of an earlier object with the same name.

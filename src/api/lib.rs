@@ -48,6 +48,7 @@ pub mod digest;
 pub mod distribution;
 pub mod dump;
 pub mod field;
+pub mod finished_pod;
 pub mod go_text;
 pub mod hidden;
 pub mod inventory;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
-use schedscope_analysis::explain::report::Summary;
+use schedscope_analysis::explain::report::{Summary, explain_finished};
 use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReason, PendingReport};
 use schedscope_analysis::placement::{PlacementReport, UnmetRule};
 use schedscope_analysis::warnings::{Answer, Warnings};
@@ -124,6 +124,11 @@ impl Diagnoser {
         recent.push_front((key, Arc::clone(&diagnosis)));
         recent.truncate(CACHE_SIZE);
         Some(diagnosis)
+    }
+
+    /// Returns the report of `schedscope explain` for a pod that has finished, if the cluster's last read has it.
+    pub fn explain_finished(&self, pod: &NamespacedName) -> Option<Summary> {
+        explain_finished(&lock(&self.cluster), pod).map(|report| report.explanation.diagnosis)
     }
 
     /// Returns the report of `schedscope pending`. It can take seconds, during which [`Self::diagnose`] is not blocked.

@@ -22,6 +22,7 @@ mod input_versions;
 mod input_workloads;
 mod invalid_input;
 mod kubectl_forms;
+mod kubelets;
 mod kubernetes_version;
 mod learn;
 mod observed;

@@ -15,7 +15,8 @@ fn stored(name: &str) -> String {
 }
 
 pub(super) fn stored_clusters() -> Vec<PathBuf> {
-    let groups = ["sources", "verdicts", "advice"].map(|group| Path::new("tests/data").join(group));
+    let groups =
+        ["sources", "verdicts", "advice", "kubelets"].map(|group| Path::new("tests/data").join(group));
     let cases = groups.iter().flat_map(|group| group.read_dir().unwrap());
     let mut files: Vec<PathBuf> = cases.map(|case| case.unwrap().path().join("cluster.yaml")).collect();
     files.retain(|file| file.exists());
@@ -24,7 +25,7 @@ pub(super) fn stored_clusters() -> Vec<PathBuf> {
 }
 
 /// Records a console that loads a file and runs `commands`. Returns the path of the recording.
-fn record(dir: &TestDir, file: &str, flags: &[&str], commands: &[&str]) -> String {
+pub(super) fn record(dir: &TestDir, file: &str, flags: &[&str], commands: &[&str]) -> String {
     let recording = dir.path().join("session.rec").to_str().unwrap().to_owned();
     console(&[&["-f", file, "--record", &recording], flags].concat(), commands);
     recording

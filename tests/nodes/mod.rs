@@ -1,4 +1,6 @@
 //! Tests on nodes with a real kubelet and container runtime. See `README.md` in this directory.
 
 mod deployments;
+mod diagnoses;
+mod manifests;
 mod real_cluster;

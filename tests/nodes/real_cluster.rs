@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::process::{Command, Process};
+use crate::support::process::{Command, Process, program};
+use crate::support::wait::wait_for_with;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/real-node");
 
@@ -71,6 +72,25 @@ impl RealCluster {
     #[track_caller]
     pub fn get(&self, arguments: &str) -> Value {
         serde_json::from_str(&self.kubectl(&format!("get {arguments} -o json"))).unwrap()
+    }
+
+    /// Waits until the output of `kubectl get` has a text.
+    #[track_caller]
+    pub fn wait_for_output(&self, arguments: &str, text: &str) {
+        let output = || self.kubectl(&format!("get {arguments}"));
+        wait_for_with(text, || output().contains(text), output);
+    }
+
+    /// Returns the allocatable cpu of a node in millicores. Each has all cores of the machine.
+    pub fn cpu(&self) -> u32 {
+        self.kubectl("get node n1 -o jsonpath={.status.allocatable.cpu}").parse::<u32>().unwrap() * 1000
+    }
+
+    /// Returns the JSON report of a schedscope command about the live cluster.
+    #[track_caller]
+    pub fn schedscope(&self, arguments: &str) -> Value {
+        let output = self.command(program(), arguments).args(["-o", "json"]).output().unwrap();
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{arguments}: {output:?}"))
     }
 }
 

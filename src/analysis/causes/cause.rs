@@ -359,6 +359,11 @@ impl Cause {
             Self::Outside(OutsideCause::Terminating { .. }) => "stuck Terminating",
             Self::Outside(OutsideCause::NotReady { .. }) => "not ready",
             Self::Outside(OutsideCause::UpdateFailed { .. }) => "not updated",
+            Self::Outside(OutsideCause::ResizePending(_)) => "not resized",
+            Self::Outside(OutsideCause::KubeletRejected { .. }) => "not running",
+            Self::Outside(OutsideCause::KubeletEvicted { .. } | OutsideCause::PodFailed(_)) => {
+                "no longer running"
+            }
             _ => "Pending",
         }
     }

@@ -84,7 +84,7 @@ pub enum DiagnosisOutcome {
         /// The node.
         node: Str,
     },
-    /// The pod has succeeded or failed.
+    /// The pod has ended, and no failure is known.
     Finished,
 }
 
@@ -249,7 +249,8 @@ fn without_evidence(
     evaluation: Option<&PodEvaluation>,
 ) -> Diagnosis {
     if pod.is_terminal() {
-        return Diagnosis::of(DiagnosisOutcome::Finished);
+        let cause = outside::find(cluster, pod).map(Cause::Outside);
+        return Diagnosis::of(cause.map_or(DiagnosisOutcome::Finished, DiagnosisOutcome::Blocked));
     }
 
     let mut diagnosis = match evaluation {

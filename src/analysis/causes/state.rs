@@ -46,6 +46,14 @@ impl<'a> ClusterState<'a> {
         self.scheduler.objects()
     }
 
+    /// Returns a pod that has ended in the input, unless another pod has its name now.
+    pub fn finished_pod(self, key: &NamespacedName) -> Option<&'a Arc<Pod>> {
+        if self.objects().pods.contains_key(key) {
+            return None;
+        }
+        self.inventory.finished_pods.get(key).map(|it| &it.pod)
+    }
+
     /// Returns the top controller of a pod, or the pod if it has none or is a static pod.
     pub fn workload_of(self, pod: &Pod) -> WorkloadName {
         match self.workloads.owners(pod).pop() {

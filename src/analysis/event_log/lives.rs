@@ -23,7 +23,7 @@ pub(crate) fn lives(inventory: &Inventory, objects: &ObjectStore, workloads: Wor
         by_name.entry(&event.pod).or_default().push(event);
     }
     let finished: BTreeMap<NamespacedName, &Arc<Pod>> =
-        inventory.finished_pods.iter().map(|pod| (pod.key(), pod)).collect();
+        inventory.finished_pods.iter().map(|(key, it)| (key.clone(), &it.pod)).collect();
 
     // A Job can outlast the Event of its binding.
     let start = inventory.lifecycle.first().map(|event| event.at).unwrap_or_default();

@@ -40,9 +40,8 @@ impl IncompleteGang {
             members.iter().filter(|it| it.is_assigned()).map(|it| it.metadata.name.clone()).collect();
 
         // A group of which a member has finished was complete once.
-        let mut finished =
-            cluster.inventory.finished_pods.iter().filter(|it| it.metadata.namespace == *namespace);
-        let has_started = finished.any(|other| group_of(other) == Some((name, scheduler)));
+        let mut finished = cluster.inventory.finished_pods_in(namespace);
+        let has_started = finished.any(|other| group_of(&other.pod) == Some((name, scheduler)));
         let is_incomplete = !has_started && min_member > 1 && bound.len() < min_member.min(members.len());
         is_incomplete.then(|| Self {
             name: name.clone(),

@@ -12,6 +12,7 @@ use schedscope_api::{NamespacedName, Str};
 use super::chain::{Chain, Cycle};
 use super::comparisons::{NodePlatform, VolumeHolder};
 use super::custom_gangs::IncompleteGang;
+use super::kubelet_actions::{ResizeReservation, StoppedReplica};
 use super::late_binding::LateBinding;
 use super::pods_ahead;
 use super::providers::{Need, Provider, is_ready};
@@ -65,6 +66,10 @@ pub enum Finding {
     IncompleteGang(IncompleteGang),
     /// The pod has a node, but got it late.
     LateBinding(LateBinding),
+    /// A kubelet has rejected or evicted another pod of the workload.
+    StoppedReplica(StoppedReplica),
+    /// A deferred resize keeps the pod off a node.
+    ResizeReservation(ResizeReservation),
     /// The input has a warning Event about the cause without its message.
     MessageOmitted,
 }
@@ -104,6 +109,13 @@ fn setting_of(pod: &Pod, cause: &Cause) -> Option<Setting> {
 
 /// Returns what the other objects of a real cluster show about a diagnosed pod.
 pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Vec<Finding> {
+    // The cause has all that is known about a pod that has ended.
+    if pod.is_terminal()
+        || matches!(diagnosis.cause(), Some(Cause::Outside(OutsideCause::KubeletRejected { .. })))
+    {
+        return Vec::new();
+    }
+
     let mut found = Vec::from_iter(outdated_pod(cluster, pod, diagnosis.cause()));
     found.extend(room_taken(cluster, pod, diagnosis));
     found.extend(IncompleteGang::find(cluster, pod).map(Finding::IncompleteGang));
@@ -114,6 +126,7 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
     if !cluster.inventory.is_snapshot {
         return found;
     }
+    found.extend(StoppedReplica::find(cluster, pod).map(Finding::StoppedReplica));
     let Some(root) = diagnosis.cause() else { return found };
     let cause = root.blocker().unwrap_or(root);
 
@@ -131,6 +144,8 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
     }
     found.extend(providers);
 
+    let mut causes = std::iter::once(cause).chain(&diagnosis.elsewhere);
+    found.extend(causes.find_map(|it| ResizeReservation::find(cluster, it)).map(Finding::ResizeReservation));
     found.extend(stuck_terminating(cluster, cause));
     found.extend(claim_reference(cluster, pod, cause));
     found.extend(generator(cluster, pod, cause));
@@ -283,6 +298,8 @@ impl Display for Finding {
             Self::Wait(wait) => wait.fmt(f),
             Self::IncompleteGang(gang) => gang.fmt(f),
             Self::LateBinding(binding) => binding.fmt(f),
+            Self::StoppedReplica(replica) => replica.fmt(f),
+            Self::ResizeReservation(reservation) => reservation.fmt(f),
             Self::StuckTerminating(pod, cause) => {
                 write!(f, "Pod {pod} is stuck Terminating: {}", as_clause(&cause.to_string()))
             }

@@ -5,6 +5,7 @@ mod comparisons;
 pub(crate) mod control_plane;
 mod custom_gangs;
 mod finding;
+mod kubelet_actions;
 mod late_binding;
 mod pods_ahead;
 mod providers;

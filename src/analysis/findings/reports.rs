@@ -228,7 +228,16 @@ impl<'a> Walk<'a> {
 
         // A routine Event, such as `Pulling`, shows where a pod stands if nothing else does.
         let is_routine = |it: &Finding<'_>| it.observation.channel == Channel::Routine;
-        if !found.iter().all(is_routine) {
+        let is_past_start = matches!(
+            cause,
+            Cause::Outside(
+                OutsideCause::KubeletEvicted { .. }
+                    | OutsideCause::KubeletRejected { .. }
+                    | OutsideCause::PodFailed(_)
+                    | OutsideCause::ResizePending(_)
+            )
+        );
+        if is_past_start || !found.iter().all(is_routine) {
             found.retain(|it| !is_routine(it));
         }
 
@@ -248,6 +257,7 @@ impl<'a> Walk<'a> {
             // The kubelet's reasons `Failed` and `BackOff` say nothing without their messages.
             let is_stated =
                 is_stated || message.is_empty() && has_image_error && ["Failed", "BackOff"].contains(&text);
+            let is_stated = is_stated || message.is_empty() && is_past_start;
             // An Event may only wrap the message of a container.
             let is_quoted = !message.is_empty() && seen.iter().any(|it: &&str| it.ends_with(text));
             if is_stated || is_quoted || !seen.insert(text) {
@@ -267,6 +277,7 @@ impl<'a> Walk<'a> {
         // The state of a container has the same error as its Events.
         let is_classified =
             matches!(cause, Cause::Outside(OutsideCause::InitContainer(_) | OutsideCause::NotReady { .. }))
+                || is_past_start
                 || has_image_error;
         let reports = turns.into_iter().map(|(_, Finding { object, observation, .. })| ClusterReport {
             object: object.label(),

@@ -46,13 +46,17 @@ impl Stuck {
     }
 }
 
-/// Returns whether a pod of a real cluster is in the phase Running, and is not ready or cannot be updated.
+/// Returns whether a pod of a real cluster is in the phase Running, and is not ready or cannot be updated or resized.
 pub fn is_stuck_running(cluster: ClusterState<'_>, pod: &Pod) -> bool {
     pod.status.phase == "Running"
         && pod.is_assigned()
         && matches!(
             outside::find(cluster, pod),
-            Some(OutsideCause::NotReady { .. } | OutsideCause::UpdateFailed { .. })
+            Some(
+                OutsideCause::NotReady { .. }
+                    | OutsideCause::UpdateFailed { .. }
+                    | OutsideCause::ResizePending(_)
+            )
         )
 }
 

@@ -12,7 +12,7 @@ use super::next_steps::NextStep;
 use super::report::{Fix, FixAction, FixReport, Snippet};
 use super::step::FixStep;
 use super::text::instruction;
-use crate::causes::{Cause, DiagnosisOutcome, OutsideCause};
+use crate::causes::DiagnosisOutcome;
 use crate::document::{Block, Detail, Document, Paragraph, Tone};
 use crate::explain::report::{write_cluster_reports, write_headline, write_pools};
 use crate::findings::Finding;
@@ -83,9 +83,9 @@ pub fn write_selected(out: &mut Document, fix: &Fix, report: &FixReport, connect
 pub fn headline(report: &FixReport) -> String {
     let pod = &report.pod;
     let state = match &report.diagnosis.outcome {
-        DiagnosisOutcome::Blocked(
-            cause @ Cause::Outside(OutsideCause::NotCreated(_) | OutsideCause::ControllerInactive { .. }),
-        ) => return format!("{} lacks pods. {cause}.", report.workload),
+        DiagnosisOutcome::Blocked(cause) if report.lacks_pods => {
+            return format!("{} lacks pods. {cause}.", report.workload);
+        }
         DiagnosisOutcome::Blocked(_) => return report.summary.headline.clone(),
         _ if report.is_misplaced() => return report.summary.headline.clone(),
         DiagnosisOutcome::Bound { node } if report.summary.placement.is_some() => {
@@ -233,6 +233,9 @@ fn write_next_steps(out: &mut Document, steps: &[NextStep], connection: &Connect
     for step in steps.iter().take(limit) {
         if let Some(instruction) = &step.action {
             out.item(1, instruction.to_string());
+            if let Some(command) = &instruction.command {
+                out.command("Run", 4, command, connection);
+            }
             out.command("Details", 4, &step.command, connection);
         }
     }

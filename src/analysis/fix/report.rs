@@ -184,6 +184,8 @@ pub struct FixReport {
     pub workload: WorkloadName,
     /// Whether the pod has a node in the input, and not only in the simulation.
     pub is_bound: bool,
+    /// Whether the cause is that of pods which the workload lacks, and not that of `pod`.
+    pub lacks_pods: bool,
     /// The pod's state without any change.
     pub diagnosis: Diagnosis,
     /// The same state in words.

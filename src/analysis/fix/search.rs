@@ -41,6 +41,11 @@ impl Analysis for FixQuery {
             let pod = cluster.api().objects().pods.get(&self.pod).cloned();
             pod.ok_or_else(|| AnalysisError::PodNotFound(self.pod.clone()))
         };
+        if let Some(pod) = ClusterState::of(base).finished_pod(&self.pod) {
+            let diagnosis = diagnose(ClusterState::of(base), pod);
+            return Ok(advice_only(base, Stuck { pod: Arc::clone(pod), diagnosis }));
+        }
+
         let loaded = find(base)?;
         let is_bound = loaded.is_assigned();
 
@@ -68,7 +73,8 @@ impl Analysis for FixQuery {
 
         let owner = Ownership::of(&cluster, &pod, self.is_hypothetical);
         let mut diagnosis = diagnose(ClusterState::of(&cluster), &pod);
-        // The pods that exist may all run while the API server rejects the others.
+        let mut lacks_pods = false;
+        // The pods that exist may all run while the API server or a kubelet rejects the others.
         if diagnosis.cause().is_none() && !self.is_hypothetical {
             let mut missing = missing_pods(base, Some(&self.pod.namespace)).into_iter();
             if let Some(missing) = missing.find(|it| it.workload == owner.top) {
@@ -76,6 +82,7 @@ impl Analysis for FixQuery {
                 diagnosis.reports = workload_reports(ClusterState::of(base), &missing.workload, &cause);
                 diagnosis.findings = workload_findings(ClusterState::of(base), &missing.workload, &cause);
                 diagnosis.outcome = causes::DiagnosisOutcome::Blocked(cause);
+                lacks_pods = true;
             }
         }
 
@@ -164,6 +171,7 @@ impl Analysis for FixQuery {
         Ok(FixReport {
             queried: self.pod.clone(),
             is_bound,
+            lacks_pods,
             pod: pod.key(),
             workload: owner.top,
             summary,
@@ -210,6 +218,7 @@ fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
     FixReport {
         queried: pod.key(),
         is_bound: pod.is_assigned(),
+        lacks_pods: false,
         pod: pod.key(),
         workload: owner.top,
         summary: Summary::new(&pod, &diagnosis),

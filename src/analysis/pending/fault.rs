@@ -63,7 +63,7 @@ fn failed_nodes(cause: &Cause) -> &[Str] {
     match outside {
         OutsideCause::Terminating { node, block: TerminationBlock::NodeUnreachable }
         | OutsideCause::NodeNotReady { node, .. }
-        | OutsideCause::NotReady { node, is_node_ready: false } => std::slice::from_ref(node),
+        | OutsideCause::NotReady { node, is_node_ready: false, .. } => std::slice::from_ref(node),
         OutsideCause::VolumeInUse(volume) if volume.is_node_lost => std::slice::from_ref(&volume.node),
         _ => &[],
     }

@@ -415,8 +415,9 @@ WarningSubject::Unread(unread) => unread.remedy(),
             WarningSubject::Disagreement(VerdictDifference::Fits, reasons)
                 if reasons.contains(&LikelyReason::ChangeOrConfiguration) =>
             {
-                "Create a new dump, and specify the scheduler's configuration with --config. If the disagreement \
-                 remains, the scheduler's cache may be stale, which a restart of kube-scheduler clears."
+                "The scheduler retries the pod within 6 minutes. After that, create a new dump, and specify its \
+                 configuration with --config. If the disagreement remains, the scheduler's cache may be stale, \
+                 which a restart of kube-scheduler clears."
                     .to_owned()
             }
             WarningSubject::Disagreement(..) if kinds.is_empty() => {

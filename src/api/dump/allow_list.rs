@@ -26,7 +26,7 @@ enum Retain {
     Address,
     /// A message of the kubelet, reduced to the [`StartupError`] that it reports.
     KubeletMessage,
-    /// An Event or a condition with these fields, whose reason decides how much of its message remains.
+    /// An Event, a condition or a pod's status with these fields, whose reason decides how much of its message remains.
     Report(&'static Self),
     /// The status of cluster-autoscaler, reduced to the fields of [`Status`].
     AutoscalerStatus,
@@ -158,6 +158,7 @@ const POD_STATUS: Retain = Fields(
         ("conditions", &CONDITION),
         ("containerStatuses", &CONTAINER_STATUS),
         ("initContainerStatuses", &CONTAINER_STATUS),
+        ("message", &Text),
     ],
 );
 const POD_TEMPLATE: Retain = Fields("", &[("metadata", &METADATA), ("spec", &POD_SPEC)]);
@@ -309,7 +310,7 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
             &Fields("", &[("data", &NonEmpty(&Fields("", &[("status", &AutoscalerStatus)])))])
         }
         _ if !is_built_in => &CUSTOM,
-        "Pod" => &Fields("", &[("spec", &POD_SPEC), ("status", &POD_STATUS)]),
+        "Pod" => &Fields("", &[("spec", &POD_SPEC), ("status", &Report(&POD_STATUS))]),
         "Node" => &Fields("", &[("spec", &Fields("taints unschedulable", &[])), ("status", &NODE_STATUS)]),
         "Service" => &Fields("", &[("spec", &Fields("selector", &[]))]),
         "DaemonSet" | "Deployment" | "ReplicaSet" | "ReplicationController" | "StatefulSet" => {

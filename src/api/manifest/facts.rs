@@ -14,6 +14,7 @@ use super::yaml::Yaml;
 use super::{lifecycle, observations};
 use crate::conversion::api_group;
 use crate::dump::{SchedulerPod, scheduler_flags};
+use crate::finished_pod::is_start_error;
 use crate::inventory::{FailureEvent, Lease, PodAutoscaler, SchedulingEvent, UnreadyContainer};
 use crate::objects::Pod;
 use crate::startup::{STARTUP_EVENT_REASONS, StartupError};
@@ -297,14 +298,27 @@ fn read_unready_status(
         return None;
     }
 
-    let reason = reason.or_else(|| text_at(nodes, status, &["state", "terminated", "reason"]));
+    let reason = start_error(nodes, status)
+        .or(reason)
+        .or_else(|| text_at(nodes, status, &["state", "terminated", "reason"]));
     Some(UnreadyContainer {
         name: text_at(nodes, status, &["name"])?.into(),
         is_init,
+        is_sidecar: is_sidecar(nodes, root, status),
         reason: reason.unwrap_or_default().into(),
         error: text_at(nodes, status, &["state", "waiting", "message"]).and_then(StartupError::parse),
         exit_code: exit_code("state").or_else(|| exit_code("lastState")).filter(|code| *code != 0),
     })
+}
+
+/// Returns the reason in a container's status if the last attempt to start its process has failed.
+pub(super) fn start_error<'t>(nodes: &'t [Node<'_>], status: usize) -> Option<&'t str> {
+    let reason = match text_at(nodes, status, &["state", "waiting", "reason"]) {
+        Some("CrashLoopBackOff") => text_at(nodes, status, &["lastState", "terminated", "reason"]),
+        None => text_at(nodes, status, &["state", "terminated", "reason"]),
+        waiting => waiting,
+    };
+    reason.filter(|reason| is_start_error(reason))
 }
 
 /// Returns whether a container status belongs to an init container with the restart policy `Always`.

@@ -11,6 +11,7 @@ use super::limits::DecodeBudget;
 use super::tree::Problem;
 use crate::autoscaling::Autoscaling;
 use crate::dump::{DumpMetadata, SchedulerPod};
+use crate::finished_pod::FinalStatus;
 use crate::inventory::{
     FailureEvent, Lease, PendingPod, PodAutoscaler, PodColumns, SchedulingEvent, UnreadyContainer,
 };
@@ -270,6 +271,7 @@ pub(super) struct DecodedObject {
     /// The container that holds up a Pending pod.
     pub unready_container: Option<Box<UnreadyContainer>>,
     pub pod_columns: Option<Box<PodColumns>>,
+    pub final_status: Option<Box<FinalStatus>>,
     pub offset: usize,
     /// Whether a namespace was removed because the kind is cluster-scoped.
     pub namespace_dropped: bool,

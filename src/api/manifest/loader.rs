@@ -21,6 +21,7 @@ use super::parts::{field_place, unquoted_place};
 use super::{document, replicas, schema, uids};
 use crate::custom_workloads::classify_by_dependents;
 use crate::dump::{DumpMetadata, SchedulerPod};
+use crate::finished_pod::FinishedPod;
 use crate::inventory::{Inventory, SkippedObject};
 use crate::workloads::ControllerObject;
 use crate::{NamespacedName, Object, Str, control_plane};
@@ -575,10 +576,7 @@ impl Loader {
 
             let Some(object) = object else { continue };
             match &object {
-                Object::Pod(pod) if pod.is_terminal() => {
-                    loaded.report.finished_pods += 1;
-                    loaded.inventory.finished_pods.push(Arc::clone(pod));
-                }
+                Object::Pod(pod) if pod.is_terminal() => loaded.report.finished_pods += 1,
                 Object::Namespace(namespace) => {
                     namespaces.insert(namespace.metadata.name.clone());
                 }
@@ -618,6 +616,12 @@ fn add_to_inventory(decoded: &DecodedObject, inventory: &mut Inventory) {
         && let Some(deleted) = pod.metadata.deletion_timestamp
     {
         inventory.terminating_pods.insert(pod.key(), deleted);
+    }
+    if let Some(Object::Pod(pod)) = &decoded.object
+        && let Some(status) = &decoded.final_status
+    {
+        let finished = FinishedPod::new(Arc::clone(pod), status, &inventory.reported);
+        Arc::make_mut(&mut inventory.finished_pods).insert(pod.key(), finished);
     }
     if let Some(columns) = decoded.pod_columns.as_deref() {
         inventory.pod_columns.insert(decoded.key(), columns.clone());

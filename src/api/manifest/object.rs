@@ -427,15 +427,20 @@ impl<'t> ObjectReader<'t, '_> {
         let is_cluster_scoped = scheduler_kind.is_some_and(|kind| !kind.is_namespaced());
         let mut unready_container = None;
         let mut pod_columns = None;
+        let mut final_status = None;
         if let Some(Object::Pod(pod)) = &object {
             if pod.status.phase == "Pending" {
                 unready_container = facts::unready_container(self.nodes, root).map(Box::new);
+            }
+            if pod.is_terminal() {
+                final_status = Some(Box::new(super::pod_columns::read_final_status(self.nodes, root)));
             }
             pod_columns = super::pod_columns::read(self.nodes, root, pod).map(Box::new);
         }
 
         into.items.push(Item::Object(Box::new(DecodedObject {
             pod_columns,
+            final_status,
             unready_container,
             kind: name.into(),
             has_generated_name: self.name_prefix(root).is_some(),
@@ -513,6 +518,7 @@ impl<'t> ObjectReader<'t, '_> {
                 object: None,
                 unready_container: None,
                 pod_columns: None,
+                final_status: None,
                 observed: None,
                 controller_object: Some(ControllerObject::Workload(workload)),
                 offset: self.offset(root),

@@ -3,8 +3,9 @@
 use serde::Deserialize;
 
 use super::decode::Decoder;
-use super::facts::is_sidecar;
+use super::facts::{is_sidecar, start_error};
 use super::tree::{Node, get_path, items, text_at};
+use crate::finished_pod::{FinalStatus, PodFailure, leading_name};
 use crate::inventory::PodColumns;
 use crate::objects::Pod;
 
@@ -80,5 +81,35 @@ pub(super) fn read(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Option<PodColu
         ready: format!("{n_ready}/{}", pod.n_lasting_containers()).into(),
         status: status.into(),
         restarts: counted.iter().map(|it| it.restarts).fold(0, u32::saturating_add),
+        unstarted_container: statuses(nodes, root)
+            .find(|status| start_error(nodes, *status).is_some())
+            .and_then(|status| text_at(nodes, status, &["name"]))
+            .map(leading_name),
     })
+}
+
+/// Returns the statuses of the init containers, followed by those of the other containers.
+fn statuses(nodes: &[Node<'_>], root: usize) -> impl Iterator<Item = usize> {
+    let lists =
+        ["initContainerStatuses", "containerStatuses"].map(|list| get_path(nodes, root, &["status", list]));
+    lists.into_iter().flatten().flat_map(move |list| items(nodes, list))
+}
+
+/// Reads what the status of a finished pod states about its end.
+pub(super) fn read_final_status(nodes: &[Node<'_>], root: usize) -> FinalStatus {
+    let failure = |status: usize| {
+        let terminated = get_path(nodes, status, &["state", "terminated"])?;
+        Some(PodFailure::Container {
+            name: leading_name(text_at(nodes, status, &["name"])?),
+            reason: leading_name(text_at(nodes, terminated, &["reason"]).unwrap_or("Error")),
+            exit_code: field(nodes, terminated, &["exitCode"]).filter(|code| *code != 0)?,
+        })
+    };
+
+    FinalStatus {
+        reason: text_at(nodes, root, &["status", "reason"]).unwrap_or_default().into(),
+        message: text_at(nodes, root, &["status", "message"]).unwrap_or_default().to_owned(),
+        // A sidecar is killed because the other containers have ended.
+        failed_container: statuses(nodes, root).filter(|it| !is_sidecar(nodes, root, *it)).find_map(failure),
+    }
 }

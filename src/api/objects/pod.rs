@@ -136,6 +136,12 @@ impl Pod {
         self.status.conditions.iter().find(|condition| condition.type_ == type_)
     }
 
+    /// Returns the status of the container or init container with this name.
+    pub fn container_status(&self, name: &str) -> Option<&ContainerStatus> {
+        let mut all = self.status.container_statuses.iter().chain(&self.status.init_container_statuses);
+        all.find(|status| *status.name == *name)
+    }
+
     /// Returns what the `Ready` condition states.
     pub fn readiness(&self) -> PodReadiness {
         match self.condition("Ready") {

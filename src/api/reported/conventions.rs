@@ -35,7 +35,8 @@ const ROUTINE_REASONS: &str = "AddedInterface Completed Created CreatedWorkload 
 /// `FailedPostStartHook`, can quote commands, their output and the options of drivers.
 const SHAREABLE_REASONS: &str = "Evicted ExternalProvisioning FailedAttachVolume FailedBinding FailedCreate \
     FailedScheduling Inadmissible NoCompatibleInstanceTypes Nominated NotEnoughResources NotTriggerScaleUp \
-    TriggeredScaleUp DisruptionBlocked Unconsolidatable";
+    TriggeredScaleUp DisruptionBlocked Unconsolidatable NodeAffinity NodePorts NodeShutdown Preempting \
+    SysctlForbidden Terminated";
 
 /// The endings of the condition types that report a problem if they are true.
 const NEGATIVE_CONDITIONS: &str = "Deadlock Degraded Error Evicted Failed Failure NotReady Pressure Stalled Suspended Unavailable Unschedulable";
@@ -49,7 +50,7 @@ fn has_word(words: &str, word: &str) -> bool {
 
 /// Returns whether the message for a reason may be written to something that is shared, such as a dump.
 pub fn is_shareable(reason: &str) -> bool {
-    has_word(SHAREABLE_REASONS, reason)
+    has_word(SHAREABLE_REASONS, reason) || reason.starts_with("OutOf")
 }
 
 /// Returns whether an API version belongs to a custom resource.

@@ -71,11 +71,13 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
         );
     }
 
-    let pod = match target.resolve_subject(name.as_deref(), args.subject.pod_file.as_deref(), &args.target)? {
-        Subject::Pod(pod) => pod,
-        Subject::Missing(missing) => return print_missing_pods(*missing, target, args),
-    };
-    let query = FixQuery { pod: pod.key, is_hypothetical: pod.is_hypothetical, max_fixes: args.max.get() };
+    let (pod, is_hypothetical) =
+        match target.resolve_subject(name.as_deref(), args.subject.pod_file.as_deref(), &args.target)? {
+            Subject::Pod(pod) => (pod.key, pod.is_hypothetical),
+            Subject::Finished(key) => (key, false),
+            Subject::Missing(missing) => return print_missing_pods(*missing, target, args),
+        };
+    let query = FixQuery { pod, is_hypothetical, max_fixes: args.max.get() };
     let report = query.run(&target.cluster.to_sandbox(), &JobHandle::with_time_limit(Some(args.timeout)))?;
 
     match args.output {
@@ -167,6 +169,7 @@ fn next_steps_document(steps: &[NextStep], kubectl: &ConnectionFlags) -> Value {
             "code": step.code,
             "actor": step.action.as_ref().map(|it| it.actor.code()),
             "message": step.action.as_ref().map(|it| &it.text),
+            "change": step.action.as_ref().and_then(|it| it.command.as_ref()?.line(kubectl).ok()),
             "command": command.as_ref().ok(),
             "commandOmitted": command.as_ref().err().map(ToString::to_string),
         })

@@ -269,7 +269,7 @@ impl AnalysisTarget {
         }
     }
 
-    /// Like [`Self::resolve_pod`], but leaves the cluster as it is for a workload whose pods are not created.
+    /// Like [`Self::resolve_pod`], but leaves the cluster as it is for a workload whose pods are not created or have ended.
     pub fn resolve_subject(
         &mut self,
         name: Option<&str>,
@@ -279,7 +279,7 @@ impl AnalysisTarget {
         let loaded = self.cluster.clone();
         let subject = Subject::of(self.resolve_pod(name, file, args))?;
 
-        if matches!(subject, Subject::Missing(_)) {
+        if !matches!(subject, Subject::Pod(_)) {
             self.cluster = loaded;
         }
         Ok(subject)

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use schedscope_analysis::causes::{
-    ClusterState, MissingPods, WorkloadName, missing_pods, top_controller, unexplained_missing_pods,
+    ClusterState, MissingPods, WorkloadName, last_pod_of_job, missing_pods, top_controller,
+    unexplained_missing_pods,
 };
 use schedscope_analysis::explain::first_and_more;
 use schedscope_analysis::findings::{delays_replacement, is_stuck_running};
@@ -32,8 +33,8 @@ pub(crate) struct ResolvedPod {
     pub key: NamespacedName,
     /// Whether the pod was created for the analysis.
     pub is_hypothetical: bool,
-    /// Why the cluster lacks pods of the workload, if the pod stands in for one of them.
-    pub missing: Option<Box<MissingPods>>,
+    /// What the cluster has instead of such a pod: pods that are not created, or one that has ended.
+    pub stands_for: Option<Box<Subject>>,
 }
 
 /// What `explain` and `fix` report on.
@@ -42,15 +43,20 @@ pub(crate) enum Subject {
     Pod(ResolvedPod),
     /// A workload for which the cluster does not create pods. That the simulation can create one is no answer.
     Missing(Box<MissingPods>),
+    /// A pod in the phase `Succeeded` or `Failed`.
+    Finished(NamespacedName),
 }
 
 impl Subject {
     /// Returns the subject for the result of resolving a pod, or the error if that is not an answer.
     pub fn of(resolved: anyhow::Result<ResolvedPod>) -> anyhow::Result<Self> {
         match resolved {
-            Ok(ResolvedPod { missing: Some(missing), .. }) => Ok(Self::Missing(missing)),
+            Ok(ResolvedPod { stands_for: Some(subject), .. }) => Ok(*subject),
             Ok(pod) => Ok(Self::Pod(pod)),
             Err(error) => {
+                if let Some(PodFinished(key)) = error.downcast_ref() {
+                    return Ok(Self::Finished(key.clone()));
+                }
                 let missing = error.downcast_ref::<PodDenied>().and_then(|it| it.missing.clone());
                 missing.map(Self::Missing).ok_or(error)
             }
@@ -69,6 +75,11 @@ pub(crate) struct PodDenied {
     /// The pods that the cluster lacks for this reason, if the subject is one of its workloads.
     pub missing: Option<Box<MissingPods>>,
 }
+
+/// The pod to analyze has ended, so it can only be explained.
+#[derive(Debug, thiserror::Error)]
+#[error("pod {0} has finished")]
+struct PodFinished(NamespacedName);
 
 /// Fails if admission has denied the pod of a manifest with this name.
 fn check_admitted(sandbox: &Sandbox, namespace: Option<&str>, name: &str) -> Result<(), PodDenied> {
@@ -121,6 +132,11 @@ pub(crate) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) ->
 
     let found = find_pod(objects, namespace, name);
     if found.is_err()
+        && let Ok(key) = find_key(cluster.inventory().finished_pods.keys(), namespace, name)
+    {
+        return Err(PodFinished(key).into());
+    }
+    if found.is_err()
         && let Some(sandbox) = cluster.sandbox()
     {
         check_admitted(sandbox, namespace, name)?;
@@ -141,7 +157,7 @@ pub(crate) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) ->
 
 /// A pod that is part of the cluster.
 fn existing(key: NamespacedName) -> ResolvedPod {
-    ResolvedPod { key, is_hypothetical: false, missing: None }
+    ResolvedPod { key, is_hypothetical: false, stands_for: None }
 }
 
 /// Selects the pod that represents a workload, or creates one if there is none.
@@ -171,12 +187,26 @@ fn from_workload(
         let name = top_controller(sandbox, &workload);
         let missing =
             missing_pods(sandbox, Some(&name.key.namespace)).into_iter().find(|it| it.workload == name);
+        if missing.is_none()
+            && let Some(last) = last_pod_of_job(observed, &workload).map(|pod| pod.key())
+        {
+            print_notice(&format!("{}: its last pod {last} has finished", workload.label()));
+            let created = cluster.fork().create_pod_of(workload).context(PodFinished(last.clone()))?;
+            return Ok(ResolvedPod {
+                key: created,
+                is_hypothetical: true,
+                stands_for: Some(Box::new(Subject::Finished(last))),
+            });
+        }
         return create_pod(cluster.fork(), workload, missing);
     };
 
     let is_healthy = n_pending == 0 && !pod.is_terminating() && !is_stuck_running(observed, pod);
     if is_healthy && let Some(missing) = unexplained_missing_pods(sandbox, &workload) {
-        return Ok(ResolvedPod { missing: Some(Box::new(missing)), ..existing(pod.key()) });
+        return Ok(ResolvedPod {
+            stands_for: Some(Box::new(Subject::Missing(Box::new(missing)))),
+            ..existing(pod.key())
+        });
     }
 
     let state = if pod.is_terminating() {
@@ -272,13 +302,20 @@ pub(crate) fn find_pod(
     namespace: Option<&str>,
     name: &str,
 ) -> anyhow::Result<NamespacedName> {
+    find_key(objects.pods.keys(), namespace, name)
+}
+
+fn find_key<'k>(
+    pods: impl Iterator<Item = &'k NamespacedName>,
+    namespace: Option<&str>,
+    name: &str,
+) -> anyhow::Result<NamespacedName> {
     let key = NamespacedName::new(namespace.unwrap_or("default"), name);
-    if objects.pods.contains_key(&key) {
+    let namesakes: Vec<&NamespacedName> = pods.filter(|other| other.name == key.name).collect();
+    if namesakes.contains(&&key) {
         return Ok(key);
     }
 
-    let namesakes: Vec<&NamespacedName> =
-        objects.pods.keys().filter(|other| other.name == key.name).collect();
     match namesakes.as_slice() {
         [only] if namespace.is_none() => Ok((*only).clone()),
         [] => bail!("pod {key} not found"),
@@ -333,7 +370,11 @@ fn create_pod(
     if missing.is_none() {
         print_notice(&format!("{label}: using the new pod {key} from its template"));
     }
-    Ok(ResolvedPod { key, is_hypothetical: true, missing: missing.map(Box::new) })
+    Ok(ResolvedPod {
+        key,
+        is_hypothetical: true,
+        stands_for: missing.map(|it| Box::new(Subject::Missing(Box::new(it)))),
+    })
 }
 
 /// Adds the only pod of a manifest, or else a pod of its only workload, along with its other objects.
@@ -389,7 +430,7 @@ pub(crate) fn from_file(sandbox: &mut Sandbox, path: &Path) -> anyhow::Result<Re
         (None, key) => {
             let key = key.context("the manifest has no pod")?;
             check_admitted(sandbox, Some(&key.namespace), &key.name)?;
-            Ok(ResolvedPod { key, is_hypothetical: true, missing: None })
+            Ok(ResolvedPod { key, is_hypothetical: true, stands_for: None })
         }
     }
 }

@@ -56,7 +56,7 @@ const PARTLY_WATCHED: [Kind; 5] =
 pub enum ReadScope {
     /// All that a dump has.
     Whole,
-    /// What a scheduler's watches lack. Only the Pending pods are listed.
+    /// What a scheduler's watches lack. Only the Pending and the failed pods are listed.
     Unwatched,
 }
 
@@ -362,7 +362,9 @@ impl Reader<'_> {
         let mut token = String::new();
         let mut n_restarts = 0;
         let form = match (self.options.scope, resource.api_version.as_str(), resource.kind.as_str()) {
-            (ReadScope::Unwatched, "v1", "Pod") => Form::Matching("status.phase=Pending"),
+            (ReadScope::Unwatched, "v1", "Pod") => {
+                Form::Matching("status.phase!=Running,status.phase!=Succeeded")
+            }
             _ => Form::Objects,
         };
 

@@ -90,6 +90,7 @@ fn add_pod_row(pods: &mut PodRows, headings: &[Value], row: &Value) -> Result<()
         status: cell("Status")?.into(),
         // The time of the last restart follows the number.
         restarts: cell("Restarts")?.split(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0),
+        unstarted_container: None,
     };
     pods.columns.insert(metadata.key(), columns);
 

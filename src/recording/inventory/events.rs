@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use schedscope_api::autoscaling::Autoscaler;
+use schedscope_api::finished_pod::KubeletRejection;
 use schedscope_api::inventory::{FailureEvent, Inventory, SchedulingEvent};
 use schedscope_api::label::{name_errors, value_errors};
 use schedscope_api::reported::{ObjectId, Observation};
@@ -80,9 +81,14 @@ impl RecordedEvents {
 
         for (id, observation) in inventory.reported.observations() {
             // The others are only quoted, and say little without their messages.
-            let (kind, _) = id.parts();
+            let (kind, key) = id.parts();
+            let is_ahead_of_status = &*observation.reporter == "kubelet"
+                && inventory.pending_pods.contains_key(key)
+                && (&*observation.reason == "Started"
+                    || KubeletRejection::parse(&observation.reason, "").is_some());
             let decides = kind == "StatefulSet" && value_errors(&observation.reporter).is_empty()
-                || Autoscaler::of_reporter(&observation.reporter).is_some();
+                || Autoscaler::of_reporter(&observation.reporter).is_some()
+                || is_ahead_of_status;
             // The API server accepts any text as a reason.
             if decides && value_errors(&observation.reason).is_empty() {
                 recorded

@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use schedscope_api::finished_pod::FinishedPod;
 use schedscope_api::inventory::{
     Inventory, Lease, PendingPod, PodAutoscaler, PodColumns, SkippedObject, UnprocessedWorkload,
     UnusedSetting, WorkloadWithoutPods,
 };
+use schedscope_api::objects::Pod;
 use schedscope_api::webhooks::PodWebhook;
 use schedscope_api::{NamespacedName, Str, Time};
 
@@ -32,6 +34,8 @@ pub(super) struct RecordedStatus {
     pending_pods: BTreeMap<NamespacedName, PendingPod>,
     pod_columns: BTreeMap<NamespacedName, PodColumns>,
     terminating_pods: BTreeMap<NamespacedName, Time>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    finished_pods: Vec<FinishedPod>,
     unprocessed_workloads: Vec<(WorkloadId, UnprocessedWorkload)>,
     changing_controllers: BTreeSet<WorkloadId>,
     pod_autoscalers: Vec<(WorkloadId, PodAutoscaler)>,
@@ -82,6 +86,7 @@ impl RecordedStatus {
             unused_settings,
             untrusted_schedulers,
             failure_events,
+            finished_pods,
             // These are elsewhere in the header.
             scheduling_events: _,
             reported: _,
@@ -93,8 +98,7 @@ impl RecordedStatus {
             omitted_plugins: _,
             omitted_extenders: _,
             approximations: _,
-            // These are lost. Only lists of objects show them.
-            finished_pods: _,
+            // This is lost. Only lists of objects show it.
             workloads_created: _,
             // Without the workloads, the pods of these Events could not be restored.
             lifecycle: _,
@@ -117,6 +121,7 @@ impl RecordedStatus {
             pending_pods,
             pod_columns,
             terminating_pods,
+            finished_pods: finished_pods.values().map(reduced).collect(),
             unprocessed_workloads: unprocessed_workloads.into_iter().collect(),
             changing_controllers,
             pod_autoscalers: pod_autoscalers.into_iter().collect(),
@@ -165,6 +170,7 @@ impl RecordedStatus {
             pending_pods: self.pending_pods,
             pod_columns: self.pod_columns,
             terminating_pods: self.terminating_pods,
+            finished_pods: Arc::new(self.finished_pods.into_iter().map(|it| (it.pod.key(), it)).collect()),
             unprocessed_workloads: self.unprocessed_workloads.into_iter().collect(),
             changing_controllers: self.changing_controllers,
             pod_autoscalers: self.pod_autoscalers.into_iter().collect(),
@@ -189,6 +195,16 @@ impl RecordedStatus {
             ..self.events.into_inventory()
         }
     }
+}
+
+/// Keeps what identifies a finished pod and its workload.
+fn reduced(finished: &FinishedPod) -> FinishedPod {
+    let mut pod = Pod { metadata: finished.pod.metadata.clone(), ..Pod::default() };
+    pod.metadata.annotations.clear();
+    pod.spec.node_name = finished.pod.spec.node_name.clone();
+    pod.spec.scheduler_name = finished.pod.spec.scheduler_name.clone();
+    pod.status.phase.clone_from(&finished.pod.status.phase);
+    FinishedPod { pod: Arc::new(pod), ..finished.clone() }
 }
 
 fn without_config_map_name(object: String) -> String {

@@ -70,7 +70,8 @@ const KEYWORDS: &[(&str, &str)] = &[
          OutOfcpu OutOfmemory OutOfpods PodCompleted PodFailed PodFailurePolicy PodInitializing Preempted \
          PreemptionByScheduler ProgressDeadlineExceeded ReadinessGatesNotReady ReleasedByOperator ReplicaSetCreateError \
          ReplicaSetUpdated RouteCreated RunContainerError Scheduled SchedulerError SchedulingGated StartError \
-         SuccessfulCreate SuccessfulDelete SufficientPods SyncFailed Terminated TerminationByKubelet UnexpectedAdmissionError Unschedulable",
+         SuccessfulCreate SuccessfulDelete SufficientPods SyncFailed Terminated TerminationByKubelet UnexpectedAdmissionError Unschedulable \
+         NodePorts OutOfephemeral-storage PodOSNotSupported Preempting SysctlForbidden TaintToleration TopologyAffinityError",
     ),
     ("resource", "podgroups pods"),
     ("resources", "*/* pods pods/*"),

@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::capacity::CapacityQuery;
-use schedscope_analysis::causes::{ClusterState, WorkloadName, missing_pods, top_controller};
+use schedscope_analysis::causes::{
+    ClusterState, WorkloadName, last_pod_of_job, missing_pods, top_controller,
+};
+use schedscope_analysis::findings::is_stuck_running;
 use schedscope_analysis::fix::{Fix, FixQuery, MissingPodsReport};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName};
@@ -68,6 +71,7 @@ impl Analyses {
                 !pod.is_terminating(),
                 !pod.is_assigned(),
                 pod.status.phase == "Pending",
+                is_stuck_running(ClusterState::of(&sandbox), pod),
                 pod.metadata.creation_timestamp,
             )
         };
@@ -78,6 +82,12 @@ impl Analyses {
         let top = top_controller(&sandbox, workload);
         let missing =
             missing_pods(&sandbox, Some(&top.key.namespace)).into_iter().find(|it| it.workload == top);
+        if missing.is_none()
+            && let Some(pod) = last_pod_of_job(ClusterState::of(&sandbox), workload)
+        {
+            return self.find_fixes(target, FixQuery::new(pod.key()), job);
+        }
+
         let report = MissingPodsReport::new(
             &sandbox,
             missing.ok_or_else(|| CommandError::WorkloadWithoutPods(label()))?,

@@ -98,7 +98,7 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
         return Ok(ParsedCommand::Glossary(Some((*word).to_owned())));
     }
     if let Some((name, _)) = split_name(Kind::Pod, call.args)
-        && (has_history || predicted::is_only_in_events(call.view, &pod))
+        && (has_history || predicted::has_ended(call.view, &pod))
         && !call.view.scheduler.pods.contains_key(&pod)
     {
         pod = key_in_any_namespace(name);

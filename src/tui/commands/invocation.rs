@@ -73,7 +73,13 @@ impl Invocation<'_> {
             return namespaced_name(name);
         }
         let pods = self.view.scheduler.pod_names.with_letters(name);
-        unique_or_default(name, pods.filter(|pod| pod.bare() == name).map(|pod| pod.key()))
+        let mut keys: Vec<_> = pods.filter(|pod| pod.bare() == name).map(|pod| pod.key()).collect();
+        if keys.is_empty() {
+            keys.extend(
+                self.view.input.inventory.finished_pods.keys().filter(|key| *key.name == *name).cloned(),
+            );
+        }
+        unique_or_default(name, keys.into_iter())
     }
 
     /// Resolves `[POD]`, in any of kubectl's forms, or else returns the selected pod.

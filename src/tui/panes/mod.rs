@@ -268,7 +268,7 @@ impl Subject {
         let is_pending = |pod| view.scheduler.pods.get(pod).is_some_and(|pod| !pod.is_assigned());
         let is_bound = |pod| view.scheduler.pods.get(pod).is_some_and(|pod| pod.is_assigned());
         match self {
-            Self::Evaluation(pod, node) if is_bound(pod) || predicted::is_only_in_events(view, pod) => {
+            Self::Evaluation(pod, node) if is_bound(pod) || predicted::has_ended(view, pod) => {
                 Some(HistorySubject::Pod(pod.clone(), node.clone()))
             }
             _ if !predicted::has_real_history(view) => None,

@@ -60,10 +60,11 @@ pub(crate) fn has_real_history(view: &SessionView) -> bool {
     !view.scheduler.observed_periods.is_empty() && view.position.is_recorded
 }
 
-/// Returns whether Events of the input name a pod that does not exist.
-pub(crate) fn is_only_in_events(view: &SessionView, pod: &NamespacedName) -> bool {
-    !view.scheduler.pods.contains_key(pod)
-        && view.input.inventory.lifecycle.iter().any(|event| event.pod.name == pod.name)
+/// Returns whether the input knows a pod that the scheduler does not see: it has finished, or only its Events remain.
+pub(crate) fn has_ended(view: &SessionView, pod: &NamespacedName) -> bool {
+    let inventory = &view.input.inventory;
+    let mut known = inventory.lifecycle.iter().map(|event| &event.pod).chain(inventory.finished_pods.keys());
+    !view.scheduler.pods.contains_key(pod) && known.any(|key| key.name == pod.name)
 }
 
 /// Returns whether every cycle so far is a prediction.

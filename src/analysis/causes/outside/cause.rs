@@ -1,5 +1,6 @@
 //! The list of causes outside the scheduler, with their stable codes.
 
+use schedscope_api::finished_pod::{KubeletEviction, KubeletRejection, PodFailure};
 use schedscope_api::inventory::{Unprocessed, UnreadyContainer};
 use schedscope_api::objects::NodeCondition;
 use schedscope_api::startup::StartupError;
@@ -7,6 +8,7 @@ use schedscope_api::{Duration, NamespacedName, Str};
 
 use super::preemption_loop::PreemptionLoop;
 use super::queue::{SkippedRequeue, Starvation};
+use super::resize::PendingResize;
 
 /// How long a component may not act before it is suspected. It covers a change of leader.
 pub(crate) const MAX_SILENCE: Duration = Duration::from_secs(120);
@@ -186,12 +188,40 @@ pub enum OutsideCause {
         node: Str,
         /// Whether the node is ready, so that the fault is the pod's own.
         is_node_ready: bool,
+        /// A container whose process the runtime cannot start.
+        unstarted_container: Option<Str>,
     },
     /// The pod runs, and its StatefulSet keeps failing to update or delete it.
     UpdateFailed {
         /// The reason of the StatefulSet's Event.
         reason: Str,
     },
+    /// The kubelet has not admitted the pod.
+    KubeletRejected {
+        /// The pod's node.
+        node: Str,
+        /// The reason.
+        rejection: KubeletRejection,
+        /// The number of other pods of the same controller that it has rejected for that reason.
+        n_others: usize,
+        /// Whether the pod's template sets `nodeName`, if the input has a template.
+        is_pinned: Option<bool>,
+    },
+    /// The kubelet has stopped the pod.
+    KubeletEvicted {
+        /// The pod's node.
+        node: Str,
+        /// The reason.
+        eviction: KubeletEviction,
+        /// The number of other pods of the same controller that it has evicted for that reason.
+        n_others: usize,
+    },
+    /// The pod has ended without success for another reason.
+    PodFailed(PodFailure),
+    /// The pod runs, and its kubelet has not applied its new requests.
+    ResizePending(PendingResize),
+    /// A container has started on this node, and the kubelet still reports it as waiting, as it does during the hook.
+    PostStartHook(Str),
 }
 
 /// What the removal of a deleted pod waits for.
@@ -338,6 +368,11 @@ impl OutsideCause {
         "not-ready",
         "update-failed",
         "replicas-missing",
+        "kubelet-rejected",
+        "kubelet-evicted",
+        "pod-failed",
+        "resize-pending",
+        "post-start-hook",
     ];
 
     /// Returns whether a ResourceQuota prevents the creation of the pod.

@@ -1,4 +1,4 @@
-//! Workloads that lack pods because the API server rejects them, or their controller does not act.
+//! Workloads that lack pods because the API server or a kubelet rejects them, or their controller does not act.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,6 +15,7 @@ use schedscope_sandbox::workloads::WorkloadOrigin;
 use schedscope_scheduler::plugins::helper::taints::untolerated;
 
 use super::cause::{CreateFailure, MAX_SILENCE, OutsideCause};
+use super::finished;
 use crate::analysis::scratch_copy;
 use crate::causes::cause::WorkloadName;
 use crate::causes::state::ClusterState;
@@ -28,7 +29,8 @@ pub struct MissingPods {
     pub labels: Labels,
     /// The number of pods.
     pub count: usize,
-    /// [`OutsideCause::NotCreated`], [`OutsideCause::ControllerInactive`] or [`OutsideCause::ReplicasMissing`].
+    /// [`OutsideCause::NotCreated`], [`OutsideCause::ControllerInactive`], [`OutsideCause::ReplicasMissing`], or what
+    /// a kubelet did with the last pod.
     pub cause: OutsideCause,
     /// When the cluster first reported the failure, if the input shows it.
     pub since: Option<Time>,
@@ -72,7 +74,10 @@ pub fn missing_pods(sandbox: &Sandbox, namespace: Option<&str>) -> Vec<MissingPo
         let ObjectMeta { namespace, name, .. } = &workload.metadata;
         let creates_pods = !owners.contains(&(&**namespace, workload.kind_name(), &**name));
         let rejected = if creates_pods { of_workload(sandbox, workload) } else { None };
-        if let Some(missing) = rejected.or_else(|| unprocessed(sandbox, workload)) {
+        if let Some(missing) = rejected
+            .or_else(|| unprocessed(sandbox, workload))
+            .or_else(|| stopped_by_kubelet(sandbox, workload))
+        {
             found.entry(missing.workload.clone()).or_insert(missing);
         }
     }
@@ -176,6 +181,24 @@ fn unprocessed(sandbox: &Sandbox, workload: &Workload) -> Option<MissingPods> {
         count,
         cause: OutsideCause::ControllerInactive { kind, change },
         since: (change == Unprocessed::Creation).then_some(silent_since),
+    })
+}
+
+/// Returns the missing pods of a workload that has not replaced a pod which a kubelet has rejected or evicted.
+fn stopped_by_kubelet(sandbox: &Sandbox, workload: &Workload) -> Option<MissingPods> {
+    let cluster = ClusterState::of(sandbox);
+    let last = finished::unreplaced_pod(cluster, workload)?;
+    let count = n_missing(sandbox, workload, &sandbox.workloads().pods(workload));
+    if count == 0 || workload.metadata.deletion_timestamp.is_some() {
+        return None;
+    }
+
+    Some(MissingPods {
+        workload: top_controller(sandbox, workload),
+        labels: workload.template().metadata.labels.clone(),
+        count,
+        cause: finished::find(cluster, &last.pod)?,
+        since: last.at,
     })
 }
 

@@ -2,11 +2,13 @@
 
 pub(super) mod cause;
 mod creation;
+mod finished;
 mod gates;
 mod preemption_loop;
 pub(crate) mod provisioner;
 mod queue;
 mod readiness;
+pub(crate) mod resize;
 mod schedulers;
 mod startup;
 mod termination;
@@ -28,17 +30,23 @@ pub use cause::{
 pub(crate) use cause::{MAX_SILENCE, PERIODIC_RETRY};
 pub use creation::{MissingPods, missing_pods, top_controller, unexplained_missing_pods};
 pub(crate) use creation::{inactive_controller, reported_rejection};
+pub use finished::last_pod_of_job;
 pub(crate) use queue::SkippedRequeue;
+pub use resize::PendingResize;
 pub(crate) use schedulers::{MAX_EVALUATIONS, is_overdue, last_attempts, unattempted_pod};
 pub(crate) use volumes::unready_condition;
 
-/// Returns the cause for a pod that no scheduler attempts, or that has a node and does not start, work or stop.
+/// Returns the cause for a pod that no scheduler attempts, that has a node and does not start, work or stop, or
+/// that has ended without success.
 pub(crate) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
-    if pod.is_assigned() {
+    if pod.is_terminal() {
+        finished::find(cluster, pod)
+    } else if pod.is_assigned() {
         termination::find(cluster, pod)
             .or_else(|| startup::find(cluster, pod))
             .or_else(|| readiness::find(cluster, pod))
             .or_else(|| update::find(cluster, pod))
+            .or_else(|| PendingResize::of(cluster.objects(), pod).map(OutsideCause::ResizePending))
     } else {
         gates::find(pod).or_else(|| schedulers::find(cluster, pod))
     }

@@ -18,5 +18,9 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     if is_node_ready && is_pod_ready {
         return None;
     }
-    Some(OutsideCause::NotReady { node: node.clone(), is_node_ready })
+
+    let columns = cluster.inventory.pod_columns.get(&pod.key());
+    let unstarted_container =
+        if is_node_ready { columns.and_then(|it| it.unstarted_container.clone()) } else { None };
+    Some(OutsideCause::NotReady { node: node.clone(), is_node_ready, unstarted_container })
 }

@@ -130,6 +130,10 @@ fn without_profile(objects: &ObjectStore, inventory: &Inventory, pod: &Pod) -> O
     let name = pod.spec.scheduler_name.clone();
     let verdict = RecordedVerdict::of(pod, inventory);
     let has_worked = verdict.is_some()
+        || inventory
+            .finished_pods
+            .values()
+            .any(|it| it.pod.spec.scheduler_name == name && it.pod.is_assigned())
         || pods_for(objects, &name)
             .any(|it| it.is_assigned() || RecordedVerdict::of(it, inventory).is_some());
 

@@ -1,11 +1,13 @@
 //! Pods that have a node and are still Pending.
 
+use schedscope_api::Duration;
+use schedscope_api::finished_pod::kubelet_events;
 use schedscope_api::inventory::{FailureEvent, UnreadyContainer};
 use schedscope_api::objects::{NodeCondition, Pod};
 use schedscope_api::startup::StartupError;
 
 use super::cause::OutsideCause;
-use super::volumes;
+use super::{finished, volumes};
 use crate::causes::state::ClusterState;
 
 /// The waiting reasons of a container whose image cannot be pulled.
@@ -18,6 +20,9 @@ const IMAGE_REASONS: [&str; 7] = [
     "RegistryUnavailable",
     "SignatureValidationFailed",
 ];
+
+/// The time within which a pod's status shows that a container has started.
+const STATUS_DELAY: Duration = Duration::from_secs(10);
 
 /// Returns the cause for a bound pod that does not start.
 pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
@@ -53,6 +58,15 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     if let Some(cause) = container.and_then(|it| of_container(pod, it, failures.first().copied())) {
         return Some(cause);
     }
+    if pod.status.start_time.is_none()
+        && container.is_none()
+        && let Some(cause) = finished::imminent_rejection(cluster, pod)
+    {
+        return Some(cause);
+    }
+    if container.is_some() && is_in_post_start_hook(cluster, pod) {
+        return Some(OutsideCause::PostStartHook(node));
+    }
     if !loaded.has_kubelet_status {
         return in_use().or(Some(OutsideCause::NotStarted { node }));
     }
@@ -64,6 +78,15 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     let newest = events.into_iter().max_by_key(|event| (is_detailed(event), event.last_seen));
     let cause = (!has_sandbox).then(|| in_use().or_else(|| Some(of_event(pod, newest?)))).flatten();
     cause.or_else(|| Some(OutsideCause::Starting { node, reason: container.map(|it| it.reason.clone()) }))
+}
+
+/// Whether the kubelet's last Event is that it has started a container, and its status is overdue.
+fn is_in_post_start_hook(cluster: ClusterState<'_>, pod: &Pod) -> bool {
+    let last = kubelet_events(&cluster.inventory.reported, pod).max_by_key(|event| event.at);
+    let started = last.filter(|event| &*event.reason == "Started").and_then(|event| event.at);
+    started
+        .zip(cluster.inventory.captured_at)
+        .is_some_and(|(at, now)| now.saturating_since(at) >= STATUS_DELAY)
 }
 
 fn of_container(

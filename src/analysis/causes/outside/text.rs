@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use schedscope_api::finished_pod::KubeletEviction;
 use schedscope_api::inventory::Unprocessed;
 use schedscope_api::inventory::UnreadyContainer;
 use schedscope_api::startup::StartupError;
@@ -9,7 +10,7 @@ use schedscope_api::time::format_age;
 use schedscope_api::url::mask_urls;
 
 use super::cause::{CreateFailure, Gate, GateOwner, HolderRole, OutsideCause, TerminationBlock, VolumeInUse};
-use crate::explain::listed;
+use crate::explain::{counted, listed};
 
 /// Maximum number of further gates that are named.
 const MAX_GATES: usize = 3;
@@ -85,10 +86,32 @@ impl Display for OutsideCause {
                     write!(f, "The kubelet of {node} has not stopped the deleted pod within its grace period")
                 }
             },
-            Self::NotReady { node, is_node_ready: true } => {
+            Self::KubeletRejected { node, rejection, n_others, .. } => {
+                write!(f, "Rejected by the kubelet of {node}{}, because {rejection}", like_others(*n_others))
+            }
+            Self::KubeletEvicted { node, eviction, n_others } => {
+                let conjunction = if *eviction == KubeletEviction::Unknown { "and" } else { "because" };
+                write!(
+                    f,
+                    "Evicted by the kubelet of {node}{}, {conjunction} {eviction}",
+                    like_others(*n_others)
+                )
+            }
+            Self::PodFailed(failure) => failure.fmt(f),
+            Self::ResizePending(resize) => resize.fmt(f),
+            Self::PostStartHook(node) => {
+                write!(
+                    f,
+                    "A container has started on {node}, but its postStart hook has probably not returned"
+                )
+            }
+            Self::NotReady { node, unstarted_container: Some(name), .. } => {
+                write!(f, "The container runtime of {node} cannot start the process of container {name}")
+            }
+            Self::NotReady { node, is_node_ready: true, .. } => {
                 write!(f, "It has started on {node}, but its Ready condition is false")
             }
-            Self::NotReady { node, is_node_ready: false } => write!(f, "Its node {node} is not ready"),
+            Self::NotReady { node, is_node_ready: false, .. } => write!(f, "Its node {node} is not ready"),
             Self::Provisioning { claim, provisioner: Some(driver), is_driver_missing: true, .. } => {
                 write!(f, "The CSI driver {driver} of claim {} is not registered on any node", claim.name)
             }
@@ -125,9 +148,11 @@ impl Display for OutsideCause {
                 write!(f, "Scheduled on {node}, but the pod's sandbox and network cannot be set up")?;
                 detail(f, error.as_ref(), "the pod's Events")
             }
-            Self::InitContainer(UnreadyContainer { name, reason, exit_code, .. }) => {
-                write!(f, "Scheduled, but init container {name} ")?;
+            Self::InitContainer(UnreadyContainer { name, reason, exit_code, is_sidecar, .. }) => {
+                let role = if *is_sidecar { "sidecar" } else { "init container" };
+                write!(f, "Scheduled, but {role} {name} ")?;
                 match (exit_code, &**reason) {
+                    (_, "") if *is_sidecar => f.write_str("has not passed its startup probe")?,
                     (Some(code), _) => write!(f, "fails with exit code {code}")?,
                     (None, "") => f.write_str("has not completed")?,
                     (None, _) => f.write_str("fails")?,
@@ -186,6 +211,10 @@ impl Display for VolumeInUse {
             HolderRole::Other => write!(f, "pod {holder}"),
         }
     }
+}
+
+fn like_others(n_others: usize) -> String {
+    if n_others == 0 { String::new() } else { format!(", like {}", counted(n_others, "other replica")) }
 }
 
 fn gated(f: &mut Formatter<'_>, gates: &[Gate]) -> fmt::Result {

@@ -28,9 +28,9 @@ pub enum PodStatus {
     Ignored,
     /// A scheduling cycle for the pod fails with an error.
     Error,
-    /// In a recording, the pod was preempted.
+    /// The pod was preempted, or its kubelet has evicted it.
     Evicted,
-    /// In a recording, the pod was deleted or has finished.
+    /// The pod was deleted or has finished.
     Deleted,
 }
 

@@ -177,6 +177,9 @@ impl Summary {
                 format!("Pod {key} is running on {node}")
             }
             DiagnosisOutcome::Bound { .. } => format!("Pod {key} is {clause}"),
+            DiagnosisOutcome::Finished if pod.status.phase == "Succeeded" && pod.is_assigned() => {
+                format!("Pod {key} has succeeded on {}", pod.spec.node_name)
+            }
             DiagnosisOutcome::Finished => format!("Pod {key} has finished"),
         };
 

@@ -5,7 +5,7 @@
 
 use super::evidence::Evidence;
 use super::next_step::{Instruction, NextStep};
-use super::{claims, commands, control_plane, kubelet, nodes, other_pods};
+use super::{claims, commands, control_plane, finished_pods, kubelet, nodes, other_pods, resizes};
 use crate::causes::outside::unready_condition;
 use crate::causes::{Cause, OutsideCause};
 
@@ -86,10 +86,22 @@ fn outside(evidence: Evidence<'_>, cause: &OutsideCause) -> Option<Instruction> 
         OutsideCause::PodSandbox { node, error } => kubelet::for_pod_sandbox(evidence, node, error.as_ref()?),
         OutsideCause::InitContainer(container) => Some(kubelet::for_init_container(container)),
         OutsideCause::Starting { node, .. } => kubelet::for_starting(evidence, node),
+        OutsideCause::PostStartHook(_) => Some(Instruction::owner(
+            "Check what the postStart hook waits for. It has no timeout, so move long work into an init container.",
+        )),
+        OutsideCause::NotReady { unstarted_container: Some(name), .. } => {
+            Some(finished_pods::for_start_error(name))
+        }
+        OutsideCause::KubeletRejected { node, rejection, is_pinned, .. } => {
+            finished_pods::for_rejection(node, rejection, *is_pinned)
+        }
+        OutsideCause::KubeletEvicted { node, eviction, .. } => finished_pods::for_eviction(node, eviction),
+        OutsideCause::PodFailed(failure) => finished_pods::for_failure(failure),
+        OutsideCause::ResizePending(resize) => Some(resizes::for_resize(evidence.pod?, resize)),
         OutsideCause::Terminating { node, block } => Some(kubelet::for_termination(node, block)),
 
         OutsideCause::NodeNotReady { condition, .. } => Some(nodes::for_condition(condition)),
-        OutsideCause::NotReady { node, is_node_ready: false } => {
+        OutsideCause::NotReady { node, is_node_ready: false, .. } => {
             unready_condition(evidence.cluster.objects(), node).map(nodes::for_condition)
         }
         OutsideCause::NodeMissing { node, .. } => Some(Instruction::owner(format!(

@@ -1,6 +1,7 @@
 //! The read-only command that shows more about a cause.
 
 use schedscope_api::NamespacedName;
+use schedscope_api::finished_pod::{KubeletEviction, PodFailure, is_start_error};
 use schedscope_api::shell::ShellCommand;
 
 use crate::causes::{
@@ -122,7 +123,7 @@ fn for_outside(cause: &OutsideCause, subject: &NamespacedName) -> ShellCommand {
         | OutsideCause::ControllerInactive { .. } => get("leases").namespace("kube-system"),
         OutsideCause::Terminating { node, block: TerminationBlock::NodeUnreachable }
         | OutsideCause::NodeNotReady { node, .. }
-        | OutsideCause::NotReady { node, is_node_ready: false } => describe_node(node),
+        | OutsideCause::NotReady { node, is_node_ready: false, .. } => describe_node(node),
         OutsideCause::PreemptionLoop(_) => {
             get("events").switch("-A").flag("--field-selector", "reason=Preempted")
         }
@@ -132,6 +133,16 @@ fn for_outside(cause: &OutsideCause, subject: &NamespacedName) -> ShellCommand {
         OutsideCause::VolumeInUse(_) => get("volumeattachments"),
         OutsideCause::InitContainer(container) if container.has_log() => {
             logs(subject).flag("--container", &container.name)
+        }
+        OutsideCause::KubeletRejected { node, .. }
+        | OutsideCause::KubeletEvicted {
+            node,
+            eviction: KubeletEviction::LowOn(_) | KubeletEviction::Preemption | KubeletEviction::NodeShutdown,
+            ..
+        } => describe_node(node),
+        OutsideCause::KubeletEvicted { .. } => events("reason=Evicted"),
+        OutsideCause::PodFailed(PodFailure::Container { name, reason, .. }) if !is_start_error(reason) => {
+            logs(subject).flag("--container", name)
         }
         OutsideCause::UpdateFailed { .. } => events("involvedObject.kind=StatefulSet"),
         OutsideCause::ReplicasMissing => events("type=Warning"),

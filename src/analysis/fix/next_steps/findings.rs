@@ -7,7 +7,7 @@ use schedscope_api::shell::ShellCommand;
 use super::commands::{describe, get, logs};
 use super::evidence::Evidence;
 use super::next_step::{Instruction, NextStep};
-use super::{causes, claims, cycles};
+use super::{causes, claims, cycles, resizes};
 use crate::causes::{Cause, OutsideCause};
 use crate::findings::{
     EarlierRevision, Exclusion, Finding, Need, NodePlatform, Provider, has_sign_of_device,
@@ -101,6 +101,11 @@ pub(super) fn for_workload(evidence: Evidence<'_>, root: &Cause, finding: &Findi
                 ),
                 history.object(&workload.kind, &workload.key.name).namespace(namespace),
             )
+        }
+        Finding::ResizeReservation(reservation) => {
+            let action = resizes::for_reservation(evidence.cluster.objects().pods.get(&reservation.pod)?);
+            let command = describe("pod", &reservation.pod);
+            return Some(NextStep { code: root.code(), action: Some(action), command });
         }
         Finding::Scaled(_, autoscaler) => (
             format!(

@@ -114,7 +114,12 @@ pub(super) fn for_pod_sandbox(
 }
 
 pub(super) fn for_init_container(container: &UnreadyContainer) -> Instruction {
-    Instruction::owner(if container.has_log() {
+    Instruction::owner(if container.is_sidecar && container.reason.is_empty() {
+        format!(
+            "Read the log of the sidecar {}, and check that its startup probe can succeed.",
+            container.name
+        )
+    } else if container.has_log() {
         format!(
             "Read the log of the init container {}, which shows what it fails on or waits for.",
             container.name

@@ -10,11 +10,13 @@ mod control_plane;
 mod cycles;
 mod evidence;
 mod findings;
+mod finished_pods;
 mod kubelet;
 mod next_step;
 mod nodes;
 mod other_pods;
 mod pools;
+mod resizes;
 
 pub(super) use evidence::Evidence;
 pub use next_step::{Actor, Instruction, NextStep};

@@ -22,6 +22,8 @@ pub struct Instruction {
     pub actor: Actor,
     /// What to do, in full sentences.
     pub text: String,
+    /// The command that makes the change in the last sentence, if there is one.
+    pub command: Option<ShellCommand>,
 }
 
 /// Who must act on a cause.
@@ -38,15 +40,15 @@ pub enum Actor {
 
 impl Instruction {
     pub(super) fn owner(text: impl Into<String>) -> Self {
-        Self { actor: Actor::Owner, text: text.into() }
+        Self { actor: Actor::Owner, text: text.into(), command: None }
     }
 
     pub(super) fn administrator(text: impl Into<String>) -> Self {
-        Self { actor: Actor::Administrator, text: text.into() }
+        Self { actor: Actor::Administrator, text: text.into(), command: None }
     }
 
     pub(super) fn wait(text: impl Into<String>) -> Self {
-        Self { actor: Actor::Controller, text: text.into() }
+        Self { actor: Actor::Controller, text: text.into(), command: None }
     }
 }
 

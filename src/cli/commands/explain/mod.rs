@@ -11,7 +11,7 @@ use schedscope_analysis::Analysis as _;
 use schedscope_analysis::causes::{ClusterState, MissingPods, diagnose, missing_pods};
 use schedscope_analysis::explain::report::{
     EXTENDERS_NOTE, Explanation, HistoryQuery, HistoryReport, N_EVENTS, PodStatus, SCHEMA, Summary, explain,
-    write_explanation, write_history, write_summary,
+    explain_finished, write_explanation, write_history, write_summary,
 };
 use schedscope_analysis::fix::MissingPodsReport;
 use schedscope_analysis::pending::{PendingQuery, PendingReason, PendingReport};
@@ -116,6 +116,11 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let ResolvedPod { key, is_hypothetical, .. } =
         match target.resolve_subject(name.as_deref(), args.subject.pod_file.as_deref(), &args.target)? {
             Subject::Pod(resolved) => resolved,
+            Subject::Finished(key) => {
+                let report = explain_finished(&target.cluster.to_sandbox_without_controllers(), &key);
+                let report = report.with_context(|| format!("pod {key} not found"))?;
+                return print_history(report, &target.provenance, &target.kubectl, args);
+            }
             Subject::Missing(missing) => {
                 ensure!(against.is_none(), NOTHING_TO_COMPARE);
                 return print_missing_pods(*missing, target, args);

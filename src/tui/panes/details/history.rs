@@ -9,9 +9,10 @@ use schedscope_api::NamespacedName;
 use schedscope_session::{Explained, HistorySubject};
 
 use super::evaluation::{open_key, staleness_notice};
+use super::input;
 use super::page::Page;
 use crate::chrome::time_of_day;
-use crate::panes::Cx;
+use crate::panes::{Cx, predicted};
 use crate::theme::Role;
 
 /// Maximum number of events that are listed. A page scrolls, so it has more than the command line.
@@ -21,6 +22,10 @@ const MAX_EVENTS: usize = 200;
 pub(super) fn pod(page: &mut Page, key: &NamespacedName, subject: &HistorySubject, cx: &Cx<'_>) -> bool {
     let pod = cx.view.scheduler.pods.get(key);
     if pod.is_none_or(|pod| !pod.is_assigned()) {
+        // A watch reports the end of a pod as its deletion.
+        if predicted::has_real_history(cx.view) && input::end(page, key, cx) {
+            page.heading("history");
+        }
         history(page, subject, cx);
         if pod.is_some() {
             page.heading("prediction at this position");

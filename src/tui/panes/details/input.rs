@@ -7,8 +7,8 @@ use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::explain::report::{Summary, write_evidence, write_funnel, write_headline};
 use schedscope_analysis::pending::PendingReason;
 use schedscope_analysis::warnings::{self, Severity, VerdictAgreement, Warning, WarningSubject};
-use schedscope_api::Kind;
 use schedscope_api::objects::Pod;
+use schedscope_api::{Kind, NamespacedName};
 
 use super::page::Page;
 use crate::panes::Cx;
@@ -24,6 +24,18 @@ pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     };
 
     page.text(format!("{cause}."), Role::StatusUnschedulable);
+    true
+}
+
+/// Adds why a pod has finished. Returns whether that is known.
+pub(super) fn end(page: &mut Page, pod: &NamespacedName, cx: &Cx<'_>) -> bool {
+    let Some(summary) = cx.view.diagnoser.as_ref().and_then(|it| it.explain_finished(pod)) else {
+        return false;
+    };
+    page.report(|out| {
+        write_headline(out, &summary);
+        write_evidence(out, &summary);
+    });
     true
 }
 

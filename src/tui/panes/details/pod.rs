@@ -37,7 +37,9 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     }
 
     let Some(location) = explain::locate_pod(view, key) else {
-        page.text(why_not_found(view, key), Role::Muted);
+        if !input::end(page, key, cx) {
+            page.text(why_not_found(view, key), Role::Muted);
+        }
         events(page, key, cx);
         return;
     };

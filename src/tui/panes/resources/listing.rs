@@ -284,7 +284,10 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, read: Option<&PodRows>, 
         (Some(cluster), None, None) => cluster.api().objects().pods.values().cloned().collect(),
     };
 
-    let finished = read.map_or(&cx.view.input.inventory.finished_pods, |read| &read.finished);
+    let finished: Vec<&Arc<Pod>> = match read {
+        Some(read) => read.finished.iter().collect(),
+        None => cx.view.input.inventory.finished_pods.values().map(|it| &it.pod).collect(),
+    };
     if !finished.is_empty() {
         let is_listed = |pod: &&Arc<Pod>| {
             let controller =
@@ -292,7 +295,7 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, read: Option<&PodRows>, 
             list.namespace.as_ref().is_none_or(|it| *it == pod.metadata.namespace)
                 && (list.owner.is_none() || list.owner == controller)
         };
-        pods.extend(finished.iter().filter(is_listed).cloned());
+        pods.extend(finished.into_iter().filter(is_listed).cloned());
         pods.sort_by_cached_key(|pod| pod.key());
         pods.dedup_by_key(|pod| pod.key());
     }

@@ -2,12 +2,14 @@
 
 mod events;
 mod eviction;
+mod finished;
 mod pod;
 mod query;
 mod rebuilt;
 mod workload;
 
+pub use finished::{explain_finished, explain_from_events};
 pub use pod::{FoundPod, explain_cycle};
 pub use query::{CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport};
-pub use rebuilt::{NotRebuilt, explain_from_events};
+pub use rebuilt::NotRebuilt;
 pub use workload::explain_workload;

@@ -61,7 +61,7 @@ pub struct HistoryReport {
     pub cycle: Option<ExplainedCycle>,
     /// Whether the reasons for a decision or an eviction are unknown.
     pub is_inconclusive: bool,
-    /// The pod, if it is still Pending at the end.
+    /// The pod, if it is still Pending at the end or has finished, so that a fix can be searched for it.
     pub pending: Option<Arc<Pod>>,
     /// The pod, or a pod of the workload, if it has a node at the end. The caller can examine its workload's placement.
     pub bound: Option<Arc<Pod>>,

@@ -47,10 +47,7 @@ impl fmt::Display for NotRebuilt {
 }
 
 /// Reports on the last pod with the query's name, which is bound or deleted in the input of `cluster`.
-///
-/// # Errors
-/// Returns an error if the name is ambiguous, or the node to compare with does not exist.
-pub fn explain_from_events(
+pub(super) fn rebuild(
     cluster: &Sandbox,
     query: &HistoryQuery,
 ) -> Result<Result<HistoryReport, NotRebuilt>, HistoryError> {

@@ -1,0 +1,67 @@
+//! Reports why a pod has ended, according to its status.
+
+use std::sync::Arc;
+
+use schedscope_api::finished_pod::PodEnd;
+use schedscope_api::{NamespacedName, Time};
+use schedscope_sandbox::Sandbox;
+
+use super::query::{HistoryError, HistoryQuery, HistoryReport};
+use super::rebuilt::{NotRebuilt, rebuild};
+use crate::causes::{ClusterState, diagnose};
+use crate::explain::report::build::empty_report;
+use crate::explain::report::model::{Explanation, PodStatus};
+use crate::explain::report::summary::Summary;
+
+/// Reports on the last pod with the query's name, which is bound, finished or deleted in the input of `cluster`.
+///
+/// # Errors
+/// Returns an error if the name is ambiguous, or the node to compare with does not exist.
+pub fn explain_from_events(
+    cluster: &Sandbox,
+    query: &HistoryQuery,
+) -> Result<Result<HistoryReport, NotRebuilt>, HistoryError> {
+    let namesakes = cluster.inventory().finished_pods.keys().filter(|key| *key.name == *query.name);
+    let namespace = query.select_namespace(namesakes.map(|key| &key.namespace))?;
+    let ended =
+        namespace.and_then(|it| explain_finished(cluster, &NamespacedName::new(it, query.name.as_str())));
+
+    let rebuilt = rebuild(cluster, query)?;
+    let Some(ended) = ended else { return Ok(rebuilt) };
+
+    // Why a pod failed matters more than why it got its node, unless a scheduler has preempted it.
+    let has_failed = ended.explanation.diagnosis.cause.is_some();
+    let is_better = |report: &HistoryReport| {
+        report.explanation.eviction.is_some()
+            || report.cycle.is_some() && (!has_failed || query.against.is_some())
+    };
+    Ok(Ok(match rebuilt {
+        Ok(report) if is_better(&report) => report,
+        Ok(report) => HistoryReport { cycle: report.cycle, ..ended },
+        Err(_) => ended,
+    }))
+}
+
+/// Reports how a pod has ended, if it is in the phase `Succeeded` or `Failed` in the input of `sandbox`.
+pub fn explain_finished(sandbox: &Sandbox, key: &NamespacedName) -> Option<HistoryReport> {
+    let cluster = ClusterState::of(sandbox);
+    let pod = cluster.finished_pod(key)?;
+    let finished = cluster.inventory.finished_pods.get(key)?;
+
+    let mut summary = Summary::new(pod, &diagnose(cluster, pod));
+    if let Some(time) = finished.at.map(Time::to_rfc3339) {
+        summary.remarks.push(format!("It has had the phase {} since {time}.", pod.status.phase));
+    }
+
+    let explanation = Explanation {
+        status: if matches!(finished.end, PodEnd::Evicted(_)) {
+            PodStatus::Evicted
+        } else {
+            PodStatus::Deleted
+        },
+        headline: summary.headline.clone(),
+        diagnosis: summary,
+        ..empty_report(pod)
+    };
+    Some(HistoryReport { explanation, pending: Some(Arc::clone(pod)), ..HistoryReport::default() })
+}

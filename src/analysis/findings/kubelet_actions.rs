@@ -1,0 +1,91 @@
+//! What kubelets have done with other pods, where that explains a pod.
+
+use std::fmt::{self, Display, Formatter};
+
+use schedscope_api::objects::Pod;
+use schedscope_api::time::format_age;
+use schedscope_api::{Duration, NamespacedName, Quantity, Str};
+
+use crate::causes::outside::resize::{deferred, unallocated};
+use crate::causes::{Cause, ClusterState, OutsideCause, as_clause, outside};
+use crate::explain::request_text;
+
+/// The last pod of the same workload that a kubelet has rejected or evicted. `Display` gives one sentence without a
+/// final period.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StoppedReplica {
+    name: Str,
+    age: Option<Duration>,
+    cause: OutsideCause,
+}
+
+impl StoppedReplica {
+    pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<Self> {
+        let workload = cluster.replica_owner(pod);
+        let finished = cluster.inventory.finished_pods_in(&pod.metadata.namespace);
+        let stopped =
+            finished.filter(|it| it.end.is_by_kubelet() && cluster.replica_owner(&it.pod) == workload);
+        let last = stopped.max_by_key(|it| it.at)?;
+
+        Some(Self {
+            name: last.pod.metadata.name.clone(),
+            age: cluster.inventory.captured_at.zip(last.at).map(|(now, at)| now.saturating_since(at)),
+            cause: outside::find(cluster, &last.pod)?,
+        })
+    }
+}
+
+impl Display for StoppedReplica {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "The replica {} ended", self.name)?;
+        if let Some(age) = self.age {
+            write!(f, " {} ago", format_age(age))?;
+        }
+        write!(f, ": {}", as_clause(&self.cause.to_string()))
+    }
+}
+
+/// A deferred resize on a node that has enough of a resource for a Pending pod without its deferred resizes. `Display`
+/// gives one sentence without a final period.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ResizeReservation {
+    /// The pod with the largest deferred amount on the node.
+    pub pod: NamespacedName,
+    node: Str,
+    resource: Str,
+    amount: Quantity,
+}
+
+impl ResizeReservation {
+    pub(super) fn find(cluster: ClusterState<'_>, cause: &Cause) -> Option<Self> {
+        let (Cause::Full(shortage) | Cause::Fragmented(shortage)) = cause else { return None };
+        let objects = cluster.objects();
+        let resource = &shortage.resource;
+        let requested = match &**resource {
+            "cpu" => Quantity::from_milli(shortage.requested),
+            _ => Quantity::from_value(shortage.requested),
+        };
+
+        shortage.nodes.names.iter().find_map(|node| {
+            let pods = objects.pods.on_node(node).into_iter();
+            let (amount, pod) =
+                pods.map(|it| (deferred(it, resource), it)).max_by_key(|(amount, _)| *amount)?;
+            if amount.is_zero() || unallocated(objects, node, resource)? < requested {
+                return None;
+            }
+            Some(Self { pod: pod.key(), node: node.clone(), resource: resource.clone(), amount })
+        })
+    }
+}
+
+impl Display for ResizeReservation {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Self { pod, node, resource, amount } = self;
+        write!(
+            f,
+            "The scheduler reserves {} {resource} for the deferred resize of pod {pod}. Without deferred resizes, \
+             {node} has enough",
+            request_text(resource, *amount)
+        )
+    }
+}
