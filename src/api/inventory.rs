@@ -122,7 +122,7 @@ pub struct PendingPod {
 }
 
 /// A container that has not started, or an init container that has not completed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct UnreadyContainer {
     /// The container's name.

@@ -5,7 +5,7 @@
 use serde_json::{Value, json};
 
 use crate::dump::retain_allowed_template;
-use crate::objects::PodSpec;
+use crate::objects::{Container, PodSpec, PullPolicy};
 use crate::workloads::{PodTemplate, Workload};
 use crate::{Digest, Quantity};
 
@@ -76,10 +76,20 @@ pub fn have_same_template(a: &Workload, b: &Workload, ignored_label: &str) -> bo
             json!({"metadata": {"annotations": metadata.annotations}, "spec": {"volumes": spec.volumes}});
         let mut rest = if is_reduced { retain_allowed_template(rest) } else { rest };
         remove_defaults(&mut rest);
-        (labels, PodSpec { volumes: crate::Shared::new(), ..spec.clone() }, rest)
+
+        let mut spec = PodSpec { volumes: crate::Shared::new(), ..spec.clone() };
+        if is_reduced {
+            spec.containers.iter_mut().chain(spec.init_containers.iter_mut()).for_each(clear_start_fields);
+        }
+        (labels, spec, rest)
     };
 
     comparable(a.template()) == comparable(b.template())
+}
+
+/// Clears what a dump may lack, which would look like a change. The hash covers it.
+fn clear_start_fields(container: &mut Container) {
+    container.image_pull_policy = PullPolicy::default();
 }
 
 fn hash(mut template: Value) -> u64 {

@@ -26,6 +26,7 @@ use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions, TieBreak
 
 use crate::backlog::DormantPods;
 use crate::change_feed::{ChangeFeed, FeedEntry};
+use crate::controllers::kubelet_admission::StartFailure;
 use crate::controllers::manager::{ControllersView, workloads};
 use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, workload_status};
 use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome, EditTarget, EditableManifest};
@@ -438,6 +439,11 @@ impl Sandbox {
         }
         self.controllers.start_prediction(&self.inventory, self.api.objects());
         self
+    }
+
+    /// Returns why a simulated kubelet does not start a bound pod.
+    pub fn start_failure(&self, pod: &NamespacedName) -> Option<&StartFailure> {
+        self.controllers.start_failure(pod)
     }
 
     /// Stops the work of the components that are down.

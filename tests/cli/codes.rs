@@ -27,6 +27,7 @@ const DERIVED: &[(&str, &[&str])] = &[
     ("whatif::Impact", whatif::Impact::VARIANTS),
     ("whatif::PodOutcome", whatif::PodOutcome::VARIANTS),
     ("whatif::Setback", whatif::Setback::VARIANTS),
+    ("whatif::StartNote", whatif::StartNote::VARIANTS),
     ("whatif::Verdict", whatif::Verdict::VARIANTS),
     ("whatif::version::Change", whatif::version::DecisionChange::VARIANTS),
     ("whatif::version::PodRole", whatif::version::PodRole::VARIANTS),

@@ -98,3 +98,80 @@ fn a_sidecar_is_not_expected_to_complete() {
         "sidecar proxy has not passed its startup probe",
     );
 }
+
+#[test]
+fn a_pinned_release_stalls_where_its_node_is_full() {
+    let case = file("rollout-kubelet-outofcpu");
+    let release = std::fs::read_to_string(case.replace("cluster.yaml", "release.yaml")).unwrap();
+
+    // The node has 2 cpus.
+    for (replicas, cpu, n_available) in [(1, "3", 0), (3, "900m", 2), (2, "900m", 2)] {
+        let release = edited(&release, "Deployment", |it| {
+            it["spec"]["replicas"] = replicas.into();
+            it["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"cpu": cpu}});
+        });
+        let dir = TestDir::with(&[("release.yaml", &release)]);
+
+        for flags in [&[][..], &["--controllers"]] {
+            let report = dir.json_of(&[&["whatif", "apply", "release.yaml", "-f", &case], flags].concat());
+            let stall = format!("stops at {n_available} of {replicas}");
+            let expected = if n_available < replicas { &stall } else { "ROLLS OUT" };
+            assert!(report["summary"].to_string().contains(expected), "{flags:?}: {report:#}");
+        }
+    }
+}
+
+#[test]
+fn an_image_that_is_never_pulled_is_absent_only_from_a_complete_list() {
+    let cluster = dump("drain-image-only-on-node");
+    assert_answer("whatif drain n2", &cluster, 1, "the node lacks its image local-app");
+
+    let with_images = |names: Vec<String>| {
+        edited(&cluster, "Node", |node| {
+            node["status"]["images"] = names.iter().map(|it| json!({"names": [it]})).collect()
+        })
+    };
+    let truncated = with_images((0..50).map(|n| format!("other:{n}")).collect());
+    assert_answer("whatif drain n2", &truncated, 0, "starts only if its new node has the image");
+
+    let done = run("whatif drain n2", &with_images(vec!["localhost/local-app:1".to_owned()]));
+    assert!(done.code == 0 && !done.stdout.contains("imagePullPolicy"), "{done:?}");
+}
+
+#[test]
+fn only_a_mount_failure_since_a_pod_is_ready_is_evidence_against_its_replacement() {
+    let cluster = dump("drain-configmap-deleted");
+    assert_answer("whatif drain n2", &cluster, 3, "a mounted ConfigMap or Secret is gone");
+
+    let dir = TestDir::new();
+    let recording = record(&dir, &file("drain-configmap-deleted"), &[], &[]);
+    assert_eq!(Answer::of("whatif drain n2", &["--rec", &recording]).codes(), ["unknown"]);
+
+    let during_start = edited(&cluster, "Event", |event| {
+        for field in ["firstTimestamp", "lastTimestamp"] {
+            event[field] = "2026-12-31T08:45:29Z".into();
+        }
+    });
+    assert_answer("whatif drain n2", &during_start, 0, "SAFE");
+}
+
+#[test]
+fn deleting_a_mirror_pod_has_no_effect() {
+    assert_answer(
+        "whatif delete pod default/static-big-n2",
+        &dump("mirror-pod-deleted"),
+        1,
+        "remove its manifest",
+    );
+}
+
+#[test]
+fn a_replacement_with_an_untried_revision_is_named_and_not_certain() {
+    let file = file("replacement-has-untried-revision");
+    let report = Answer::of("whatif upgrade -l pool=main", &["-f", &file]).report;
+    assert_eq!(
+        (&report["startNotes"][0]["code"], &report["certain"]),
+        (&json!("untried-revision"), &json!(false))
+    );
+    assert!(console(&["-f", &file], &["whatif upgrade -l pool=main"]).contains("app:2"));
+}

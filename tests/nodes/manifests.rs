@@ -62,6 +62,16 @@ impl App {
         format!("---\n{}\n", json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec}))
     }
 
+    /// Returns a PodDisruptionBudget that keeps one pod available.
+    pub fn budget(&self) -> String {
+        let spec = json!({"minAvailable": 1, "selector": {"matchLabels": {"app": self.name}}});
+        let metadata = json!({"name": self.name});
+        format!(
+            "---\n{}\n",
+            json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": spec})
+        )
+    }
+
     pub fn deployment(&self, replicas: usize) -> String {
         self.workload("Deployment", &format!("replicas: {replicas}"))
     }

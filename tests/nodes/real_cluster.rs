@@ -81,6 +81,22 @@ impl RealCluster {
         wait_for_with(text, || output().contains(text), output);
     }
 
+    /// Creates workloads whose pods all run on `n2`, and waits until they are ready.
+    pub fn run_on_n2(&self, manifests: &str) {
+        self.kubectl("cordon n1");
+        self.apply(manifests);
+        self.kubectl("rollout status deploy,sts --timeout=200s");
+        self.kubectl("uncordon n1");
+    }
+
+    /// Predicts a release, and then applies it.
+    pub fn release(&self, manifests: &str) -> Value {
+        std::fs::write(self.path("release.yaml"), manifests).unwrap();
+        let report = self.schedscope("whatif apply release.yaml");
+        self.apply(manifests);
+        report
+    }
+
     /// Returns the allocatable cpu of a node in millicores. Each has all cores of the machine.
     pub fn cpu(&self) -> u32 {
         self.kubectl("get node n1 -o jsonpath={.status.allocatable.cpu}").parse::<u32>().unwrap() * 1000

@@ -92,7 +92,7 @@ impl Weakness {
 
     /// Returns why a pod does not simply run again. A rejection is about its workload, and is not included.
     pub(super) fn of(effect: &PodEffect) -> Option<Self> {
-        Some(match (effect.outcome, effect.setback) {
+        Some(match (effect.outcome, effect.setback.clone()) {
             (PodOutcome::Preempted, _) => Self::Preempted,
             (PodOutcome::Returns, _) => Self::Returns,
             _ if !effect.is_harmful() && effect.outcome != PodOutcome::Displaced => return None,

@@ -143,7 +143,7 @@ pub fn explanation(problem: &Problem) -> String {
             "A pod stays Pending. whatif -v shows the scheduler's message.".to_owned()
         }
         Weakness::NewNode(pool) => format!("A pod waits for a new node from {pool}."),
-        Weakness::Setback(setback) => setback_message(*setback).to_owned(),
+        Weakness::Setback(setback) => setback_message(setback),
         Weakness::Rejected(error) => format!("Admission rejects a replacement: {error}."),
         Weakness::Preempted => "A pod of higher priority preempts one of its pods.".to_owned(),
         Weakness::Returns => {

@@ -239,7 +239,9 @@ impl Baseline<'_> {
         let is_new = |pod: &Pod| !self.cluster.api().objects().pods.contains_key(&pod.key());
 
         let pods = self.owner.pods(copy);
-        let waiting = pods.iter().filter(|pod| !pod.is_assigned() || waits_for_volume(pod));
+        let waiting = pods.iter().filter(|pod| {
+            !pod.is_assigned() || waits_for_volume(pod) || copy.start_failure(&pod.key()).is_some()
+        });
         if let Some(newest) = waiting.max_by_key(|pod| (is_new(pod), pod.metadata.creation_timestamp)) {
             return Some(diagnosed(newest));
         }

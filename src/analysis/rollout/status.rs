@@ -7,6 +7,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{Workload, WorkloadSpec};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str};
 use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
 use schedscope_sandbox::controllers::prediction::{is_exclusive, waits_for_volume};
 use schedscope_sandbox::store::CreateRejection;
 use schedscope_sandbox::workloads::{RolloutPod, RolloutProgress};
@@ -75,6 +76,8 @@ pub enum Stall {
     OldPodPending(NamespacedName),
     /// The input reports this bound pod as not ready.
     NotReady(NamespacedName),
+    /// A pod does not start on this node.
+    CannotStart(Str, StartFailure),
     /// Its deleted pods on these nodes, which are not ready and so cannot confirm that the pods have stopped.
     UnreadyNodes(Vec<Str>),
     /// The scheduler or the controllers are down.
@@ -197,11 +200,19 @@ fn state(sandbox: &Sandbox, progress: &RolloutProgress, replicas: Replicas) -> R
         (_, Some(Hold::OnDelete), _) if replicas.old > 0 && !is_missing_pods => {
             return RolloutState::Held(Hold::OnDelete);
         }
-        (_, _, Some(first)) => Stall::NotReady(first.pod.key()),
+        (_, _, Some(first)) => {
+            cannot_start(sandbox, progress).unwrap_or_else(|| Stall::NotReady(first.pod.key()))
+        }
         (_, Some(hold @ Hold::Partition(_)), _) if !is_updating && !is_missing_pods => {
             return RolloutState::Held(hold);
         }
         _ => unready_nodes(sandbox, &progress.workload).map_or(Stall::Other, Stall::UnreadyNodes),
+    })
+}
+
+fn cannot_start(sandbox: &Sandbox, progress: &RolloutProgress) -> Option<Stall> {
+    progress.pods.iter().find_map(|RolloutPod { pod, .. }| {
+        Some(Stall::CannotStart(pod.spec.node_name.clone(), sandbox.start_failure(&pod.key())?.clone()))
     })
 }
 

@@ -72,6 +72,9 @@ pub fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
         RolloutState::Stalled(Stall::NotReady(pod)) => {
             ("not-ready", format!("Pod {} has a node but is not ready, and the controller waits for it.", pod.name))
         }
+        RolloutState::Stalled(Stall::CannotStart(node, failure)) => {
+            ("cannot-start", format!("A new pod cannot start on {node}: {failure}."))
+        }
         RolloutState::Stalled(Stall::UnreadyNodes(nodes)) => {
             let allowance =
                 if &*rollout.workload.kind == "DaemonSet" { ", or raise maxUnavailable above their number" } else { "" };

@@ -20,6 +20,8 @@ pub(crate) enum Action<'a> {
     Creates(&'a Pod),
     /// It found a node for this pod, and provided its volumes.
     Binds(&'a Pod),
+    /// It started this pod, which is new or replaces a ready one.
+    Starts(&'a Pod),
     /// It continued a rollout because this pod became ready.
     Awaits(&'a Pod),
     /// It started or stopped a pod on this node.
@@ -59,6 +61,8 @@ pub(super) enum Assumption {
     KubeletRuns(Str),
     /// Nothing that is not simulated keeps these pods from being bound.
     BindingSucceeds(PodSource),
+    /// The containers of these pods start.
+    ContainersStart(PodSource),
     /// These pods become ready.
     BecomesReady(PodSource),
     /// This CSI driver provisions and attaches volumes.
@@ -92,6 +96,7 @@ impl Action<'_> {
                 let binding = Assumption::BindingSucceeds(PodSource::of(pod));
                 drivers.map(Assumption::DriverRuns).chain([scheduler, binding]).collect()
             }
+            Self::Starts(pod) => vec![Assumption::ContainersStart(PodSource::of(pod))],
             Self::Awaits(pod) => vec![Assumption::BecomesReady(PodSource::of(pod))],
             Self::UsesKubelet(node) => vec![Assumption::KubeletRuns(node.clone())],
             Self::CountsPods => vec![Assumption::PodsComplete],
@@ -166,6 +171,7 @@ impl Assumption {
             Self::ControllerActs(source)
             | Self::AdmittedUnchanged(source)
             | Self::BindingSucceeds(source)
+            | Self::ContainersStart(source)
             | Self::BecomesReady(source) => Some(source.to_string()),
             Self::NoOperatorReactsToCordon(budget, _) => Some(budget.to_string()),
             Self::PodsComplete | Self::NoNodeAdded(_) => None,
@@ -182,6 +188,7 @@ impl Assumption {
             Self::WebhookFails(_) => "an admission webhook fails",
             Self::KubeletRuns(_) => "kubelets start and stop pods",
             Self::BindingSucceeds(_) => "pods that fit are bound",
+            Self::ContainersStart(_) => "new pods start",
             Self::BecomesReady(_) => "new pods become ready",
             Self::DriverRuns(_) => "CSI drivers provide the volumes",
             Self::PodsComplete => "the input has all pods of the nodes",

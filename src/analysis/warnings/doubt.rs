@@ -10,10 +10,12 @@ use schedscope_api::autoscaling::GroupId;
 use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::{Coverage, Unprocessed};
 use schedscope_api::objects::{Pod, PodReadiness};
+use schedscope_api::startup::StartupError;
 use schedscope_api::webhooks::{CONFIGURATIONS, unreachable_webhook};
-use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
+use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::{LoadedState, Sandbox};
 use schedscope_scheduler::hold;
+use serde_json::json;
 
 use super::assumption::{Assumption, PodSource};
 use super::recorded::RecordedVerdict;
@@ -24,6 +26,9 @@ use crate::causes::outside::{
 use crate::causes::{ClusterState, OutsideCause, TerminationBlock, WorkloadName, as_clause, outside};
 use crate::explain::listed;
 use crate::findings::control_plane::{ComponentState, Outage, last_created};
+
+/// A kubelet keeps reporting a volume that it cannot refresh, but its rate limit allows only one Event in 5 minutes.
+const MAX_MOUNT_EVENT_AGE: Duration = Duration::from_secs(15 * 60);
 
 /// An assumption, and what the input shows against it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,6 +58,12 @@ enum Observation {
     Stuck {
         pod: NamespacedName,
         cause: String,
+    },
+    /// This running pod mounts a ConfigMap or Secret that has been deleted since it started.
+    DeletedObject {
+        pod: NamespacedName,
+        kind: &'static str,
+        name: Str,
     },
     /// This pod fits in the simulation, and the cluster's scheduler rejects it.
     Rejected(NamespacedName),
@@ -136,11 +147,13 @@ fn evidence_against(
             stuck_pod(cluster, source, objects.pods.unassigned_in(&source.key.namespace))
                 .or_else(|| rejected_pod(cluster, source))
         }
+        Assumption::ContainersStart(source) => {
+            deleted_object(cluster, source).or_else(|| unstarted_replica(cluster, source))
+        }
         // The pods of other controllers may be of an earlier template.
         Assumption::BecomesReady(source) if &*source.kind != "ReplicaSet" => None,
         Assumption::BecomesReady(source) => {
-            let bound = source.pods(objects).filter(|pod| pod.is_assigned());
-            never_ready(cluster, source).or_else(|| stuck_pod(cluster, source, bound))
+            never_ready(cluster, source).or_else(|| unstarted_replica(cluster, source))
         }
         Assumption::DriverRuns(name) => {
             is_driver_missing(objects, name).then(|| Observation::DriverUnregistered(name.clone()))
@@ -242,6 +255,42 @@ fn never_ready(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observat
     are_all_unready(running).then(|| Observation::NeverReady(source.clone()))
 }
 
+/// Finds a bound pod of a ReplicaSet that fails to start. The pods of other controllers may be of an earlier template.
+fn unstarted_replica(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {
+    if &*source.kind != "ReplicaSet" {
+        return None;
+    }
+    let pending = cluster.inventory.pending_pods.iter();
+    let bound = pending.filter(|(key, it)| !it.node.is_empty() && key.namespace == source.key.namespace);
+    stuck_pod(cluster, source, bound.filter_map(|(key, _)| cluster.objects().pods.get(key)))
+}
+
+/// Finds a pod of any revision of `source` that runs only because it has mounted its volume before the deletion.
+fn deleted_object(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {
+    let inventory = cluster.inventory;
+    let with_events =
+        inventory.failure_events.keys().filter(|(_, key)| key.namespace == source.key.namespace);
+    let pods = with_events.filter_map(|(_, key)| cluster.objects().pods.get(key));
+    let mut own =
+        pods.filter(|pod| pod.status.phase == "Running" && source.has_same_workload(&PodSource::of(pod)));
+
+    own.find_map(|pod| {
+        let event =
+            inventory.failure_events_of("Pod", &pod.metadata).find(|it| &*it.reason == "FailedMount")?;
+        let StartupError::ObjectMissing { kind, name } = event.error.clone()? else { return None };
+
+        // An earlier Event is from a start that has succeeded since.
+        let is_current = event.last_seen > pod.condition("Ready")?.last_transition_time
+            && inventory.captured_at?.saturating_since(event.last_seen?) <= MAX_MOUNT_EVENT_AGE;
+        // A release may refer to another object. Not every source has the names in a pod's volumes.
+        let mounts_it = |pod: &Pod| json!(pod.spec.volumes).to_string().contains(&format!("{name:?}"));
+        let mut new_pods = source.pods(cluster.sandbox.api().objects());
+        let is_needed = !mounts_it(pod) || new_pods.any(|it| mounts_it(it));
+
+        (is_current && is_needed).then(|| Observation::DeletedObject { pod: pod.key(), kind, name })
+    })
+}
+
 /// Finds a pod of `source` that is stuck in the cluster, although the simulation lets such pods proceed.
 fn stuck_pod<'a>(
     cluster: ClusterState<'_>,
@@ -337,6 +386,7 @@ impl Doubt {
             Observation::FailedCreate(_) => "admission may reject pods",
             Observation::NodeNotReady(_) => "nodes not ready",
             Observation::NeverReady(_) => "pods not ready",
+            Observation::DeletedObject { .. } => "a mounted ConfigMap or Secret is gone",
             Observation::Stuck { .. } => "pods are stuck in the cluster",
             Observation::Rejected(_) => "the cluster's scheduler disagrees",
             Observation::DriverUnregistered(_) => "CSI driver not registered",
@@ -374,6 +424,9 @@ impl Doubt {
             }
             Observation::NodeNotReady(node) => format!("node {node} is not ready"),
             Observation::NeverReady(source) => format!("no running pod of {source} is ready"),
+            Observation::DeletedObject { pod, kind, name } => {
+                format!("a FailedMount Event of the running pod {pod} shows that its {kind} {name} is gone")
+            }
             Observation::Stuck { pod, cause } => {
                 format!("pod {pod} is stuck: {}", cause.trim_end_matches('.'))
             }
@@ -416,6 +469,7 @@ impl Doubt {
                 "Restore or delete the node first. To list the nodes: kubectl get nodes"
             }
             Observation::NeverReady(_) => "Check the readiness probes and the logs of these pods first.",
+            Observation::DeletedObject { .. } => "Create it again first. No replacement starts without it.",
             Observation::Stuck { .. } => {
                 "Resolve that first; the fix command shows the next step for the pod."
             }

@@ -187,7 +187,7 @@ impl Comparison<'_> {
             _ => None,
         };
         let setback = match replacement {
-            Some(new) => failure_to_start(new),
+            Some(new) => failure_to_start(&self.changed.sandbox, new),
             None if outcome == PodOutcome::Lost => self.failure_to_replace(pod),
             None => None,
         };
@@ -219,7 +219,7 @@ impl Comparison<'_> {
             }
             _ if is_copy && !has_known_controller(pod) => PodOutcome::ReplacementUnknown,
             None => PodOutcome::Pending,
-            Some(_) if failure_to_start(new).is_some() => PodOutcome::NotReady,
+            Some(_) if failure_to_start(&self.changed.sandbox, new).is_some() => PodOutcome::NotReady,
             Some(_) if is_evicted => PodOutcome::Moved,
             Some(_) => PodOutcome::Replaced,
         }
@@ -280,7 +280,10 @@ impl Comparison<'_> {
                 _ => continue,
             };
 
+            let setback = self.changed.sandbox.start_failure(&pod.key()).cloned().map(Setback::CannotStart);
+            let outcome = if setback.is_some() { PodOutcome::NotReady } else { outcome };
             effects.push(PodEffect {
+                setback,
                 from: from.cloned().flatten(),
                 to,
                 message: self.message(pod),
@@ -344,8 +347,10 @@ fn generates_names(workload: &WorkloadName) -> bool {
     !matches!(&*workload.kind, "Pod" | "StatefulSet")
 }
 
-fn failure_to_start(pod: &Pod) -> Option<Setback> {
-    if waits_for_volume(pod) {
+fn failure_to_start(end: &Sandbox, pod: &Pod) -> Option<Setback> {
+    if let Some(failure) = end.start_failure(&pod.key()) {
+        Some(Setback::CannotStart(failure.clone()))
+    } else if waits_for_volume(pod) {
         Some(Setback::VolumeAttached)
     } else if crashes(pod) {
         Some(Setback::Crashes)

@@ -73,6 +73,7 @@ pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
     notes.extend(report.unmet_rules.iter().map(|(rule, n_runs)| {
         format!("After {n_runs} of {}, {}.", counted(report.runs.total, "run"), rule.line())
     }));
+    notes.extend(report.start_notes.iter().map(ToString::to_string));
     notes.extend(report.missed_requeue.iter().map(ToString::to_string));
     notes.extend(text::refusals(&report.growth, Document::new(detail).max_listed()));
 

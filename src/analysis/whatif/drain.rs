@@ -356,9 +356,10 @@ impl DrainPlan {
     }
 
     fn blocked(&self, start: &Sandbox, end: &Sandbox, effects: &[PodEffect]) -> Vec<BlockedPods> {
-        let unavailable = effects
-            .iter()
-            .filter(|effect| effect.to.is_none() || effect.setback == Some(Setback::VolumeAttached));
+        let unavailable = effects.iter().filter(|effect| {
+            effect.to.is_none()
+                || matches!(effect.setback, Some(Setback::VolumeAttached | Setback::CannotStart(_)))
+        });
         let unavailable: Vec<&Arc<Pod>> =
             unavailable.filter_map(|effect| start.api().objects().pods.get(&effect.pod)).collect();
 

@@ -1,6 +1,7 @@
 //! What a change does to one pod.
 
 use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
 
 use crate::causes::{Cause, WorkloadName};
 
@@ -16,7 +17,7 @@ pub enum PodOutcome {
     Rejected,
     /// The pod is evicted or its node fails, and no controller recreates it.
     Lost,
-    /// The pod's replacement has a node, and does not become ready.
+    /// The pod's replacement, or a new pod, has a node and does not become ready.
     NotReady,
     /// A pod with a higher priority preempts the pod.
     Preempted,
@@ -50,7 +51,7 @@ impl PodOutcome {
 }
 
 /// Why a pod is not running again, if no [`Cause`] or rejection states that.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Setback {
     /// The pod selects only nodes that the changes make unavailable.
@@ -77,11 +78,13 @@ pub enum Setback {
     Crashes,
     /// The replacement is scheduled on an unreachable node.
     NodeUnreachable,
+    /// The kubelet does not start the replacement or the new pod.
+    CannotStart(StartFailure),
 }
 
 impl Setback {
     /// Returns the stable name in JSON output.
-    pub fn code(self) -> &'static str {
+    pub fn code(&self) -> &'static str {
         self.into()
     }
 }

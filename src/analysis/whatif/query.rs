@@ -28,6 +28,7 @@ use super::readiness::ServingPods;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
 use super::simulation::{Run, apply_edit};
+use super::start_notes::StartNote;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
 use crate::causes::{Cause, ClusterState, Diagnosis, diagnose_causes};
@@ -229,6 +230,7 @@ impl Experiment<'_> {
         let report = WhatIfReport {
             messages: messages.map(|(_, message)| message.clone()).collect(),
             components: after.clone(),
+            start_notes: StartNote::all(start, end, edits, &pods),
             workloads,
             pods,
             drain,
@@ -342,7 +344,7 @@ fn add_causes(
 
         if let Some(((cause, setback), message)) = known.get(&key) {
             effect.cause.clone_from(cause);
-            effect.setback = *setback;
+            effect.setback.clone_from(setback);
             if cause.as_ref().is_some_and(Cause::is_unknown) {
                 effect.message = None;
             }

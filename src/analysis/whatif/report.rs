@@ -16,6 +16,7 @@ use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
 use super::measures::Totals;
 use super::runs::Runs;
+use super::start_notes::StartNote;
 use crate::findings::{ComponentState, Outage};
 use crate::placement::UnmetRule;
 use crate::rollout::{Rollout, RolloutState};
@@ -39,7 +40,7 @@ pub enum Verdict {
     Unknown,
     /// A workload has no ready pod while its pods restart, as any workload with one replica does.
     BriefDowntime,
-    /// The changes make nodes available, and no Pending pod is scheduled.
+    /// The changes make nodes available or delete a mirror pod, and no Pending pod is scheduled.
     NoEffect,
     /// The changes edit workloads, and no rollout stalls.
     RollsOut,
@@ -102,6 +103,8 @@ pub struct WhatIfReport {
     pub violated_budgets: Vec<BudgetViolation>,
     /// The pods that only the periodic flush gets scheduled.
     pub missed_requeue: Option<MissedRequeue>,
+    /// What the simulation cannot show about the pods that it starts and stops.
+    pub start_notes: BTreeSet<StartNote>,
     /// Whether other orders and timings lead to the same verdict.
     pub runs: Runs,
     /// Totals without and with the changes.
@@ -177,9 +180,11 @@ impl WhatIfReport {
         self.drain.iter().flat_map(|drain| &drain.blocked).any(|it| it.blocker.is_independent_of_scheduling())
     }
 
-    /// Whether the verdict is known and is the same in all runs.
+    /// Whether the verdict is known, is the same in all runs, and depends on no pod that may fail to start.
     pub fn is_certain(&self) -> bool {
-        self.runs.agree() && self.verdict() != Verdict::Unknown
+        self.runs.agree()
+            && self.verdict() != Verdict::Unknown
+            && !self.start_notes.iter().any(StartNote::is_risk)
     }
 
     /// Whether a workload's availability is known and is the same in all runs. If they differ in the verdict or in any
@@ -188,6 +193,7 @@ impl WhatIfReport {
         self.runs.agree()
             && self.checked_verdict().is_some()
             && !workload.has_unknown_recovery
+            && !self.start_notes.iter().any(StartNote::is_risk)
             && self.workloads.iter().all(|it| it.in_other_runs.is_none())
     }
 
@@ -205,6 +211,7 @@ impl WhatIfReport {
     pub(super) fn simulated_verdict(&self) -> Verdict {
         let has = |outcome| self.count(outcome) > 0;
         let worst = self.workloads.iter().map(Availability::impact).min().unwrap_or(Impact::Serving);
+        let deletes_mirror = self.start_notes.iter().any(|it| matches!(it, StartNote::StaticPod(_)));
         let is_unchanged =
             |effect: &PodEffect| matches!(effect.outcome, PodOutcome::StillPending | PodOutcome::Added);
 
@@ -230,7 +237,7 @@ impl WhatIfReport {
             Verdict::Safe
         } else if !self.rollouts.is_empty() {
             Verdict::RollsOut
-        } else if has(PodOutcome::StillPending) && self.pods.iter().all(is_unchanged) {
+        } else if (has(PodOutcome::StillPending) || deletes_mirror) && self.pods.iter().all(is_unchanged) {
             Verdict::NoEffect
         } else {
             Verdict::Safe

@@ -61,7 +61,7 @@ pub fn heading(outcome: PodOutcome, n: usize) -> String {
         PodOutcome::Rejected => ("is rejected by admission", "are rejected by admission"),
         PodOutcome::Lost => ("is lost", "are lost"),
         PodOutcome::NotReady => {
-            ("is rescheduled but does not become ready", "are rescheduled but do not become ready")
+            ("gets a node but does not become ready", "get a node but do not become ready")
         }
         PodOutcome::Preempted => ("is preempted", "are preempted"),
         PodOutcome::Returns => ("returns to a drained node", "return to a drained node"),
@@ -100,7 +100,7 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
         _ => None,
     };
 
-    let setback = effect.setback.map(|setback| setback_message(setback).to_owned());
+    let setback = effect.setback.as_ref().map(setback_message);
     let cause =
         if setback.is_none() { effect.cause.as_ref().map(|cause| format!("Cause: {cause}.")) } else { None };
     [explanation, setback, cause, local_volume_advice(effect)].into_iter().flatten().collect()
@@ -113,8 +113,9 @@ pub fn scheduler_message(effect: &PodEffect) -> Option<String> {
 }
 
 /// Returns why a pod is not running again.
-pub const fn setback_message(setback: Setback) -> &'static str {
-    match setback {
+pub fn setback_message(setback: &Setback) -> String {
+    let message = match setback {
+        Setback::CannotStart(failure) => return format!("The new pod cannot start: {failure}."),
         Setback::NoSelectedNode => {
             "The pod's node selector or affinity matches only nodes that the change makes unavailable."
         }
@@ -142,7 +143,8 @@ pub const fn setback_message(setback: Setback) -> &'static str {
         }
         Setback::Crashes => "The pod crashes now, so its replacement is expected to crash too.",
         Setback::NodeUnreachable => "The replacement tolerates an unreachable node, and is scheduled there.",
-    }
+    };
+    message.to_owned()
 }
 
 /// Returns what to do about an evicted pod that a local volume ties to its cordoned node.

@@ -109,7 +109,7 @@ const SECURITY_CONTEXT: Retain = Fields(
 /// Pod Security admission forbids a probe or a hook that connects to another host.
 const HANDLER: Retain = NonEmpty(&Fields("", &[("*", &NonEmpty(&Fields("", &[("host", &Address)])))]));
 const CONTAINER: Retain = Fields(
-    "name image resources ports resizePolicy restartPolicy restartPolicyRules",
+    "name image imagePullPolicy resources ports resizePolicy restartPolicy restartPolicyRules",
     &[
         ("lifecycle", &NonEmpty(&Fields("", &[("*", &HANDLER)]))),
         ("livenessProbe", &HANDLER),

@@ -54,8 +54,8 @@ pub use pod::{
     NodeAllocatableResourceClaimStatus, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, Pod,
     PodAffinity, PodAffinityTerm, PodCondition, PodExtendedResourceClaimStatus, PodReadiness,
     PodResourceClaim, PodResourceClaimStatus, PodSchedulingGate, PodSchedulingGroup, PodSpec, PodStatus,
-    PreferredSchedulingTerm, ResourceList, ResourceRequirements, Toleration, TopologySpreadConstraint,
-    WeightedPodAffinityTerm,
+    PreferredSchedulingTerm, PullPolicy, ResourceList, ResourceRequirements, Toleration,
+    TopologySpreadConstraint, WeightedPodAffinityTerm,
 };
 pub use policy::{
     IntOrString, Namespace, PodDisruptionBudget, PodDisruptionBudgetSpec, PodDisruptionBudgetStatus,

@@ -317,11 +317,13 @@ impl Shareable for PodStatus {
 pub type PodCondition = Condition;
 
 api_types! {
-    /// The fields of a container that affect scheduling or admission.
+    /// The fields of a container that affect scheduling, admission, or whether and when it starts.
     pub struct Container {
         pub name: Str,
         #[serde(skip_serializing_if = "str_is_empty")]
         pub image: Str,
+        #[serde(skip_serializing_if = "is_default")]
+        pub image_pull_policy: PullPolicy,
         #[serde(skip_serializing_if = "ResourceRequirements::is_empty")]
         pub resources: ResourceRequirements,
         #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -357,6 +359,22 @@ api_types! {
         pub limits: ResourceList,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub claims: Vec<ContainerResourceClaim>,
+    }
+}
+
+/// A container's `imagePullPolicy`, as far as it decides on which nodes the container can start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "String")]
+pub enum PullPolicy {
+    /// Also stands for `Always`.
+    #[default]
+    IfNotPresent,
+    Never,
+}
+
+impl From<String> for PullPolicy {
+    fn from(text: String) -> Self {
+        if text == "Never" { Self::Never } else { Self::IfNotPresent }
     }
 }
 

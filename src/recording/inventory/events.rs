@@ -73,7 +73,15 @@ impl RecordedEvents {
                 key: key.clone(),
                 uid: event.uid.clone(),
                 reason: event.reason.clone(),
-                error: event.error.clone().filter(|error| !has_private_name(error)),
+                error: match &event.error {
+                    // That the object of a running pod is gone decides a what-if, whatever its name.
+                    Some(StartupError::ObjectMissing { kind, .. })
+                        if !inventory.pending_pods.contains_key(key) =>
+                    {
+                        Some(StartupError::ObjectMissing { kind, name: "redacted".into() })
+                    }
+                    error => error.clone().filter(|error| !has_private_name(error)),
+                },
                 rejected_by: RejectedBy::parse(&event.message),
                 last_seen: event.last_seen,
             }));

@@ -52,6 +52,7 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("preemptionPolicy", "Never PreemptLowerPriority"),
     ("procMount", "Default Unmasked"),
     ("profile", "HighNodeUtilization LowNodeUtilization NoScoring"),
+    ("imagePullPolicy", "Always IfNotPresent Never"),
     ("protocol", "SCTP TCP UDP"),
     ("qosClass", "BestEffort Burstable Guaranteed"),
     (

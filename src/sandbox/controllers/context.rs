@@ -8,6 +8,7 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, NamespacedName, Rng, Str, Time, Uid};
 
 use super::event_log::{ControllerEventLog, EventMessage};
+use super::kubelet_admission::KubeletAdmission;
 use super::manager::workloads::store::{WorkloadKey, WorkloadStore};
 use super::manager::{ControllerKind, ControllerSettings};
 use super::pod_index::PodIndex;
@@ -70,6 +71,7 @@ pub(super) struct SharedState {
     pub settled: SettledObjects,
     pub has_manager: bool,
     pub resumed: BTreeSet<WorkloadKey>,
+    pub admission: KubeletAdmission,
     rng: Rng,
     pods_by_node: PodIndex,
     restarts: BTreeMap<NamespacedName, u32>,
@@ -87,6 +89,7 @@ impl SharedState {
             settled: SettledObjects::default(),
             has_manager: false,
             resumed: BTreeSet::new(),
+            admission: KubeletAdmission::default(),
             // Use a different random stream than the scheduler's tie-breaking and the provisioner.
             rng: Rng::new(seed ^ 0x6c69_7669_6e67),
             pods_by_node: PodIndex::default(),
@@ -107,6 +110,7 @@ impl SharedState {
             settled: &mut self.settled,
             has_manager: self.has_manager,
             resumed: &mut self.resumed,
+            admission: &mut self.admission,
             rng: &mut self.rng,
             pods_by_node: &mut self.pods_by_node,
             restarts: &mut self.restarts,
@@ -130,6 +134,7 @@ pub(crate) struct ControllerContext<'a> {
     pub has_manager: bool,
     /// The workloads whose controllers a prediction has started.
     pub resumed: &'a mut BTreeSet<WorkloadKey>,
+    pub admission: &'a mut KubeletAdmission,
     pub rng: &'a mut Rng,
     /// Maintained by the kubelets, so it is empty unless the optional controllers run.
     pub pods_by_node: &'a mut PodIndex,

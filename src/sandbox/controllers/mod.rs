@@ -19,6 +19,7 @@ mod crashes;
 pub mod device_drivers;
 mod drain;
 mod event_log;
+pub mod kubelet_admission;
 pub mod manager;
 mod node_upgrade;
 mod pod_claims;
@@ -50,6 +51,7 @@ use context::{Controller, ControllerContext, Item, SharedState};
 use device_drivers::DeviceDrivers;
 use drain::Drainer;
 pub use event_log::{ControllerEvent, ControllerEventLog};
+use kubelet_admission::StartFailure;
 use manager::workloads::store::{Managed, WorkloadKey, WorkloadStore};
 use manager::workloads::{self, WorkloadController};
 use manager::{ControllerKind, ControllerManager, ControllerSettings, ControllersView};
@@ -258,6 +260,9 @@ impl Controllers {
     /// Queues work for a watch event.
     pub fn observe(&mut self, event: &WatchEvent, api: &mut SandboxApi, now: Time) {
         let cx = &mut self.state.context(api, now);
+        if cx.api.prediction.is_some() || cx.api.has_kubelets() {
+            cx.queue.extend(cx.admission.observe(event).into_iter().map(Item::Pod));
+        }
         self.running.iter_mut().for_each(|controller| controller.observe(cx, event));
     }
 
@@ -443,6 +448,10 @@ impl Controllers {
     /// Returns the workloads whose controllers a prediction has started.
     pub(crate) const fn resumed(&self) -> &BTreeSet<WorkloadKey> {
         &self.state.resumed
+    }
+
+    pub(crate) fn start_failure(&self, pod: &NamespacedName) -> Option<&StartFailure> {
+        self.state.admission.failure(pod)
     }
 
     /// Starts to predict from the state that the input reports.

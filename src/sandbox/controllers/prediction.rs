@@ -13,6 +13,7 @@ use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::crashes::Crashes;
+use super::kubelet_admission::is_created_on_node;
 use super::manager::node_lifecycle::{evict, mark_ready, mark_unreachable, toleration_time};
 use super::manager::workloads;
 use super::manager::workloads::store::{WorkloadKey, WorkloadOrigin};
@@ -29,6 +30,10 @@ use crate::store::{pod_condition, set_condition};
 const MULTI_ATTACH: &str = "MultiAttach";
 /// The reason of the Ready condition of a pod that replaces a crashing one.
 const CRASHES: &str = "CrashLoopBackOff";
+/// The reason of the Ready condition of a pod that has a [`StartFailure`](super::kubelet_admission::StartFailure).
+const CANNOT_START: &str = "CannotStart";
+/// The reason of the Ready condition of a pod that only needs time.
+const STARTING: &str = "Starting";
 /// A longer toleration counts as indefinite.
 const MAX_TOLERATION: Duration = Duration::from_secs(7 * 24 * 3600);
 
@@ -72,10 +77,10 @@ impl Controller for PredictionController {
             WatchEvent::Modified { old: Object::Pod(old), new: Object::Pod(new) }
                 if new.is_assigned() && !old.is_assigned() =>
             {
-                if let Some(delay) = cx.api.variation().start_time() {
-                    cx.timers.set(Timer::Start(new.key()), cx.now + delay);
-                }
-                cx.queue.insert(Item::Pod(new.key()));
+                self.on_bound(cx, new);
+            }
+            WatchEvent::Added(Object::Pod(pod)) if is_created_on_node(pod) => {
+                self.on_bound(cx, pod);
             }
             WatchEvent::Deleted(Object::Pod(pod)) if pod.claim_names().next().is_some() => {
                 cx.queue.extend(self.waiting.keys().cloned().map(Item::Pod));
@@ -99,7 +104,9 @@ impl Controller for PredictionController {
 
     fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
         match timer {
-            Timer::Start(pod) => _ = cx.queue.insert(Item::Pod(pod.clone())),
+            Timer::Start(pod) if self.waiting.contains_key(pod) => {
+                _ = cx.queue.insert(Item::Pod(pod.clone()))
+            }
             Timer::Evict(pod) if is_enabled(cx) => evict_unless_tolerant(cx, pod),
             _ => {}
         }
@@ -125,12 +132,21 @@ impl PredictionController {
         }
     }
 
+    fn on_bound(&mut self, cx: &mut ControllerContext<'_>, pod: &Pod) {
+        // A StatefulSet's pod has the name of its predecessor.
+        self.waiting.remove(&pod.key());
+        cx.queue.insert(Item::Pod(pod.key()));
+    }
+
     /// Lets a bound pod become ready once it has started, unless something keeps it from serving.
     fn start_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         let waited_for = self.waiting.remove(key);
         let Some(pod) = cx.pod(key).filter(|pod| pod.is_assigned()) else { return };
 
-        let waits_for = if has_volume_elsewhere(cx.api.objects(), &pod) {
+        let is_starting = waited_for == Some(STARTING);
+        let waits_for = if !is_starting && cx.admission.admit(cx.api.objects(), &pod).is_some() {
+            Some(CANNOT_START)
+        } else if has_volume_elsewhere(cx.api.objects(), &pod) {
             Some(MULTI_ATTACH)
         } else if self.crashes.contains(&pod) {
             Some(CRASHES)
@@ -138,8 +154,13 @@ impl PredictionController {
             && eviction_outcome(&pod) != EvictionOutcome::NodeBound
         {
             Some(NODE_NOT_READY)
+        } else if is_starting {
+            cx.timers.is_set(&Timer::Start(key.clone())).then_some(STARTING)
+        } else if let Some(delay) = cx.api.variation().start_time() {
+            cx.timers.set(Timer::Start(key.clone()), cx.now + delay);
+            Some(STARTING)
         } else {
-            cx.timers.is_set(&Timer::Start(key.clone())).then_some("ContainersNotReady")
+            None
         };
         if let Some(reason) = waits_for {
             self.waiting.insert(key.clone(), reason);
@@ -148,6 +169,9 @@ impl PredictionController {
         if waits_for != waited_for {
             let (status, reason) = waits_for.map_or(("True", ""), |reason| ("False", reason));
             let mut updated = Pod::clone(&pod);
+            if waits_for == Some(CANNOT_START) {
+                "Pending".clone_into(&mut updated.status.phase);
+            }
             set_condition(&mut updated.status, pod_condition("Ready", status, reason, ""), cx.now);
             cx.update_pod(&pod, updated);
         }
@@ -270,7 +294,8 @@ fn has_volume_elsewhere(objects: &ObjectStore, pod: &Pod) -> bool {
 /// Whether a pod has attached its volumes.
 fn has_started(pod: &Pod) -> bool {
     let is_ready = pod.readiness() != PodReadiness::NotReady;
-    pod.is_assigned() && (is_ready || has_lost_node(pod) || pod.status.phase == "Running")
+    let is_starting = pod.condition("Ready").is_some_and(|condition| condition.reason == STARTING);
+    pod.is_assigned() && (is_ready || is_starting || has_lost_node(pod) || pod.status.phase == "Running")
 }
 
 /// Returns whether a bound claim's volume can be attached to only one node. Access modes are not enforced for a

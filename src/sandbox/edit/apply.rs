@@ -54,6 +54,9 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
                 sandbox.load_manifest(&Source { name: replace::SOURCE.to_owned(), text: text.clone() })?;
             replace::apply(&mut sandbox.controllers, &mut sandbox.api, target, &loaded, now)
         }
+        Edit::DeletePod(key) | Edit::Evict(key) if api.prediction.is_some() && api.pod(key)?.is_static() => {
+            Ok(EditOutcome::MirrorRecreated(key.clone()))
+        }
         Edit::DeletePod(key) => {
             controllers.on_deleted(key, api, now);
             api.delete_pod(key, now)?;

@@ -35,6 +35,8 @@ pub enum EditOutcome {
     Unchanged,
     /// The pod was deleted or is terminating.
     PodDeleted(NamespacedName),
+    /// The mirror of a static pod was deleted, which does not stop the pod.
+    MirrorRecreated(NamespacedName),
     /// The object with this kind and name was deleted.
     Deleted(&'static str, Str),
     /// The object with this kind and name is waiting for its finalizers.
@@ -122,6 +124,7 @@ impl fmt::Display for EditOutcome {
             Self::WorkloadUpdated(workload, operation) => write!(f, "{workload} {operation}"),
             Self::Unchanged => f.write_str("no changes made"),
             Self::PodDeleted(key) => write!(f, "pod {:?} deleted from {} namespace", key.name, key.namespace),
+            Self::MirrorRecreated(key) => write!(f, "mirror pod {key} deleted and recreated"),
             Self::Deleted(kind, name) => write!(f, "{} {name:?} deleted", kind.to_lowercase()),
             Self::Terminating(kind, name) => write!(f, "{} {name:?} is being deleted", kind.to_lowercase()),
             Self::NodeDeleted { node, pods: 0, .. } => write!(f, "node {node:?} deleted"),

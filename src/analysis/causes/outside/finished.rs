@@ -32,7 +32,7 @@ pub(super) fn imminent_rejection(cluster: ClusterState<'_>, pod: &Pod) -> Option
     cause_of(cluster, pod, &previous.end)
 }
 
-fn cause_of(cluster: ClusterState<'_>, pod: &Pod, end: &PodEnd) -> Option<OutsideCause> {
+pub(super) fn cause_of(cluster: ClusterState<'_>, pod: &Pod, end: &PodEnd) -> Option<OutsideCause> {
     let node = pod.spec.node_name.clone();
     let n_others = siblings_on_node(cluster, pod).filter(|it| it.end == *end).count();
 

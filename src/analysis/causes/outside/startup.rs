@@ -1,10 +1,11 @@
 //! Pods that have a node and are still Pending.
 
 use schedscope_api::Duration;
-use schedscope_api::finished_pod::kubelet_events;
+use schedscope_api::finished_pod::{PodEnd, kubelet_events};
 use schedscope_api::inventory::{FailureEvent, UnreadyContainer};
 use schedscope_api::objects::{NodeCondition, Pod};
 use schedscope_api::startup::StartupError;
+use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
 
 use super::cause::OutsideCause;
 use super::{finished, volumes};
@@ -29,6 +30,10 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     if pod.status.phase != "Pending" {
         return None;
     }
+    if let Some(cause) = simulated_failure(cluster, pod) {
+        return Some(cause);
+    }
+
     let objects = cluster.objects();
     let node = pod.spec.node_name.clone();
     let in_use = || volumes::in_use(cluster, pod).map(OutsideCause::VolumeInUse);
@@ -78,6 +83,24 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     let newest = events.into_iter().max_by_key(|event| (is_detailed(event), event.last_seen));
     let cause = (!has_sandbox).then(|| in_use().or_else(|| Some(of_event(pod, newest?)))).flatten();
     cause.or_else(|| Some(OutsideCause::Starting { node, reason: container.map(|it| it.reason.clone()) }))
+}
+
+/// Returns why a simulated kubelet does not start a pod.
+fn simulated_failure(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
+    match cluster.sandbox.start_failure(&pod.key())?.clone() {
+        StartFailure::Rejected(rejection) => finished::cause_of(cluster, pod, &PodEnd::Rejected(rejection)),
+        StartFailure::NodeMissing => Some(OutsideCause::NodeMissing {
+            node: pod.spec.node_name.clone(),
+            is_certain: volumes::has_all_nodes(cluster),
+        }),
+        StartFailure::ImageAbsent(image) => {
+            let mut containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
+            let name = containers.find(|it| it.image == image)?.name.clone();
+            let container =
+                UnreadyContainer { name, reason: "ErrImageNeverPull".into(), ..UnreadyContainer::default() };
+            Some(OutsideCause::Image { container, image })
+        }
+    }
 }
 
 /// Whether the kubelet's last Event is that it has started a container, and its status is overdue.

@@ -35,6 +35,8 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         document["runs"] = (*n_runs).into();
         document
     });
+    let start_notes =
+        report.start_notes.iter().map(|it| json!({"code": it.code(), "message": it.to_string()}));
     let missed_requeue = report.missed_requeue.as_ref().map(|it| {
         json!({"pod": it.pod.to_string(), "seconds": it.delay.as_secs(), "plugins": it.plugins, "message": it.to_string()})
     });
@@ -62,6 +64,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "unmetRules": unmet_rules.collect::<Vec<_>>(),
         "rejected": rejections::documents(&report.rejected),
         "violatedBudgets": violated.collect::<Vec<_>>(),
+        "startNotes": start_notes.collect::<Vec<_>>(),
         "missedRequeue": missed_requeue,
         "before": totals_document(before),
         "after": totals_document(after),
@@ -133,7 +136,7 @@ fn effect_document(effect: &PodEffect) -> Value {
         "to": effect.to.as_deref(),
         "cause": effect.cause.as_ref().map(|cause| json!({"code": cause.code(), "message": cause.to_string()})),
         "schedulerMessage": effect.message,
-        "reason": effect.setback.map(text::setback_message),
+        "reason": effect.setback.as_ref().map(text::setback_message),
         "inRollout": effect.is_in_rollout,
     })
 }

@@ -160,6 +160,14 @@ fn with_tag(image: &str) -> Str {
     }
 }
 
+/// Whether a name in a node's `status.images` is that of a container's image. CRI-O lists a short name with any registry.
+pub(crate) fn is_same_image(listed: &str, image: &str) -> bool {
+    match image.split_once('@') {
+        Some((_, digest)) => listed.ends_with(digest),
+        None => full_name(listed) == full_name(image) || listed.ends_with(&format!("/{}", with_tag(image))),
+    }
+}
+
 /// Returns the fully qualified name that container runtimes use.
 fn full_name(image: &str) -> Str {
     let tagged = with_tag(image);

@@ -136,6 +136,7 @@ impl Kubelets {
         match state {
             Some(RunState::Stopping) if has_timer => {}
             _ if pod.is_terminating() => self.stop(cx, key, &pod),
+            None if !admit(cx, &pod) => {}
             None if pod.status.phase == "Running" => self.adopt_existing(cx, key, &pod),
             None => self.start(cx, key, &pod),
             Some(_) => {}
@@ -348,6 +349,21 @@ impl Kubelets {
         cx.timers.cancel(&Timer::NodeMonitorGrace(node.clone()));
         cx.timers.cancel(&Timer::Report(node.clone()));
     }
+}
+
+/// Returns whether a pod may start. If it may not, it is left Pending, with an Event.
+fn admit(cx: &mut ControllerContext<'_>, pod: &Pod) -> bool {
+    let key = pod.key();
+    let previous = cx.admission.failure(&key).cloned();
+    let Some(failure) = cx.admission.admit(cx.api.objects(), pod) else { return true };
+
+    if previous.as_ref() != Some(&failure) {
+        cx.log_event(NAME, "Pod", &key, EventMessage::warning("Failed", format!("cannot start: {failure}")));
+        let mut pending = pod.clone();
+        "Pending".clone_into(&mut pending.status.phase);
+        cx.update_pod(pod, pending);
+    }
+    false
 }
 
 /// Writes the status of a running pod.

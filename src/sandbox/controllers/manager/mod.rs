@@ -12,7 +12,7 @@
 
 mod autoscaler;
 pub mod disruption;
-mod images;
+pub(super) mod images;
 mod kubelets;
 pub(super) mod node_lifecycle;
 mod podgc;

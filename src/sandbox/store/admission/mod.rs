@@ -30,6 +30,8 @@ use schedscope_api::{NamespacedName, Object, Quantity, Str, Time};
 use super::error::ApiError;
 use amounts::{fill, needs_rounding, round_up};
 pub use pod_level::PodLevelDefaulting;
+pub use pod_security::is_safe_sysctl;
+pub(crate) use quota::is_best_effort;
 pub use storage::CLAIM_PROTECTION;
 pub(crate) use storage::default_class_for;
 use storage::{default_pod_disks, default_storage};

@@ -206,6 +206,11 @@ impl Subject<'_> {
     }
 }
 
+/// Whether every kubelet of a supported release allows a sysctl, without listing it in `allowedUnsafeSysctls`.
+pub fn is_safe_sysctl(name: &str) -> bool {
+    SAFE_SYSCTLS.iter().any(|(safe, _)| *safe == name.replace('/', "."))
+}
+
 fn is_unconfined(profile: &SecurityProfile) -> bool {
     &*profile.type_ == "Unconfined"
 }

@@ -226,7 +226,7 @@ fn pod_level_resources(spec: &PodSpec) -> Option<&ResourceRequirements> {
 }
 
 /// Whether the pod's QoS class is BestEffort: it has no request or limit for CPU or memory.
-fn is_best_effort(spec: &PodSpec) -> bool {
+pub(crate) fn is_best_effort(spec: &PodSpec) -> bool {
     let is_unset = |resources: &ResourceRequirements| {
         let mut amounts = resources.requests.iter().chain(&resources.limits);
         !amounts.any(|(name, amount)| matches!(&**name, "cpu" | "memory") && amount.signum() > 0)

@@ -1,0 +1,144 @@
+//! What a simulation cannot show about the pods that it starts and stops.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Display, Formatter};
+
+use schedscope_api::objects::{Pod, PodReadiness};
+use schedscope_api::url::mask_urls;
+use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::controllers::kubelet_admission::unlisted_local_image;
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::store::admission::is_safe_sysctl;
+
+use super::effect::PodEffect;
+use crate::causes::{ClusterState, WorkloadName};
+
+/// A qualification of a verdict. `Display` gives full sentences, which are not sanitized.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+pub enum StartNote {
+    /// A pod of this workload returns with a revision that no ready pod has, and perhaps with this other image.
+    UntriedRevision(WorkloadName, Option<Str>),
+    /// A pod of this workload needs this image on a node of which the input does not list all images.
+    LocalImage(WorkloadName, Str),
+    /// A pod of this workload sets this sysctl on a node where no running pod does.
+    UnsafeSysctl(WorkloadName, Str),
+    /// The changes delete the mirror of this static pod.
+    StaticPod(NamespacedName),
+}
+
+impl StartNote {
+    /// Returns the notes for the `effects` of a run from `start` to `end`.
+    pub(super) fn all(
+        start: &Sandbox,
+        end: &Sandbox,
+        edits: &[Edit],
+        effects: &[PodEffect],
+    ) -> BTreeSet<Self> {
+        let old_pods = &start.api().objects().pods;
+        let mut notes = BTreeSet::new();
+        for edit in edits {
+            if let Edit::DeletePod(key) | Edit::Evict(key) = edit
+                && old_pods.get(key).is_some_and(|pod| pod.is_static())
+            {
+                notes.insert(Self::StaticPod(key.clone()));
+            }
+        }
+
+        let mut updated = BTreeMap::new();
+        for effect in effects.iter().filter(|it| it.to.is_some() && it.setback.is_none()) {
+            let Some(new) = end.api().objects().pods.get(effect.current()) else { continue };
+            let workload = &effect.workload;
+            notes.extend(local_image(start, end, new).map(|image| Self::LocalImage(workload.clone(), image)));
+            notes.extend(unsafe_sysctl(start, new).map(|name| Self::UnsafeSysctl(workload.clone(), name)));
+
+            // A release is meant to start a new revision.
+            if !effect.is_in_rollout
+                && let Some(old) = old_pods.get(&effect.pod)
+                && is_updated(old, new)
+            {
+                updated.insert(workload, (old, new));
+            }
+        }
+
+        for (workload, (old, new)) in updated {
+            let replicas = ClusterState::of(start).pods_of(workload);
+            if !replicas.iter().any(|it| it.readiness() == PodReadiness::Ready && !is_updated(it, new)) {
+                notes.insert(Self::UntriedRevision(workload.clone(), new_image(old, new)));
+            }
+        }
+        notes
+    }
+
+    /// Returns the stable name in JSON output.
+    pub fn code(&self) -> &'static str {
+        self.into()
+    }
+
+    /// Whether a pod that becomes ready in the simulation may not do so in the cluster.
+    pub(super) const fn is_risk(&self) -> bool {
+        !matches!(self, Self::StaticPod(_))
+    }
+}
+
+/// Whether two pods of a workload have different revisions.
+fn is_updated(old: &Pod, new: &Pod) -> bool {
+    let differs = |key| Some(old.metadata.labels.get(key)? != new.metadata.labels.get(key)?);
+    // Admission can rewrite an image, so the labels decide if there are any.
+    differs("controller-revision-hash")
+        .or(differs("pod-template-hash"))
+        .unwrap_or_else(|| new_image(old, new).is_some())
+}
+
+fn new_image(old: &Pod, new: &Pod) -> Option<Str> {
+    let mut images = new.spec.containers.iter().map(|it| &it.image);
+    images.find(|image| old.spec.containers.iter().all(|it| it.image != **image)).cloned()
+}
+
+fn local_image(start: &Sandbox, end: &Sandbox, pod: &Pod) -> Option<Str> {
+    unlisted_local_image(start.api().objects(), end.api().objects().node(&pod.spec.node_name)?, pod)
+}
+
+fn unsafe_sysctl(start: &Sandbox, pod: &Pod) -> Option<Str> {
+    let mut sysctls = pod.spec.security_context.sysctls.iter().filter(|it| !is_safe_sysctl(&it.name));
+    let untried = sysctls.find(|sysctl| {
+        let mut neighbors = start.api().objects().pods.on_node(&pod.spec.node_name).into_iter();
+        !neighbors.any(|it| it.status.phase == "Running" && it.spec.security_context.sysctls.contains(sysctl))
+    })?;
+    Some(untried.name.clone())
+}
+
+impl Display for StartNote {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let named = |workload: &WorkloadName| format!("{workload} in {}", workload.key.namespace);
+        match self {
+            Self::UntriedRevision(workload, image) => {
+                let image =
+                    image.as_ref().map(|it| format!(" (image {})", mask_urls(it))).unwrap_or_default();
+                write!(
+                    f,
+                    "{} returns with a revision that no ready pod has{image}, so this is also a release.",
+                    named(workload)
+                )
+            }
+            Self::LocalImage(workload, image) => write!(
+                f,
+                "{} starts only if its new node has the image {}, whose imagePullPolicy is Never.",
+                named(workload),
+                mask_urls(image)
+            ),
+            Self::UnsafeSysctl(workload, name) => write!(
+                f,
+                "{} starts only if the kubelet has the sysctl {name} in allowedUnsafeSysctls.",
+                named(workload)
+            ),
+            Self::StaticPod(pod) => {
+                write!(
+                    f,
+                    "{pod} is a static pod, and keeps running. To stop it, remove its manifest from the node."
+                )
+            }
+        }
+    }
+}

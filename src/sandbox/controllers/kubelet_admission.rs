@@ -1,0 +1,231 @@
+//! What a kubelet checks before it starts a pod.
+//!
+//! A real kubelet fails a pod that it rejects, and the pod's controller creates another one, without end. Here, one pod
+//! that stays unready stands for all of them, and is tried again when its node changes or loses a pod.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Display, Formatter};
+
+use schedscope_api::finished_pod::KubeletRejection;
+use schedscope_api::node_selector::RequiredNodeAffinity;
+use schedscope_api::objects::{Node, Pod, PodReadiness, PullPolicy, TaintEffect};
+use schedscope_api::url::mask_urls;
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{NamespacedName, Object, ObjectStore, Quantity, Str};
+use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_requests};
+use schedscope_scheduler::framework::{HostPortInfo, host_ports};
+use schedscope_scheduler::plugins::helper::taints::{tolerates, untolerated};
+
+use super::manager::images::is_same_image;
+use crate::store::admission::is_best_effort;
+
+/// The priority from which a kubelet admits a pod under pressure, and preempts other pods for it.
+const CRITICAL_PRIORITY: i32 = 2_000_000_000;
+/// The default of the kubelet's `nodeStatusMaxImages`.
+const MAX_LISTED_IMAGES: usize = 50;
+
+/// Why a bound pod never starts. `Display` gives a clause about the pod, which is not sanitized.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StartFailure {
+    /// The kubelet does not admit it.
+    Rejected(KubeletRejection),
+    /// The node lacks this image, which must not be pulled.
+    ImageAbsent(Str),
+    /// Its `nodeName` is not that of a node.
+    NodeMissing,
+}
+
+/// The bound pods that kubelets have not started.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct KubeletAdmission {
+    pods: BTreeMap<NamespacedName, Unstarted>,
+}
+
+#[derive(Clone, Debug)]
+struct Unstarted {
+    node: Str,
+    /// Whether no scheduler has checked that the pod fits.
+    bypasses_scheduler: bool,
+    /// `None` until the kubelet has seen the pod.
+    failure: Option<StartFailure>,
+}
+
+impl KubeletAdmission {
+    /// Tracks the pods that are created with a node. Returns the pods to try again.
+    pub fn observe(&mut self, event: &WatchEvent) -> Vec<NamespacedName> {
+        let node = match event {
+            WatchEvent::Added(Object::Pod(pod)) if is_created_on_node(pod) => {
+                self.expect(pod);
+                return Vec::new();
+            }
+            WatchEvent::Deleted(Object::Pod(pod)) => {
+                self.pods.remove(&pod.key());
+                &pod.spec.node_name
+            }
+            WatchEvent::Added(Object::Node(node)) | WatchEvent::Modified { new: Object::Node(node), .. } => {
+                node.name()
+            }
+            _ => return Vec::new(),
+        };
+        self.pods.iter().filter(|(_, it)| it.node == *node).map(|(key, _)| key.clone()).collect()
+    }
+
+    /// Adds a pod for which [`is_created_on_node`] holds.
+    pub fn expect(&mut self, pod: &Pod) {
+        let node = pod.spec.node_name.clone();
+        self.pods.insert(pod.key(), Unstarted { node, bypasses_scheduler: true, failure: None });
+    }
+
+    /// Returns why the last attempt to start a pod has failed.
+    pub fn failure(&self, pod: &NamespacedName) -> Option<&StartFailure> {
+        self.pods.get(pod)?.failure.as_ref()
+    }
+
+    /// Tries to start a bound pod. Returns why that fails.
+    pub fn admit(&mut self, objects: &ObjectStore, pod: &Pod) -> Option<StartFailure> {
+        let key = pod.key();
+        if pod.metadata.controller().is_none()
+            && let Some(lasting @ StartFailure::Rejected(_)) = self.failure(&key)
+        {
+            return Some(lasting.clone());
+        }
+
+        let bypasses_scheduler = self.pods.remove(&key).is_some_and(|it| it.bypasses_scheduler);
+        if pod.status.phase == "Running" && !bypasses_scheduler {
+            return None;
+        }
+
+        let failure = match objects.node(&pod.spec.node_name) {
+            None if bypasses_scheduler && !objects.nodes.is_empty() => StartFailure::NodeMissing,
+            None => return None,
+            Some(node) => {
+                let misfit = || if bypasses_scheduler { self.misfit(objects, node, pod) } else { None };
+                match pressure(node, pod).or_else(misfit) {
+                    Some(rejection) => StartFailure::Rejected(rejection),
+                    None => StartFailure::ImageAbsent(absent_image(objects, node, pod)?),
+                }
+            }
+        };
+
+        let node = pod.spec.node_name.clone();
+        self.pods.insert(key, Unstarted { node, bypasses_scheduler, failure: Some(failure.clone()) });
+        Some(failure)
+    }
+
+    /// Makes the checks that a scheduler would have made, in the kubelet's order.
+    fn misfit(&self, objects: &ObjectStore, node: &Node, pod: &Pod) -> Option<KubeletRejection> {
+        let on_node = objects.pods.on_node(node.name()).into_iter().map(AsRef::as_ref);
+        let admitted: Vec<&Pod> =
+            on_node.filter(|it| it.uid() != pod.uid() && !self.pods.contains_key(&it.key())).collect();
+
+        let keeps_resources = |other: &&Pod| !is_critical(pod) || other.priority() >= pod.priority();
+        let rivals: Vec<&Pod> = admitted.iter().copied().filter(keeps_resources).collect();
+        if let Some(resource) = exhausted_resource(node, &rivals, pod) {
+            return Some(KubeletRejection::OutOf(resource));
+        }
+        if !RequiredNodeAffinity::of(pod).matches(node) {
+            return Some(KubeletRejection::NodeAffinity);
+        }
+
+        let mut used_ports = HostPortInfo::default();
+        for port in admitted.into_iter().flat_map(host_ports) {
+            used_ports.add(&port);
+        }
+        if host_ports(pod).iter().any(|port| used_ports.conflicts_with(port)) {
+            return Some(KubeletRejection::NodePorts);
+        }
+
+        let mut taints = untolerated(&node.spec.taints, &pod.spec.tolerations, true);
+        // Admission adds the tolerations for a node that is not ready.
+        let is_untolerated = taints
+            .any(|it| it.effect == TaintEffect::NoExecute && !it.key.starts_with("node.kubernetes.io/"));
+        is_untolerated.then(|| KubeletRejection::Other("TaintToleration".into()))
+    }
+}
+
+/// Whether a pod has a node that no scheduler has selected, and no kubelet has seen it yet.
+pub(super) fn is_created_on_node(pod: &Pod) -> bool {
+    pod.is_assigned() && !pod.is_static() && pod.status.conditions.is_empty()
+}
+
+fn is_critical(pod: &Pod) -> bool {
+    pod.is_static() || pod.priority() >= CRITICAL_PRIORITY
+}
+
+/// Tolerating the taint of a pressure condition gets a pod past the scheduler, but only for memory past the kubelet.
+fn pressure(node: &Node, pod: &Pod) -> Option<KubeletRejection> {
+    if is_critical(pod) {
+        return None;
+    }
+
+    let tolerates_memory_pressure = || {
+        let mut tolerations = pod.spec.tolerations.iter();
+        tolerations
+            .any(|it| tolerates(it, "node.kubernetes.io/memory-pressure", "", &TaintEffect::NoSchedule, true))
+    };
+    let mut conditions =
+        node.status.conditions.iter().filter(|it| it.status == "True").map(|it| it.type_.as_str());
+    let condition = conditions.find(|condition| match *condition {
+        "DiskPressure" | "PIDPressure" => true,
+        "MemoryPressure" => is_best_effort(&pod.spec) && !tolerates_memory_pressure(),
+        _ => false,
+    })?;
+    Some(KubeletRejection::Pressure(condition.into()))
+}
+
+/// A kubelet ignores a request for an extended resource that its node does not advertise.
+fn exhausted_resource(node: &Node, others: &[&Pod], pod: &Pod) -> Option<Str> {
+    let requests = |pod: &Pod| {
+        let mut list = pod_requests(pod, RequestOptions::default(), None);
+        list.insert("pods".into(), Quantity::from_value(1));
+        list
+    };
+
+    let mut free = BTreeMap::clone(&node.status.allocatable);
+    for (resource, amount) in others.iter().copied().flat_map(requests) {
+        free.entry(resource).and_modify(|rest| *rest = *rest - amount);
+    }
+
+    let mut own = requests(pod).into_iter().filter(|(_, amount)| !amount.is_zero());
+    own.find(|(resource, amount)| free.get(resource).is_some_and(|rest| rest < amount))
+        .map(|(resource, _)| resource)
+}
+
+fn absent_image(objects: &ObjectStore, node: &Node, pod: &Pod) -> Option<Str> {
+    // Every real node has an image, so an empty list is one that the input omits.
+    let is_list_complete = (1..MAX_LISTED_IMAGES).contains(&node.status.images.len());
+    if is_list_complete { unlisted_local_image(objects, node, pod) } else { None }
+}
+
+/// Returns an image of a pod with `imagePullPolicy: Never` that a node neither lists nor runs.
+pub fn unlisted_local_image(objects: &ObjectStore, node: &Node, pod: &Pod) -> Option<Str> {
+    let is_listed = |image: &Str| {
+        node.status.images.iter().flat_map(|it| &it.names).any(|name| is_same_image(name, image))
+    };
+    let is_running = |image: &Str| {
+        let running = objects
+            .pods
+            .on_node(node.name())
+            .into_iter()
+            .filter(|it| it.status.phase == "Running" && it.readiness() == PodReadiness::Ready);
+        running
+            .flat_map(|it| it.spec.init_containers.iter().chain(&it.spec.containers))
+            .any(|it| it.image == *image)
+    };
+
+    let containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
+    let mut local = containers.filter(|it| it.image_pull_policy == PullPolicy::Never).map(|it| &it.image);
+    local.find(|image| !is_listed(image) && !is_running(image)).cloned()
+}
+
+impl Display for StartFailure {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Rejected(rejection) => write!(f, "the kubelet rejects it, because {rejection}"),
+            Self::ImageAbsent(image) => {
+                write!(f, "the node lacks its image {}, whose imagePullPolicy is Never", mask_urls(image))
+            }
+            Self::NodeMissing => f.write_str("its nodeName is that of no node"),
+        }
+    }
+}
