@@ -90,6 +90,14 @@ pub fn have_same_template(a: &Workload, b: &Workload, ignored_label: &str) -> bo
 /// Clears what a dump may lack, which would look like a change. The hash covers it.
 fn clear_start_fields(container: &mut Container) {
     container.image_pull_policy = PullPolicy::default();
+
+    let Container { liveness_probe, readiness_probe, startup_probe, lifecycle, .. } = container;
+    for handler in
+        [liveness_probe, readiness_probe, startup_probe, &mut lifecycle.post_start, &mut lifecycle.pre_stop]
+    {
+        handler.initial_delay_seconds = 0;
+        handler.sleep.seconds = 0;
+    }
 }
 
 fn hash(mut template: Value) -> u64 {

@@ -32,6 +32,7 @@ use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, wo
 use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome, EditTarget, EditableManifest};
 use crate::faults::{FaultsView, Injector};
 use crate::missed_requeue::LastChange;
+use crate::pod_timing::StartTime;
 use crate::scenario::plan::Plan;
 use crate::scenario::{self, Scenario};
 use crate::store::object_limit::ObjectLimit;
@@ -437,8 +438,18 @@ impl Sandbox {
         if variation.takes_first_tied_node {
             self.scheduler.set_tie_break(TieBreak::ByName);
         }
-        self.controllers.start_prediction(&self.inventory, self.api.objects());
+        self.controllers.start_prediction(&self.inventory, &mut self.api, self.now);
         self
+    }
+
+    /// Returns how long a pod takes to become ready, if the sandbox is a prediction.
+    pub fn start_time(&self, pod: &Pod) -> Option<StartTime> {
+        self.controllers.start_time(pod)
+    }
+
+    /// Returns the pods that were starting when the prediction began, and which it lets become ready.
+    pub fn starting_pods(&self) -> impl Iterator<Item = &Arc<Pod>> {
+        self.controllers.starting_pods()
     }
 
     /// Returns why a simulated kubelet does not start a bound pod.

@@ -7,9 +7,11 @@ use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Object, Permutation, Rng, Time, Uid};
 
+use crate::pod_timing::min_stop_time;
+
 /// Time that a pod takes to stop if it does not use its grace period.
 const FAST_STOP: Duration = Duration::from_secs(1);
-/// Time that a pod takes to become ready in the run in which pods start more slowly than they stop.
+/// How much longer than expected a pod takes to become ready in the run in which pods start slowly.
 const SLOW_START: Duration = Duration::from_secs(5);
 /// Time that a slow controller takes to react to the deletion of a pod.
 const CONTROLLER_DELAY: Duration = Duration::from_millis(100);
@@ -75,13 +77,18 @@ impl Variation {
     }
 
     /// Returns how long a pod with this grace period takes to stop.
-    pub(crate) fn stop_time(self, grace: Duration) -> Duration {
-        if self.stops_fast { grace.min(FAST_STOP) } else { grace }
+    pub(crate) fn stop_time(self, pod: &Pod, grace: Duration) -> Duration {
+        if self.stops_fast { grace.min(min_stop_time(pod).max(FAST_STOP)) } else { grace }
     }
 
-    /// Returns how long a bound pod takes to become ready, unless it does so immediately.
-    pub fn start_time(self) -> Option<Duration> {
-        (self.stops_fast && self.has_slow_controllers).then_some(SLOW_START)
+    /// Whether pods take longer than expected to become ready.
+    pub const fn starts_slowly(self) -> bool {
+        self.stops_fast && self.has_slow_controllers
+    }
+
+    /// Returns how long a bound pod takes to become ready.
+    pub(crate) fn start_time(self, expected: Duration) -> Duration {
+        if self.starts_slowly() { expected + SLOW_START } else { expected }
     }
 
     /// Returns how long `kubectl drain` takes to go on to the next node. It waits in one run of each pair.

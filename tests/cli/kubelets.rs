@@ -1,6 +1,6 @@
 //! Answers for the dumps in `tests/data/kubelets`. The expected values are what real kubelets did.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::TestDir;
 use super::remedies::{edited, run};
@@ -174,4 +174,86 @@ fn a_replacement_with_an_untried_revision_is_named_and_not_certain() {
         (&json!("untried-revision"), &json!(false))
     );
     assert!(console(&["-f", &file], &["whatif upgrade -l pool=main"]).contains("app:2"));
+}
+
+fn set_condition_time(object: &mut Value, type_: &str, time: &str) {
+    let mut conditions = object["status"]["conditions"].as_array_mut().unwrap().iter_mut();
+    conditions.find(|it| it["type"] == type_).unwrap()["lastTransitionTime"] = time.into();
+}
+
+#[test]
+fn downtime_includes_the_time_that_a_replica_took_to_start() {
+    // The pod was scheduled at 08:43:37, and ready at 08:45:11.
+    assert_answer(
+        "whatif drain n2",
+        &dump("drain-slow-start"),
+        1,
+        "DOWNTIME: deploy/shop in f has no ready pod for 94s",
+    );
+    assert_answer("audit", &dump("drain-slow-start"), 1, "deploy/shop");
+    assert!(console(&["-f", &file("drain-slow-start")], &["whatif drain n2"]).contains("94s"));
+}
+
+#[test]
+fn a_pod_that_has_been_unready_since_its_start_gives_no_estimate() {
+    let cluster = dump("drain-slow-start");
+    let restarted =
+        edited(&cluster, "Pod", |pod| pod["status"]["containerStatuses"][0]["restartCount"] = 1.into());
+    let old = edited(&cluster, "Node", |node| set_condition_time(node, "Ready", "2026-12-01T00:00:00Z"));
+    let old = edited(&old, "Pod", |pod| set_condition_time(pod, "PodScheduled", "2026-12-30T08:43:37Z"));
+    let node_returned =
+        edited(&cluster, "Node", |node| set_condition_time(node, "Ready", "2026-12-31T08:45:00Z"));
+
+    for cluster in [&restarted, &old, &node_returned] {
+        assert_answer("whatif drain n2", cluster, 0, "until a replacement has started");
+    }
+
+    let probed = edited(&restarted, "Pod", |pod| {
+        pod["spec"]["containers"][0]["readinessProbe"] = json!({"initialDelaySeconds": 80});
+    });
+    assert_answer("whatif drain n2", &probed, 1, "for 80s plus startup time");
+}
+
+#[test]
+fn an_upgrade_outruns_replicas_that_start_slowly() {
+    let slow = edited(&dump("replacement-has-untried-revision"), "Pod", |pod| {
+        pod["spec"]["containers"][0]["readinessProbe"] = json!({"initialDelaySeconds": 900});
+    });
+    let without_budgets = edited(&slow, "PodDisruptionBudget", |budget| _ = budget.take());
+    let done = run("whatif upgrade -l pool=main", &without_budgets);
+
+    let row =
+        done.stdout.lines().find(|line| line.starts_with("lab") && line.contains("deploy/web")).unwrap();
+    assert!(run("whatif upgrade -l pool=main", &slow).stdout.contains("deploy/web  keeps serving"));
+    assert!(row.contains("  downtime") && done.stdout.contains("150s between drains"), "{done:?}");
+}
+
+#[test]
+fn a_starting_pod_blocks_a_drain_only_if_it_has_restarted_or_is_overdue() {
+    let cluster = dump("starting-pod-blocks-forever");
+    assert_answer("whatif drain n1", &cluster, 0, "assumed to become ready");
+
+    let faults: [fn(&mut Value); 2] = [
+        |pod| pod["status"]["containerStatuses"][0]["restartCount"] = 1.into(),
+        |pod| set_condition_time(pod, "PodScheduled", "2020-01-01T00:00:00Z"),
+    ];
+    for fault in faults {
+        let stuck = edited(&cluster, "Pod", |pod| {
+            if pod["status"]["containerStatuses"][0]["ready"] == false {
+                fault(pod);
+            }
+        });
+        assert_answer("whatif drain n1", &stuck, 1, "BLOCKED");
+    }
+}
+
+#[test]
+fn a_workload_without_a_ready_pod_does_not_keep_serving() {
+    assert_answer("whatif drain n2", &dump("unready-keeps-serving"), 0, "deploy/api  already down");
+}
+
+#[test]
+fn the_surge_of_a_rollout_that_finishes_during_a_drain_is_not_lost() {
+    // This dump is from a real control plane with simulated kubelets.
+    assert_answer("whatif drain case-73-1", &dump("drain-during-rollout"), 0, "SAFE");
 }

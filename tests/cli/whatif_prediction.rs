@@ -60,7 +60,7 @@ fn drain_can_take_as_long_as_the_longest_grace_period() {
     let report = what_if("drain-long-grace-period", "drain n1 -f cluster.yaml");
     let notes = report["drain"]["notes"].as_array().unwrap();
     let note = notes.iter().find(|note| note["code"] == "grace-period").unwrap();
-    assert!(note["message"].as_str().unwrap().starts_with("The drain can take 24h,"), "{note}");
+    assert!(note["message"].as_str().unwrap().starts_with("The drain can take 24h if"), "{note}");
 }
 
 #[test]

@@ -92,13 +92,13 @@ class ControlPlane(contextlib.ExitStack):
 
         return pods["items"], events
 
-    def request(self, method, path, body=None):
+    def request(self, method, path, body=None, may_be_gone=False):
         media_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         headers = {"Authorization": "Bearer schedscope-test-admin", "Content-Type": media_type}
         self.connection.request(method, path, body and json.dumps(body), headers)
         response = self.connection.getresponse()
         document = json.load(response)
-        if response.status >= 300:
+        if response.status >= 300 and not (may_be_gone and response.status == 404):
             sys.exit(f"error: {method} {path}: {document['message']}")
         return document
 
@@ -108,8 +108,8 @@ class ControlPlane(contextlib.ExitStack):
     def get(self, item):
         return self.request("GET", f"{collection_path(item)}/{item['metadata']['name']}")
 
-    def patch(self, item, patch, subresource=""):
-        self.request("PATCH", f"{collection_path(item)}/{item['metadata']['name']}{subresource}", patch)
+    def patch(self, item, patch, subresource="", may_be_gone=False):
+        self.request("PATCH", f"{collection_path(item)}/{item['metadata']['name']}{subresource}", patch, may_be_gone)
 
     def wait_until(self, what, condition):
         deadline = time.monotonic() + DEADLINE_SECONDS

@@ -5,6 +5,8 @@ Each seed is a case: a few nearly full nodes with random workloads, budgets, spr
 drain, an outage or a release. The cases of a batch share the cluster, on disjoint nodes. The exit code is 1 if a
 verdict or a workload's availability that is stated as certain is wrong, or more than a tenth of the verdicts are not
 stated as certain. The length of a downtime is not compared, because the simulated kubelets stop pods at once.
+With --mid-rollout, each change is a drain, and the dump is taken after the first step of a release. That is either held
+there, or its new pods are still starting.
 The programs come from the variables of the control plane tests.
 """
 
@@ -35,7 +37,7 @@ Availability = collections.namedtuple("Availability", "before after drops_to_zer
 class Case:
     """The objects and the change of one seed. They are in a namespace of their own, and on nodes of their own."""
 
-    def __init__(self, seed):
+    def __init__(self, seed, is_mid_rollout):
         self.name, self.random = f"case-{seed}", random.Random(seed)
         self.nodes = [self.node(index) for index in range(self.random.randint(3, 5))]
         names = self.random.sample(["api", "cache", "db", "queue", "search", "web"], self.random.randint(2, 4))
@@ -46,6 +48,9 @@ class Case:
         n_targets = self.random.choice([1, 1, 2]) if self.change == "drain" else 1
         self.targets = [node["metadata"]["name"] for node in self.random.sample(self.nodes, n_targets)]
         self.released_cpu = self.random.choice([None, None, "500m", "1500m"])
+        self.is_starting = is_mid_rollout and self.random.random() < 0.5
+        if is_mid_rollout:
+            self.change, self.released_cpu = "drain", None
         if self.change == "down":
             # The grace period must end before the cluster counts as quiet.
             for workload in self.workloads:
@@ -127,6 +132,45 @@ def establish(cluster, cases):
     cluster.wait_until_quiet(2)
 
 
+def partition(ordinal):
+    return {"updateStrategy": {"rollingUpdate": {"partition": ordinal}}}
+
+
+def set_ready(cluster, pod, is_ready):
+    """The simulated kubelets leave the status of a running pod alone."""
+    for condition in pod["status"]["conditions"]:
+        if condition["type"] in ("Ready", "ContainersReady"):
+            condition["status"] = str(is_ready)
+    pod["status"]["containerStatuses"][0]["ready"] = is_ready
+    patch = {"status": pod["status"]}
+    cluster.patch(pod | {"apiVersion": "v1", "kind": "Pod"}, patch, subresource="/status", may_be_gone=True)
+
+
+def begin_rollouts(cluster, cases):
+    """Takes the first step of each case's release. Returns the new pods that are left starting."""
+    for case in cases:
+        workload = case.workloads[0]
+        last = max(workload["spec"]["replicas"] - 1, 0)
+        brake = {"minReadySeconds": 500} if workload["kind"] == "Deployment" else partition(last)
+        cluster.patch(workload, {"spec": case.release()["spec"] | brake})
+    cluster.wait_until_quiet(3)
+
+    namespaces = {case.name for case in cases if case.is_starting}
+    pods = cluster.request("GET", "/api/v1/pods?fieldSelector=status.phase=Running")["items"]
+    starting = [it for it in pods if it["metadata"]["namespace"] in namespaces and it["spec"]["containers"][0]["image"].endswith(":2")]
+    for pod in starting:
+        set_ready(cluster, pod, False)
+    cluster.wait_until_quiet(1)
+
+    for case in cases:
+        if case.workloads[0]["kind"] == "Deployment":
+            cluster.patch(case.workloads[0], {"spec": {"minReadySeconds": 0, "paused": not case.is_starting}})
+        elif case.is_starting:
+            cluster.patch(case.workloads[0], {"spec": partition(0)})
+    cluster.wait_until_quiet(3)
+    return starting
+
+
 def predict(options, case, dump):
     """Returns schedscope's report for the change of a case, and the command that prints it."""
     change = [case.change, *case.targets]
@@ -152,6 +196,11 @@ def start_change(cluster, case):
     else:
         cluster.patch(case.workloads[0], {"spec": case.release()["spec"]})
     return None
+
+
+def are_cordoned(cluster, cases):
+    cordoned = cluster.request("GET", "/api/v1/nodes?fieldSelector=spec.unschedulable=true")["items"]
+    return len(cordoned) == sum(len(case.targets) for case in cases)
 
 
 def preemptions(cluster):
@@ -199,29 +248,32 @@ def real_availability(case, name, pods, events):
     return Availability(len(before), len(ready), bool(before) and lowest == 0)
 
 
-def judge_workload(report, name, real):
+def judge_workload(report, name, real, expected):
     """Returns whether the report is right about a workload. One that it does not list is stated to be unaffected."""
     for row in report["workloads"]:
         if row["workload"].split("/")[1] == name:
             stated = Availability(row["before"], row["after"], row["before"] > 0 and row["lowest"] == 0)
             return "not certain" if not row["certain"] else "right" if stated == real else "wrong"
-    return "right" if real == Availability(real.before, real.before, False) else "wrong" if report["certain"] else "not certain"
+    if real == Availability(real.before, expected, False):
+        return "right"
+    # A rollout that was under way may have stalled without the change too.
+    return "wrong" if report["certain"] and expected == real.before else "not certain"
 
 
-def real_verdict(cluster, case, drain, is_preempted, workloads):
+def real_verdict(cluster, case, drain, is_preempted, workloads, expected):
     """Returns the verdict that describes the cluster after the change of a case."""
     if drain and drain.poll() is None:
         return "blocked"
     if drain and drain.returncode != 0:
         sys.exit(f"error: {case.name}: kubectl drain exited with code {drain.returncode}")
-    if is_preempted or any(it.before > 0 and it.after == 0 for it in workloads):
+    if is_preempted or any(n > 0 and it.after == 0 for it, n in zip(workloads, expected)):
         return "unsafe"
     if case.change == "release":
         released = cluster.get(case.workloads[0])
         counts = {released["status"].get(field, 0) for field in ("replicas", "updatedReplicas", "readyReplicas")}
         if counts != {released["spec"]["replicas"]}:
             return "stalls"
-    if any(it.after < it.before for it in workloads):
+    if any(it.after < n for it, n in zip(workloads, expected)):
         return "degraded"
     if any(it.drops_to_zero for it in workloads):
         return "brief-downtime"
@@ -235,12 +287,18 @@ def run_batch(options, cases, workload_outcomes):
         for name, value in PRIORITIES.items():
             cluster.create({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": value})
         establish(cluster, cases)
+        starting = begin_rollouts(cluster, cases) if options.mid_rollout else []
         command = [options.schedscope, "dump", "--kubeconfig", cluster.kubeconfig, "--force", "-o", dump]
         subprocess.run(command, stderr=subprocess.DEVNULL, check=True, timeout=TIMEOUT_SECONDS)
         earlier = preemptions(cluster)
         predictions = [predict(options, case, dump) for case in cases]
         pods, watched = cluster.watch_pods()
         drains = [start_change(cluster, case) for case in cases]
+        if starting:
+            cluster.wait_until("kubectl has cordoned the nodes", lambda: are_cordoned(cluster, cases))
+            cluster.wait_until_quiet(2)
+        for pod in starting:
+            set_ready(cluster, pod, True)
         cluster.wait_until_quiet(QUIET_SECONDS)
         while retry_refused_creations(cluster):
             cluster.wait_until_quiet(QUIET_SECONDS)
@@ -249,14 +307,21 @@ def run_batch(options, cases, workload_outcomes):
         for case, (report, command), drain in zip(cases, predictions, drains):
             names = [workload["metadata"]["name"] for workload in case.workloads]
             workloads = {name: real_availability(case, name, pods, events) for name in names}
+            # The ready pods that each workload would end with if nothing changed.
+            expected = {name: real.before for name, real in workloads.items()}
+            if any(pod["metadata"]["namespace"] == case.name for pod in starting):
+                expected[names[0]] = case.workloads[0]["spec"]["replicas"]
             for name, real in workloads.items():
-                workload_outcomes[outcome := judge_workload(report, name, real)] += 1
+                workload_outcomes[outcome := judge_workload(report, name, real, expected[name])] += 1
                 if outcome == "wrong":
                     print(f"{case.name}: wrong: {name} has {real}\n    {command}", flush=True)
-            real = real_verdict(cluster, case, drain, case.name in preempted, workloads.values())
+            real = real_verdict(cluster, case, drain, case.name in preempted, workloads.values(), expected.values())
             outcome = "not certain" if not report["certain"] else "right" if report["verdict"] == real else "wrong"
+            # No verdict that waits for a starting pod is certain, but here each of them does become ready.
+            if report["startNotes"] and report["verdict"] == real:
+                outcome = "right if pods start"
             results.append(Result(case.change, real, outcome))
-            if outcome != "right":
+            if not outcome.startswith("right"):
                 print(f"{case.name}: {outcome}: the cluster is {real}\n    {report['summary']}\n    {command}", flush=True)
     return results
 
@@ -266,6 +331,7 @@ def main():
     add = parser.add_argument
     add("--seeds", type=seed_range, default="0-19", metavar="FIRST-LAST", help="default: %(default)s")
     add("--batch", type=int, default=20, help="cases that share a cluster (default: %(default)s)")
+    add("--mid-rollout", action="store_true", help="take the dumps in the middle of a rollout")
     add("--directory", type=Path, default=ROOT / "target/hunt/verdicts", help="where the dumps are stored")
     add("--schedscope", default=os.environ.get("SCHEDSCOPE_BINARY", ROOT / "target/debug/schedscope"),
         help="the build to test (default: SCHEDSCOPE_BINARY or the development build)")
@@ -273,12 +339,14 @@ def main():
     options.directory.mkdir(parents=True, exist_ok=True)
     results, workloads = [], collections.Counter()
     for start in range(0, len(options.seeds), options.batch):
-        results += run_batch(options, [Case(seed) for seed in options.seeds[start : start + options.batch]], workloads)
+        results += run_batch(options, [Case(seed, options.mid_rollout) for seed in options.seeds[start : start + options.batch]], workloads)
     for (change, verdict), count in sorted(collections.Counter((it.change, it.verdict) for it in results).items()):
         print(f"{change} {verdict}: {count}")
     counts = collections.Counter(result.outcome for result in results)
     for subject, it in (("verdicts", counts), ("workloads", workloads)):
         print(f"{subject}: {it['right']} right, {it['wrong']} wrong, {it['not certain']} not stated as certain")
+    if options.mid_rollout:
+        print(f"verdicts that depend on a starting pod or an untried revision, and are right: {counts['right if pods start']}")
     return 1 if counts["wrong"] or workloads["wrong"] or counts["not certain"] * 10 > len(results) else 0
 
 

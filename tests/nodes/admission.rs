@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::manifests::App;
 use super::real_cluster::RealCluster;
+use crate::support::wait::wait_for;
 
 #[track_caller]
 fn assert_verdict(report: &Value, verdict: &str, is_certain: bool, text: &str) {
@@ -110,7 +111,9 @@ fn on_real_nodes_a_drain_is_not_called_safe_after_a_mounted_config_map_is_delete
     assert_verdict(&cluster.schedscope("whatif drain n2"), "safe", true, "2 pods are rescheduled");
 
     cluster.kubectl("delete configmap settings");
-    cluster.wait_for_output("events --field-selector reason=FailedMount -o jsonpath={.items[*].count}", "4");
+    wait_for("a kubelet to repeat the failure", || {
+        cluster.get("events --field-selector reason=FailedMount")["items"][0]["count"].as_u64() > Some(2)
+    });
     let report = cluster.schedscope("whatif drain n2");
 
     assert!(!cluster.command("kubectl", "drain n2 --timeout=20s").output().unwrap().status.success());

@@ -5,3 +5,4 @@ mod deployments;
 mod diagnoses;
 mod manifests;
 mod real_cluster;
+mod timing;

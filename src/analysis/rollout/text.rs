@@ -133,8 +133,11 @@ pub fn reasons(rollout: &Rollout, detail: Detail) -> Vec<String> {
 
     lines.extend(rollout.rejection.iter().map(CreateRejection::message));
     lines.extend(rollout.exceeded_deadline.map(|deadline| {
-        let cause =
-            if rollout.is_finished() { " Its old pods may take longer than that to terminate." } else { "" };
+        let cause = if rollout.is_finished() {
+            " Its pods may take longer than that to start or to terminate."
+        } else {
+            ""
+        };
         format!(
             "The Deployment reports ProgressDeadlineExceeded after {}s without progress.{cause}",
             deadline.as_secs()

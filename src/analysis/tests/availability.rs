@@ -82,7 +82,7 @@ fn an_outage_lasts_as_long_as_the_pod_tolerates_its_node() {
 fn a_stateful_set_is_down_while_its_pod_stops_and_until_a_failed_node_is_out_of_service() {
     let cluster = nodes(&["4", "4"]) + &owned("StatefulSet", "db-0", "a", "", "");
     for (change, row) in [
-        ("drain a", "sts/db brief downtime 1 0 30s 1"),
+        ("drain a", "sts/db brief downtime 1 0 1s-30s 1"),
         ("down a", "sts/db down 1 0 lasting 0"),
         (
             "down a taint a node.kubernetes.io/out-of-service=x:NoExecute",
@@ -127,7 +127,7 @@ fn the_workloads_of_one_operator_do_not_stand_in_for_each_other() {
         )
     };
     let report = what_if(&[&nodes(&["4", "4"]), &set("db", "a"), &set("cache", "b")], "drain a");
-    assert_eq!(rows(&report), ["sts/db brief downtime 1 0 30s 1"]);
+    assert_eq!(rows(&report), ["sts/db brief downtime 1 0 1s-30s 1"]);
 }
 
 #[test]

@@ -1,11 +1,14 @@
 //! The ready replicas of a workload over simulated time, and what they mean for its users.
 
 use schedscope_api::Duration;
+use schedscope_sandbox::variation::Variation;
 
 use crate::causes::WorkloadName;
 
 /// The longest downtime that counts as a restart: twice the default termination grace period.
 const MAX_BRIEF_DOWNTIME: Duration = Duration::from_secs(60);
+/// What timestamps in whole seconds and the reactions of the control plane can add. The end of a range allows for it.
+const ESTIMATE_ERROR: Duration = Duration::from_secs(5);
 /// The smallest number of members with which a quorum survives the loss of one.
 const MIN_QUORUM_MEMBERS: usize = 3;
 
@@ -23,7 +26,7 @@ pub enum Impact {
     Unknown,
     /// It has no ready pod while its pods restart.
     BriefDowntime,
-    /// It has no ready pod, with or without the change.
+    /// It has no ready pod even without the change.
     AlreadyDown,
     /// It keeps a ready pod, and regains the others.
     Serving,
@@ -36,7 +39,7 @@ impl Impact {
     }
 }
 
-/// A number of ready pods over time. The time that containers take to start is not known, and not included.
+/// A number of ready pods over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReadyCount {
     /// The number before the change.
@@ -92,12 +95,17 @@ pub struct Availability {
     pub workload: WorkloadName,
     /// Its pods that are ready, are not terminating, and whose node is not down.
     pub ready: ReadyCount,
-    /// The number of ready pods at which it has recovered: as many as before, unless it is meant to shrink.
+    /// The number of ready pods at which it has recovered: as many as are ready or starting, unless it is meant to shrink.
     pub required: usize,
     /// Whether a replacement is up to a controller or a scheduler that is not simulated.
     pub has_unknown_recovery: bool,
     /// The worst impact in the runs that end with another number, or differ in whether it drops to zero.
     pub in_other_runs: Option<Impact>,
+    /// The shortest and the longest [`ReadyCount::time_at_lowest`] of the runs that reach the same lowest number. They
+    /// are equal if the runs differ by no more than a few seconds.
+    pub time_range: Option<(Duration, Duration)>,
+    /// Whether the times include an estimate for the start of a pod. Otherwise they have only its probes' delays.
+    pub has_start_estimate: bool,
 }
 
 impl Availability {
@@ -115,6 +123,8 @@ impl Availability {
             Impact::Downtime
         } else if after < self.required {
             Impact::Degraded
+        } else if ready.before == 0 {
+            Impact::AlreadyDown
         } else if ready.drops_to_zero() {
             Impact::BriefDowntime
         } else {
@@ -132,16 +142,16 @@ impl Availability {
     /// Returns the availability of the same workload in a run that does not touch it.
     fn unaffected(&self) -> Self {
         let ready = ReadyCount { before: self.ready.before, ..ReadyCount::default() };
-        Self { ready, has_unknown_recovery: false, in_other_runs: None, ..self.clone() }
+        Self { ready, has_unknown_recovery: false, in_other_runs: None, time_range: None, ..self.clone() }
     }
 }
 
 /// Records in the workloads of the `reported` run how all `runs` differ from it, and sorts them by impact and name.
 /// Each run must be sorted by name.
-pub(super) fn compare_runs(reported: &mut Vec<Availability>, runs: &[Vec<Availability>]) {
+pub(super) fn compare_runs(reported: &mut Vec<Availability>, runs: &[(Variation, Vec<Availability>)]) {
     let position =
         |run: &[Availability], of: &Availability| run.binary_search_by(|it| it.workload.cmp(&of.workload));
-    for other in runs.iter().flatten().filter(|it| it.impact() < Impact::AlreadyDown) {
+    for other in runs.iter().flat_map(|(_, run)| run).filter(|it| it.impact() < Impact::AlreadyDown) {
         if let Err(at) = position(reported, other) {
             reported.insert(at, other.unaffected());
         }
@@ -149,9 +159,37 @@ pub(super) fn compare_runs(reported: &mut Vec<Availability>, runs: &[Vec<Availab
     let outcome = |it: &Availability| (it.ready.after(), it.ready.drops_to_zero());
     for workload in reported.iter_mut() {
         let unaffected = workload.unaffected();
-        let others = runs.iter().map(|run| position(run, workload).map_or(&unaffected, |at| &run[at]));
+        let all: Vec<(Variation, &Availability)> = runs
+            .iter()
+            .map(|(variation, run)| (*variation, position(run, workload).map_or(&unaffected, |at| &run[at])))
+            .collect();
+
+        let others = all.iter().map(|(_, it)| *it);
         let worst = others.filter(|it| outcome(it) != outcome(workload)).map(Availability::impact).min();
         workload.in_other_runs = worst;
+        workload.time_range = time_range(workload, &all);
     }
     reported.sort_by_cached_key(Availability::impact);
+}
+
+fn time_range(workload: &Availability, runs: &[(Variation, &Availability)]) -> Option<(Duration, Duration)> {
+    let reported = &workload.ready;
+    let mut shortest = reported.time_at_lowest()?;
+    let mut longest = shortest;
+    for (variation, Availability { ready, .. }) in runs {
+        if ready.lowest() == reported.lowest()
+            && let Some(time) = ready.time_at_lowest()
+        {
+            shortest = shortest.min(time);
+            // The extra time of a slow start only tests the verdict. Nothing in the input suggests it.
+            if !variation.starts_slowly() {
+                longest = longest.max(time);
+            }
+        }
+    }
+
+    if longest - shortest < ESTIMATE_ERROR {
+        return Some((longest, longest));
+    }
+    Some((shortest, if workload.has_start_estimate { longest + ESTIMATE_ERROR } else { longest }))
 }

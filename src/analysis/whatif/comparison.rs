@@ -14,6 +14,7 @@ use schedscope_sandbox::controllers::pod_replacement::{
 };
 use schedscope_sandbox::controllers::prediction::{crashes, waits_for_volume};
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::pod_timing::StartTime;
 use schedscope_sandbox::run::pod_result;
 use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::workloads::Owner;
@@ -140,20 +141,37 @@ impl Comparison<'_> {
 
         let removed =
             || losses.iter().filter(|(effect, _)| effect.outcome == PodOutcome::Removed).map(|(_, pod)| pod);
+        let starting = self
+            .changed
+            .sandbox
+            .starting_pods()
+            .filter(|pod| pod.metadata.namespace == workload.key.namespace);
+        let starting: BTreeSet<&Uid> = starting
+            .filter(|pod| ClusterState::of(self.start).replica_owner(pod) == *workload)
+            .map(|pod| pod.uid())
+            .collect();
+        let is_expected = |pod: &Uid| serving.contains(pod) || starting.contains(pod);
+        let expected = ready.before + starting.len();
+
         let intended = match self.rollouts.iter().find(|rollout| rollout.workload == *workload) {
             Some(rollout) => rollout.replicas.desired,
             None if ready.after() == 0 && removed().any(|pod| self.serves_other_nodes(pod, workload)) => 1,
-            None => ready.before - removed().filter(|pod| serving.contains(pod.uid())).count(),
+            None => expected - removed().filter(|pod| is_expected(pod.uid())).count(),
         };
-        let required = intended.min(ready.before).min(unchanged.after());
+        let required = intended.min(expected).min(unchanged.after());
 
         let has_unknown_recovery = losses.iter().any(|(effect, _)| match effect.outcome {
             PodOutcome::ReplacementUnknown => ready.after() >= required,
             outcome => outcome == PodOutcome::NotEvaluated,
         });
-        let is_affected = removed().count() < losses.len() || ready.lowest() < required;
+        let is_affected = removed().count() < losses.len() || ready.lowest() < required.min(ready.before);
         let workload = workload.clone();
+        let has_start_estimate = losses
+            .iter()
+            .any(|(_, pod)| matches!(self.changed.sandbox.start_time(pod), Some(StartTime::Estimated(_))));
         is_affected.then_some(Availability {
+            time_range: ready.time_at_lowest().map(|time| (time, time)),
+            has_start_estimate,
             workload,
             ready,
             required,
@@ -233,9 +251,9 @@ impl Comparison<'_> {
         }
         let is_missed = self.evicts_from(&pod.spec.node_name) && !self.is_deleted(pod, workload)
             || is_recreated && self.changes.edits.contains(&Edit::DeletePod(pod.key()));
-        // A Job does not replace the pod if it has finished in the meantime.
+        // A Job may have finished in the meantime, and a rollout that was under way ends without its surge.
         let may_be_surplus = self.has_rollout(workload)
-            || is_controlled_by(pod, "Job")
+            || (is_controlled_by(pod, "Job") || is_controlled_by(pod, "ReplicaSet"))
                 && !end.objects().pods.contains_key(&pod.key())
                 && !self.changed.sandbox.halted().controllers
             || eviction_outcome(pod) == EvictionOutcome::NodeBound;

@@ -135,7 +135,7 @@ impl Experiment<'_> {
         let n_cycles: u64 = worst.totals.iter().map(|totals| totals.attempts.0).sum();
 
         let mut verdicts = vec![(Variation::default(), worst.simulated_verdict())];
-        let mut workloads = vec![worst.workloads.clone()];
+        let mut workloads = vec![(Variation::default(), worst.workloads.clone())];
         let mut unmet_rules = Vec::new();
         count_unmet_rules(&mut unmet_rules, &worst.rollouts, &end.sandbox);
 
@@ -144,7 +144,7 @@ impl Experiment<'_> {
             for variation in Variation::repeats(n_cycles) {
                 let (report, run) = self.sample(variation)?;
                 verdicts.push((variation, report.simulated_verdict()));
-                workloads.push(report.workloads.clone());
+                workloads.push((variation, report.workloads.clone()));
                 count_unmet_rules(&mut unmet_rules, &report.rollouts, &run.sandbox);
                 if report.simulated_verdict() < worst.simulated_verdict() {
                     worst = report;

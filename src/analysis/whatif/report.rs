@@ -193,6 +193,8 @@ impl WhatIfReport {
         self.runs.agree()
             && self.checked_verdict().is_some()
             && !workload.has_unknown_recovery
+// What keeps all of its pods from being ready may also affect their replacements.
+&& (workload.ready.before > 0 || workload.ready.after() == 0)
             && !self.start_notes.iter().any(StartNote::is_risk)
             && self.workloads.iter().all(|it| it.in_other_runs.is_none())
     }

@@ -12,7 +12,7 @@ pub enum Chance {
     Order,
     /// How much of their grace periods pods use.
     StopTime,
-    /// Whether replacements are ready before the pods that they replace have stopped.
+    /// Whether replacements take a little longer than expected to become ready.
     StartTime,
     /// Whether the scheduler or a controller reacts first to the deletion of a pod.
     ControllerDelay,
@@ -59,7 +59,7 @@ impl Runs {
             Some(Chance::StopTime)
         } else if decides(|it| it.has_slow_controllers) {
             Some(Chance::ControllerDelay)
-        } else if decides(|it| it.start_time().is_some()) {
+        } else if decides(|it| it.starts_slowly()) {
             Some(Chance::StartTime)
         } else {
             Some(Chance::Order)

@@ -1,7 +1,9 @@
 //! What a simulation cannot show about the pods that it starts and stops.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
+use std::sync::Arc;
 
 use schedscope_api::objects::{Pod, PodReadiness};
 use schedscope_api::url::mask_urls;
@@ -11,6 +13,7 @@ use schedscope_sandbox::controllers::kubelet_admission::unlisted_local_image;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::store::admission::is_safe_sysctl;
 
+use super::budgets::budgets_of;
 use super::effect::PodEffect;
 use crate::causes::{ClusterState, WorkloadName};
 
@@ -24,6 +27,8 @@ pub enum StartNote {
     LocalImage(WorkloadName, Str),
     /// A pod of this workload sets this sysctl on a node where no running pod does.
     UnsafeSysctl(WorkloadName, Str),
+    /// A pod of this workload is starting in the input, and becomes ready in the simulation.
+    Starting(WorkloadName),
     /// The changes delete the mirror of this static pod.
     StaticPod(NamespacedName),
 }
@@ -68,6 +73,7 @@ impl StartNote {
                 notes.insert(Self::UntriedRevision(workload.clone(), new_image(old, new)));
             }
         }
+        notes.extend(awaited_workloads(start, end, effects).into_iter().map(Self::Starting));
         notes
     }
 
@@ -80,6 +86,27 @@ impl StartNote {
     pub(super) const fn is_risk(&self) -> bool {
         !matches!(self, Self::StaticPod(_))
     }
+}
+
+/// Returns the workloads of the starting pods that share a workload or a budget with an affected pod.
+fn awaited_workloads(start: &Sandbox, end: &Sandbox, effects: &[PodEffect]) -> Vec<WorkloadName> {
+    let budgets = |pod: &Arc<Pod>| {
+        budgets_of(start.api(), pod).into_iter().map(|it| it.metadata.key()).collect::<Vec<_>>()
+    };
+    let workloads = LazyCell::new(|| BTreeSet::from_iter(effects.iter().map(|it| &it.workload)));
+    let used_budgets = LazyCell::new(|| {
+        let affected = effects.iter().filter_map(|it| start.api().objects().pods.get(&it.pod));
+        BTreeSet::from_iter(affected.flat_map(budgets))
+    });
+
+    let mut awaited = Vec::new();
+    for pod in end.starting_pods() {
+        let workload = ClusterState::of(start).replica_owner(pod);
+        if workloads.contains(&workload) || budgets(pod).iter().any(|it| used_budgets.contains(it)) {
+            awaited.push(workload);
+        }
+    }
+    awaited
 }
 
 /// Whether two pods of a workload have different revisions.
@@ -133,6 +160,9 @@ impl Display for StartNote {
                 "{} starts only if the kubelet has the sysctl {name} in allowedUnsafeSysctls.",
                 named(workload)
             ),
+            Self::Starting(workload) => {
+                write!(f, "{} has a starting pod, which is assumed to become ready.", named(workload))
+            }
             Self::StaticPod(pod) => {
                 write!(
                     f,

@@ -10,7 +10,7 @@ use super::effect::PodOutcome;
 use super::growth::Growth;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
-use super::text::{MAX_NAMES, heading, pods_that};
+use super::text::{MAX_NAMES, heading, pods_that, time_range};
 use crate::explain::{counted, first_and_more, listed};
 use crate::findings::Outage;
 use crate::rollout::{Replicas, Rollout, RolloutState};
@@ -200,8 +200,12 @@ fn workload_clauses(workloads: &[Availability], max_names: usize) -> Vec<String>
     add(|it| !it.has_unknown_recovery && (1..it.required).contains(&it.ready.after()), degradation);
     add(Availability::loses_majority, |group| format!("may lose {} quorum", verb(group, "its", "their")));
     add(
-        |it| it.impact() == Impact::AlreadyDown,
+        |it| it.impact() == Impact::AlreadyDown && it.ready.after() == 0,
         |group| format!("{} no ready pod with or without the change", verb(group, "has", "have")),
+    );
+    add(
+        |it| it.impact() == Impact::AlreadyDown && it.ready.after() > 0,
+        |group| format!("{} no ready pod before the change", verb(group, "has", "have")),
     );
     clauses
 }
@@ -212,13 +216,22 @@ const fn verb(group: &[&Availability], one: &'static str, several: &'static str)
 
 fn downtime(group: &[&Availability]) -> String {
     let has = verb(group, "has", "have");
-    let times = || group.iter().map(|it| it.ready.time_at_lowest());
-    match times().max().flatten().filter(|time| !time.is_zero()) {
-        None => format!("{has} no ready pod until a replacement has started"),
-        Some(longest) => {
-            let bound = if times().all(|time| time == Some(longest)) { "" } else { "up to " };
-            format!("{has} no ready pod for {bound}{} plus startup time", format_age(longest))
-        }
+    let ranges = || group.iter().filter_map(|it| it.time_range);
+    let Some(range @ (_, longest)) =
+        ranges().max_by_key(|(_, longest)| *longest).filter(|it| !it.1.is_zero())
+    else {
+        return format!("{has} no ready pod until a replacement has started");
+    };
+
+    let time = if ranges().all(|it| it == range) {
+        time_range(range, " to ")
+    } else {
+        format!("up to {}", format_age(longest))
+    };
+    if group.iter().all(|it| it.has_start_estimate) {
+        format!("{has} no ready pod for {time} (estimated)")
+    } else {
+        format!("{has} no ready pod for {time} plus startup time")
     }
 }
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use schedscope_api::NamespacedName;
 use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{IntOrString, PodDisruptionBudget};
 use schedscope_api::time::format_age;
+use schedscope_api::{Duration, NamespacedName};
 
 use super::availability::{Availability, Impact};
 use super::budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
@@ -40,17 +40,25 @@ pub fn availability_cells(workload: &Availability) -> [String; 5] {
         None => word(impact).to_owned(),
     };
 
-    let time = match ready.time_at_lowest() {
+    let time = match workload.time_range {
         _ if ready.lowest() == ready.before => "-".to_owned(),
         _ if impact == Impact::Unknown => "?".to_owned(),
         None if ready.is_lowest_until_new_node() => "new node".to_owned(),
         None => "lasting".to_owned(),
-        Some(time) if time.is_zero() => "startup".to_owned(),
-        Some(time) => format_age(time),
+        Some((_, longest)) if longest.is_zero() => "startup".to_owned(),
+        Some(range) => time_range(range, "-"),
     };
 
     let after = if impact == Impact::Unknown { "?".to_owned() } else { ready.after().to_string() };
     [label, ready.before.to_string(), ready.lowest().to_string(), time, after]
+}
+
+/// Returns both ends of a range with a `separator`, or one if they are equal.
+pub(super) fn time_range((shortest, longest): (Duration, Duration), separator: &str) -> String {
+    if shortest == longest {
+        return format_age(longest);
+    }
+    format!("{}{separator}{}", format_age(shortest), format_age(longest))
 }
 
 /// Returns the clause for `n` pods with an outcome, such as `2 pods are rescheduled`.
@@ -295,7 +303,7 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
             format!("Not ready now, but the replacement is assumed to become ready: {names}.")
         }
         DrainNote::GracePeriod(duration) => format!(
-            "The drain can take {}, plus the time for replacements to start, if pods use their whole termination \
+            "The drain can take {} if pods use their whole termination \
              grace periods. The longest is that of {names}. A managed node upgrade may time out sooner.",
             format_age(*duration)
         ),

@@ -106,8 +106,9 @@ const SECURITY_CONTEXT: Retain = Fields(
         ("windowsOptions", &Fields("hostProcess", &[])),
     ],
 );
-/// Pod Security admission forbids a probe or a hook that connects to another host.
-const HANDLER: Retain = NonEmpty(&Fields("", &[("*", &NonEmpty(&Fields("", &[("host", &Address)])))]));
+/// Pod Security admission forbids a probe or a hook that connects to another host. Its delays count as downtime.
+const HANDLER: Retain =
+    NonEmpty(&Fields("initialDelaySeconds", &[("*", &NonEmpty(&Fields("seconds", &[("host", &Address)])))]));
 const CONTAINER: Retain = Fields(
     "name image imagePullPolicy resources ports resizePolicy restartPolicy restartPolicyRules",
     &[

@@ -67,7 +67,7 @@ pub use scheduling::{
 };
 pub use security::{
     Capabilities, Handler, HandlerTarget, Lifecycle, Named, SeLinuxOptions, SecurityContext, SecurityProfile,
-    WindowsOptions,
+    SleepAction, WindowsOptions,
 };
 pub use storage::{
     BETA_STORAGE_CLASS_ANNOTATION, CSIDriver, CSIDriverSpec, CSINode, CSINodeDriver, CSINodeSpec,

@@ -1,4 +1,4 @@
-//! The fields of pods and containers that Pod Security admission reads.
+//! The fields of pods and containers that Pod Security admission reads, and the delays of probes and hooks.
 
 use std::sync::LazyLock;
 
@@ -68,12 +68,23 @@ api_types! {
         pub name: Str,
     }
 
-    /// A probe or a lifecycle hook. It is empty unless it connects to another host than the pod.
+    /// A probe or a lifecycle hook. It is empty unless it has a delay, or connects to another host than the pod.
     pub struct Handler {
         #[serde(skip_serializing_if = "is_default")]
         pub http_get: HandlerTarget,
         #[serde(skip_serializing_if = "is_default")]
         pub tcp_socket: HandlerTarget,
+        /// The time from the container's start to the first probe.
+        #[serde(skip_serializing_if = "is_default")]
+        pub initial_delay_seconds: i32,
+        #[serde(skip_serializing_if = "is_default")]
+        pub sleep: SleepAction,
+    }
+
+    /// A hook that only waits (KEP-3960).
+    #[derive(Copy)]
+    pub struct SleepAction {
+        pub seconds: i64,
     }
 
     /// Where the kubelet connects for a probe or a hook.

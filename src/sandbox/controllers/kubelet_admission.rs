@@ -55,7 +55,8 @@ impl KubeletAdmission {
     pub fn observe(&mut self, event: &WatchEvent) -> Vec<NamespacedName> {
         let node = match event {
             WatchEvent::Added(Object::Pod(pod)) if is_created_on_node(pod) => {
-                self.expect(pod);
+                let node = pod.spec.node_name.clone();
+                self.pods.insert(pod.key(), Unstarted { node, bypasses_scheduler: true, failure: None });
                 return Vec::new();
             }
             WatchEvent::Deleted(Object::Pod(pod)) => {
@@ -68,12 +69,6 @@ impl KubeletAdmission {
             _ => return Vec::new(),
         };
         self.pods.iter().filter(|(_, it)| it.node == *node).map(|(key, _)| key.clone()).collect()
-    }
-
-    /// Adds a pod for which [`is_created_on_node`] holds.
-    pub fn expect(&mut self, pod: &Pod) {
-        let node = pod.spec.node_name.clone();
-        self.pods.insert(pod.key(), Unstarted { node, bypasses_scheduler: true, failure: None });
     }
 
     /// Returns why the last attempt to start a pod has failed.

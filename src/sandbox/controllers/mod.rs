@@ -39,6 +39,7 @@ use std::sync::Arc;
 
 use schedscope_api::autoscaling::NodeGroup;
 use schedscope_api::inventory::Inventory;
+use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::{ControllerObject, Workload, WorkloadKind};
 use schedscope_api::{NamespacedName, Object, ObjectStore, Str, Time};
@@ -46,6 +47,7 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
 use crate::edit::{EditError, EditOutcome};
+use crate::pod_timing::StartTime;
 use crate::store::{Applied, SandboxApi};
 use context::{Controller, ControllerContext, Item, SharedState};
 use device_drivers::DeviceDrivers;
@@ -440,7 +442,7 @@ impl Controllers {
         if self.running.upgrade.is_some() || !self.running.drainer.is_idle() {
             return Err(EditError::ConcurrentUpgrade);
         }
-        let outcome = EditOutcome::UpgradeStarted(nodes.len(), surge);
+        let outcome = EditOutcome::UpgradeStarted(nodes.len(), surge, node_upgrade::DRAIN_INTERVAL);
         self.running.upgrade = Some(NodeUpgrade::start(&mut self.state.context(api, now), nodes, surge)?);
         Ok(outcome)
     }
@@ -455,9 +457,17 @@ impl Controllers {
     }
 
     /// Starts to predict from the state that the input reports.
-    pub(crate) fn start_prediction(&mut self, inventory: &Inventory, objects: &ObjectStore) {
+    pub(crate) fn start_prediction(&mut self, inventory: &Arc<Inventory>, api: &mut SandboxApi, now: Time) {
         self.starts_manager_on_apply = false;
-        self.running.prediction.crashes.add_reported(inventory, objects);
+        self.running.prediction.begin(&mut self.state.context(api, now), inventory);
+    }
+
+    pub(crate) fn start_time(&self, pod: &Pod) -> Option<StartTime> {
+        self.running.prediction.start_times.as_ref().map(|times| times.of(pod))
+    }
+
+    pub(crate) fn starting_pods(&self) -> impl Iterator<Item = &Arc<Pod>> {
+        self.running.prediction.starting.values()
     }
 
     /// Returns when the next pod is evicted because its `tolerationSeconds` expire, or an upgrade goes on.

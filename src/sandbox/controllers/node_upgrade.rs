@@ -18,6 +18,9 @@ const BOOT_TIME: Duration = Duration::from_secs(120);
 /// Assumed time from then until the next drain, in which waiting pods start on the new node.
 const PAUSE: Duration = Duration::from_secs(30);
 
+/// Assumed time from the end of a drain until the start of the next.
+pub(super) const DRAIN_INTERVAL: Duration = BOOT_TIME.saturating_add(PAUSE);
+
 /// What the upgrade waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {

@@ -2,14 +2,16 @@
 //!
 //! The optional controllers would replace the observed state with their own: they start every bound pod and finish
 //! every Job. A prediction instead acts only on the objects that change, so its cost does not depend on the size of
-//! the cluster, and a pod that is not ready stays so.
+//! the cluster, and a pod that is not ready stays so unless it is starting.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Node, PersistentVolumeClaim, Pod, PodReadiness, Taint, TaintEffect};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::WorkloadKind;
-use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str};
+use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Uid};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::crashes::Crashes;
@@ -21,6 +23,7 @@ use super::pod_replacement::{EvictionOutcome, eviction_outcome, own_claims};
 use super::timers::Timer;
 use crate::edit::cluster::pods_on;
 use crate::edit::kubectl::UNSCHEDULABLE_TAINT;
+use crate::pod_timing::StartTimes;
 use crate::store::node_state::{
     NODE_NOT_READY, has_lost_node, has_taint, is_unreachable, keeps_terminating_pods,
 };
@@ -34,6 +37,8 @@ const CRASHES: &str = "CrashLoopBackOff";
 const CANNOT_START: &str = "CannotStart";
 /// The reason of the Ready condition of a pod that only needs time.
 const STARTING: &str = "Starting";
+/// The time after which a starting pod of the input is ready, if it is already overdue.
+const MIN_TIME_LEFT: Duration = Duration::from_secs(1);
 /// A longer toleration counts as indefinite.
 const MAX_TOLERATION: Duration = Duration::from_secs(7 * 24 * 3600);
 
@@ -47,7 +52,11 @@ pub(super) struct PredictionController {
     were_unreachable: BTreeSet<Str>,
     /// The StatefulSets that have to replace a pod.
     to_resume: BTreeSet<WorkloadKey>,
-    pub crashes: Crashes,
+    crashes: Crashes,
+    /// `None` until the prediction begins.
+    pub start_times: Option<Arc<StartTimes>>,
+    /// The pods that were starting then.
+    pub starting: BTreeMap<Uid, Arc<Pod>>,
 }
 
 impl Controller for PredictionController {
@@ -83,7 +92,8 @@ impl Controller for PredictionController {
                 self.on_bound(cx, pod);
             }
             WatchEvent::Deleted(Object::Pod(pod)) if pod.claim_names().next().is_some() => {
-                cx.queue.extend(self.waiting.keys().cloned().map(Item::Pod));
+                let blocked = self.waiting.iter().filter(|(_, reason)| **reason == MULTI_ATTACH);
+                cx.queue.extend(blocked.map(|(key, _)| Item::Pod(key.clone())));
             }
             _ => {}
         }
@@ -114,6 +124,30 @@ impl Controller for PredictionController {
 }
 
 impl PredictionController {
+    /// Takes over the state that the input reports.
+    pub(super) fn begin(&mut self, cx: &mut ControllerContext<'_>, inventory: &Arc<Inventory>) {
+        self.crashes.add_reported(inventory, cx.api.objects());
+        if self.start_times.is_some() || !is_enabled(cx) {
+            return;
+        }
+
+        let times = StartTimes::new(cx.api.objects().clone(), Arc::clone(inventory));
+        for (pod, time_left) in times.starting_pods() {
+            if !has_volume_elsewhere(cx.api.objects(), pod) {
+                self.waiting.insert(pod.key(), STARTING);
+                cx.timers.set(Timer::Start(pod.key()), cx.now + time_left.max(MIN_TIME_LEFT));
+                self.starting.insert(pod.uid().clone(), Arc::clone(pod));
+            }
+        }
+        self.start_times = Some(Arc::new(times));
+    }
+
+    /// Returns how long a bound pod takes to become ready, unless it does so immediately.
+    fn start_time(&self, cx: &ControllerContext<'_>, pod: &Pod) -> Option<Duration> {
+        let expected = self.start_times.as_ref()?.of(pod).duration();
+        Some(cx.api.variation().start_time(expected)).filter(|time| !time.is_zero())
+    }
+
     /// Taints a cordoned node, and removes the terminating pods of one that has returned or is out of service.
     fn sync_node(&mut self, cx: &mut ControllerContext<'_>, name: &Str) {
         let was_unreachable = self.were_unreachable.remove(name);
@@ -156,7 +190,7 @@ impl PredictionController {
             Some(NODE_NOT_READY)
         } else if is_starting {
             cx.timers.is_set(&Timer::Start(key.clone())).then_some(STARTING)
-        } else if let Some(delay) = cx.api.variation().start_time() {
+        } else if let Some(delay) = self.start_time(cx, &pod) {
             cx.timers.set(Timer::Start(key.clone()), cx.now + delay);
             Some(STARTING)
         } else {
@@ -171,6 +205,8 @@ impl PredictionController {
             let mut updated = Pod::clone(&pod);
             if waits_for == Some(CANNOT_START) {
                 "Pending".clone_into(&mut updated.status.phase);
+            } else if waits_for.is_none() && self.starting.contains_key(pod.uid()) {
+                "Running".clone_into(&mut updated.status.phase);
             }
             set_condition(&mut updated.status, pod_condition("Ready", status, reason, ""), cx.now);
             cx.update_pod(&pod, updated);

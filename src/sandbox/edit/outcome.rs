@@ -60,8 +60,8 @@ pub enum EditOutcome {
     PodsScaled(WorkloadSelector, usize, usize),
     /// The node was cordoned, and this many pods are being evicted.
     DrainStarted(Str, usize),
-    /// An upgrade of this many nodes has started, with this surge.
-    UpgradeStarted(usize, usize),
+    /// An upgrade of this many nodes has started, with this surge and this time between its drains.
+    UpgradeStarted(usize, usize, Duration),
     /// A node was drained as far as its budgets allow, in a sandbox without simulated controllers.
     Drained {
         /// The node.
@@ -148,8 +148,13 @@ impl fmt::Display for EditOutcome {
             }
             Self::NodeUp(node) => write!(f, "node {node} is back"),
             Self::PodsScaled(workload, from, to) => write!(f, "{workload} scaled from {from} to {to} pods"),
-            Self::UpgradeStarted(nodes, surge) => {
-                write!(f, "replacing {} in turn, with a surge of {surge}", counted(*nodes, "node"))
+            Self::UpgradeStarted(nodes, surge, interval) => {
+                write!(
+                    f,
+                    "replacing {} in turn, with a surge of {surge} and {}s between drains",
+                    counted(*nodes, "node"),
+                    interval.as_secs()
+                )
             }
             Self::DrainStarted(node, 0) => {
                 write!(f, "node/{node} cordoned and drained: it has no pods to evict")

@@ -454,7 +454,7 @@ impl SandboxApi {
         if pod.is_terminating() {
             self.terminating.retain(|(_, pod)| pod != key);
         }
-        self.terminating.insert((now + self.variation().stop_time(grace), key.clone()));
+        self.terminating.insert((now + self.variation().stop_time(&pod, grace), key.clone()));
 
         let mut pod = Arc::unwrap_or_clone(pod);
         pod.metadata.deletion_timestamp = Some(due);

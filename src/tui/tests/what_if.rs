@@ -53,9 +53,12 @@ fn effect(pod: &str, outcome: PodOutcome, to: Option<&str>) -> PodEffect {
 /// Returns a workload with its ready pods before the change, and from each of these seconds on.
 fn workload(kind: &str, name: &str, before: usize, steps: &[(u64, usize)]) -> Availability {
     let steps = steps.iter().map(|(seconds, count)| (Duration::from_secs(*seconds), *count)).collect();
+    let ready = ReadyCount { before, until_new_node: None, steps };
     Availability {
+        time_range: ready.time_at_lowest().map(|time| (time, time)),
+        has_start_estimate: false,
         workload: WorkloadName { kind: kind.into(), key: NamespacedName::new("shop", name) },
-        ready: ReadyCount { before, until_new_node: None, steps },
+        ready,
         required: before,
         has_unknown_recovery: false,
         in_other_runs: None,

@@ -118,6 +118,8 @@ fn availability_document(workload: &Availability, report: &WhatIfReport) -> Valu
         "before": ready.before,
         "lowest": ready.lowest(),
         "secondsAtLowest": ready.time_at_lowest().map(|time| time.as_secs()),
+        "rangeAtLowest": workload.time_range.map(|(shortest, longest)| [shortest.as_secs(), longest.as_secs()]),
+        "includesStart": workload.has_start_estimate,
         "after": ready.after(),
         "losesMajority": workload.loses_majority(),
         "certain": report.is_certain_about(workload),

@@ -25,6 +25,7 @@ use crate::controllers::event_log::EventMessage;
 use crate::controllers::pod_replacement::is_controlled_by;
 use crate::controllers::timers::Timer;
 use crate::edit::{EditError, EditOutcome, kubectl};
+use crate::pod_timing::{min_start_time, min_stop_time};
 use crate::store::eviction::is_ready;
 use crate::store::grace_period;
 
@@ -177,7 +178,9 @@ impl Kubelets {
 
     fn stop(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) {
         let latest = pod.metadata.deletion_timestamp.unwrap_or(cx.now).max(cx.now);
-        let time = duration(pod, "stop-time").unwrap_or(cx.settings.stop_time).min(grace_period(pod));
+        let time = duration(pod, "stop-time")
+            .unwrap_or(cx.settings.stop_time.max(min_stop_time(pod)))
+            .min(grace_period(pod));
         let removed_at = latest.min(cx.now + time);
         let run =
             self.runs.entry(key.clone()).or_insert_with(|| PodRun::new(pod, RunState::Stopping, cx.now));
@@ -200,7 +203,9 @@ impl Kubelets {
                 let is_restart = run.state == RunState::BackOff;
                 run.state = RunState::Running;
                 run.started = cx.now;
-                let wait = duration(&pod, "ready-time").filter(|wait| !wait.is_zero());
+                let wait = duration(&pod, "ready-time")
+                    .or(Some(min_start_time(&pod)))
+                    .filter(|wait| !wait.is_zero());
                 run.ready_at = wait.map(|wait| cx.now + wait);
                 run.ends_at = run_time(cx, &pod).map(|time| cx.now + time);
                 let is_ready = run.ready_at.is_none();

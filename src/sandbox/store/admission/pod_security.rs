@@ -5,7 +5,7 @@
 
 use std::iter::once;
 
-use schedscope_api::objects::{Container, Handler, Pod, SecurityContext, SecurityProfile};
+use schedscope_api::objects::{Container, Pod, SecurityContext, SecurityProfile};
 use schedscope_api::{NamespacedName, ObjectStore};
 
 use crate::store::denial::Denial;
@@ -219,5 +219,7 @@ fn connects_to_other_host(container: &Container) -> bool {
     let Container { liveness_probe, readiness_probe, startup_probe, lifecycle, .. } = container;
     let handlers =
         [liveness_probe, readiness_probe, startup_probe, &lifecycle.post_start, &lifecycle.pre_stop];
-    handlers.into_iter().any(|handler| **handler != Handler::default())
+    handlers
+        .into_iter()
+        .any(|handler| !handler.http_get.host.is_empty() || !handler.tcp_socket.host.is_empty())
 }

@@ -171,6 +171,11 @@ impl DetailsPane {
 
         if let Some(line) = self.rendered.get().and_then(|page| self.search.update(&page.lines, self.offset))
         {
+            // A match is often a heading, so the lines below it must be visible too.
+            let height = usize::from(self.area.height);
+            if line >= self.offset + height * 2 / 3 {
+                self.offset = line.saturating_sub(height / 3);
+            }
             self.scroll_to(line);
         }
 
