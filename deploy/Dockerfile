@@ -1,6 +1,6 @@
 # Builds a static binary and an image that contains no shell or package manager and runs as a non-root user.
 #
-#   docker build -f deploy/Dockerfile -t schedscope:0.1.0 .
+#   docker build --platform linux/amd64 -f deploy/Dockerfile -t schedscope:0.1.0 .
 #   docker run --rm --read-only --cap-drop ALL schedscope:0.1.0 --version
 #
 # BUILD_IMAGE must provide Rust on Alpine. RUNTIME_IMAGE is `scratch` by default, and may be a distroless image for
@@ -9,12 +9,13 @@ ARG BUILD_IMAGE=rust:1.95-alpine
 ARG RUNTIME_IMAGE=scratch
 
 FROM ${BUILD_IMAGE} AS build
-RUN apk add --no-cache ca-certificates musl-dev make
+RUN apk add --no-cache binutils ca-certificates musl-dev make
+ARG TARGETARCH
 WORKDIR /src
 COPY . .
 # The musl targets link statically by default. RUSTFLAGS must not request it, because they also apply to procedural macros.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
-    --mount=type=cache,target=/src/target \
+    --mount=type=cache,id=target-$TARGETARCH,target=/src/target \
     cargo build --profile dist --locked --bin schedscope \
     && install -D -m 0755 target/dist/schedscope /image/schedscope \
     && install -D -m 0644 LICENSE /image/LICENSE \
@@ -23,7 +24,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && printf 'nonroot:x:65532:\n' > /image/etc/group \
     && install -d -o 65532 -g 65532 -m 0700 /image/run/schedscope
 # Fail if the binary requires a dynamic loader, because the image has none.
-RUN ! readelf -l /image/schedscope | grep -q INTERP
+RUN readelf -l /image/schedscope > /tmp/headers && ! grep -q INTERP /tmp/headers
 
 FROM ${RUNTIME_IMAGE}
 LABEL org.opencontainers.image.title="schedscope" \

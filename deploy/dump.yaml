@@ -49,3 +49,5 @@ rules:
   # whose user data can contain secrets.
   - {apiGroups: [karpenter.sh], resources: [nodeclaims, nodepools], verbs: [list]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [cluster-autoscaler-status], verbs: [get]}
+  # The profile of the scheduler in scheduler.yaml.
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [schedscope], verbs: [get]}

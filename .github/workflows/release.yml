@@ -1,4 +1,4 @@
-# Builds the archives of dist-workspace.toml. For a version tag, also creates a draft release with the archives, their
+# Builds the archives of dist-workspace.toml and the image. For a version tag, also creates a draft release with them, their
 # checksums and the krew manifest.
 name: Release
 
@@ -18,7 +18,58 @@ env:
   DIST_VERSION: 0.34.0
 
 jobs:
+  # Fails before the long builds.
+  notes:
+    runs-on: ubuntu-24.04
+    outputs:
+      version: ${{ steps.notes.outputs.version }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Extract the release notes
+        id: notes
+        run: |
+          version=$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml)
+          echo "version=$version" >> "$GITHUB_OUTPUT"
+          awk -v version="$version" '/^## / { on = $2 == version; next } on' CHANGELOG.md > notes.md
+          grep -q . notes.md || { echo "error: CHANGELOG.md has no section for $version" >&2; exit 1; }
+      - uses: actions/upload-artifact@v4
+        with:
+          name: notes
+          path: notes.md
+
+  image:
+    needs: notes
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {architecture: amd64, runner: ubuntu-24.04}
+          - {architecture: arm64, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
+    env:
+      ARCHITECTURE: ${{ matrix.architecture }}
+      IMAGE: schedscope:${{ needs.notes.outputs.version }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Build, run and save the image
+        run: |
+          docker build --platform "linux/$ARCHITECTURE" -f deploy/Dockerfile -t "$IMAGE" .
+          docker run --rm --read-only --cap-drop ALL "$IMAGE" --version
+          archive=image-linux-$ARCHITECTURE.tar.gz
+          docker save "$IMAGE" | gzip > "$archive"
+          sha256sum "$archive" > "$archive.sha256"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: image-${{ matrix.architecture }}
+          if-no-files-found: error
+          path: image-linux-*
+
   build:
+    needs: notes
     strategy:
       fail-fast: false
       matrix:
@@ -42,9 +93,10 @@ jobs:
         run: sudo apt-get update && sudo apt-get install -y musl-tools
       - name: Install Rust and dist
         run: |
-          rustup toolchain install stable --profile minimal --target "$TARGET" --no-self-update
-          rustup default stable
-          cargo install cargo-dist --locked --version "$DIST_VERSION"
+          rust=$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
+          rustup toolchain install stable "$rust" --profile minimal --target "$TARGET" --no-self-update
+          rustup default "$rust"
+          cargo +stable install cargo-dist --locked --version "$DIST_VERSION"
       - name: Build the archive
         run: |
           cargo fetch --locked
@@ -70,7 +122,7 @@ jobs:
 
   release:
     if: github.ref_type == 'tag'
-    needs: build
+    needs: [build, image]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -91,6 +143,5 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          awk -v version="${GITHUB_REF_NAME#v}" '/^## / { on = $2 == version; next } on' CHANGELOG.md > notes.md
-          grep -q . notes.md || { echo "error: CHANGELOG.md has no section for $GITHUB_REF_NAME" >&2; exit 1; }
+          mv artifacts/notes.md .
           gh release create "$GITHUB_REF_NAME" artifacts/* --draft --verify-tag --title "$GITHUB_REF_NAME" --notes-file notes.md

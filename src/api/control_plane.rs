@@ -14,6 +14,12 @@ pub fn is_trusted(namespace: &str) -> bool {
     NAMESPACES.contains(&namespace)
 }
 
+/// The namespace and the scheduler name of the manifests in `deploy`.
+///
+/// A tenant may be able to create this namespace, so a configuration in it counts only for the scheduler names that start
+/// with the same word. No pod has such a name by default.
+pub const OWN_NAME: &str = "schedscope";
+
 /// The namespace of the Leases with which the components elect their leaders.
 pub const LEASE_NAMESPACE: &str = "kube-system";
 

@@ -127,8 +127,12 @@ impl Diagnoser {
     }
 
     /// Returns the report of `schedscope explain` for a pod that has finished, if the cluster's last read has it.
+    /// An empty namespace matches any.
     pub fn explain_finished(&self, pod: &NamespacedName) -> Option<Summary> {
-        explain_finished(&lock(&self.cluster), pod).map(|report| report.explanation.diagnosis)
+        let cluster = lock(&self.cluster);
+        let mut finished = cluster.inventory().finished_pods.keys();
+        let key = if pod.namespace.is_empty() { finished.find(|key| key.name == pod.name)? } else { pod };
+        explain_finished(&cluster, key).map(|report| report.explanation.diagnosis)
     }
 
     /// Returns the report of `schedscope pending`. It can take seconds, during which [`Self::diagnose`] is not blocked.

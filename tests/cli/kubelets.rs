@@ -257,3 +257,17 @@ fn the_surge_of_a_rollout_that_finishes_during_a_drain_is_not_lost() {
     // This dump is from a real control plane with simulated kubelets.
     assert_answer("whatif drain case-73-1", &dump("drain-during-rollout"), 0, "SAFE");
 }
+
+#[test]
+fn the_deployed_configuration_counts_only_for_its_own_scheduler_names() {
+    for (scheduler, is_used) in [("schedscope", true), ("default-scheduler", false), ("volcano", false)] {
+        let cluster =
+            edited(&dump("resize-pending"), "Pod", |pod| pod["spec"]["schedulerName"] = scheduler.into());
+        let config_map = include_str!("../../deploy/config.yaml")
+            .replace("schedulerName: schedscope", &format!("schedulerName: {scheduler}"));
+
+        let done = run("pending -v", &format!("{cluster}\n---\n{config_map}"));
+        assert_eq!(done.stderr.contains("using the"), is_used, "{done:?}");
+        assert_eq!(done.stderr.contains("not used"), !is_used, "{done:?}");
+    }
+}

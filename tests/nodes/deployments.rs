@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use super::manifests::App;
 use super::real_cluster::{RealCluster, stdout_of};
 use crate::support::process::{Command, program};
 use crate::support::wait::wait_for;
@@ -45,7 +46,7 @@ fn install(cluster: &RealCluster, directory: &str) {
 
 #[test]
 #[ignore = "requires real nodes"]
-fn on_real_nodes_the_scheduler_starts_the_example_pod() {
+fn on_real_nodes_the_scheduler_starts_the_example_pod_and_is_recognized() {
     let cluster = RealCluster::start();
     install(&cluster, "deploy");
     cluster.kubectl("rollout status -n schedscope deployment/schedscope --timeout=3m");
@@ -55,6 +56,18 @@ fn on_real_nodes_the_scheduler_starts_the_example_pod() {
 
     let events = cluster.get("events --field-selector reason=Scheduled");
     assert_eq!(events["items"][0]["reportingComponent"], "schedscope");
+
+    cluster.apply(&App::new("large").cpu(cluster.cpu() + 1).spec("schedulerName: schedscope").pod());
+    cluster.wait_for_output("pod large -o yaml", "Insufficient cpu");
+    let report = cluster.schedscope("pending");
+    assert!(
+        report["groups"][0]["cause"]["message"].to_string().starts_with("\"Insufficient cpu"),
+        "{report:#}"
+    );
+    assert_eq!(report["inconclusive"], false);
+
+    let console = stdout_of(cluster.command(program(), "live --plain").input("fix default/large\n"));
+    assert!(console.contains("is Pending: Insufficient cpu"), "{console}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::manifests::App;
 use super::real_cluster::{RealCluster, stdout_of};
+use crate::support::process::program;
 use crate::support::wait::wait_for_with;
 
 /// Asserts that `explain` and `fix` give a cause with this code, whose message has a text.
@@ -84,6 +85,11 @@ fn on_real_nodes_each_end_of_a_pod_is_explained() {
     for (name, _, code, text) in ends {
         cluster.kubectl(&format!("wait pod/{name} --for=jsonpath={{.status.phase}}=Failed --timeout=3m"));
         assert_cause(&cluster, name, code, text);
+    }
+
+    for command in ["explain writes\n", "fix default/writes\n"] {
+        let console = stdout_of(cluster.command(program(), "live --plain").input(command));
+        assert!(console.contains("ephemeral-storage limit"), "{command}{console}");
     }
 
     cluster.wait_for_output("job done", "Complete");

@@ -18,6 +18,7 @@ fn delayed(name: &str, seconds: u32) -> App {
 }
 
 /// Runs a command of kubectl that replaces all pods. Returns for how many seconds each app has had no ready pod.
+#[expect(clippy::disallowed_methods, reason = "a downtime is measured on the real clock")]
 fn measure(cluster: &RealCluster, change: &str) -> BTreeMap<String, f64> {
     let fields = "{.metadata.labels.app},{.metadata.uid},{.metadata.deletionTimestamp}\
                   {.status.conditions[?(@.type==\"Ready\")].status}{\"\\n\"}";

@@ -166,3 +166,12 @@ fn installation_guide_lists_every_target() {
         assert!(guide.contains(&format!("| `{target}`")), "{target}");
     }
 }
+
+#[test]
+fn the_image_has_the_versions_of_the_package_and_its_compiler() {
+    for manifest in ["deploy/scheduler.yaml", "deploy/observer/observer.yaml"] {
+        assert!(read(manifest).contains(&format!("image: schedscope:{VERSION}\n")), "{manifest}");
+    }
+    let compiler = format!("BUILD_IMAGE=rust:{}-", env!("CARGO_PKG_RUST_VERSION"));
+    assert!(read("deploy/Dockerfile").contains(&compiler));
+}

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 /// The flags of kube-scheduler that affect its decisions. Others may hold credentials.
 const FLAGS: &[&str] = &["config", "emulated-version", "feature-gates"];
 
-/// Returns the flags that affect decisions, by name, or `None` if the container does not run kube-scheduler.
+/// Returns the flags that affect decisions, by name, or `None` if the container runs neither kube-scheduler nor
+/// `schedscope serve` as a scheduler.
 ///
 /// `arguments` are its `command` and `args`. A flag has the form `--name=value` or `--name value`, and feature gates
 /// accumulate. They are returned without spaces and without the component prefix `kube:`.
@@ -17,7 +18,11 @@ pub fn scheduler_flags<'a>(
     let words: Vec<&str> = arguments.flat_map(str::split_whitespace).collect();
     let image_name = image.rsplit('/').next().and_then(|name| name.split([':', '@']).next());
     let programs = words.iter().filter_map(|word| word.rsplit('/').next());
-    if !programs.chain(image_name).any(|program| program == "kube-scheduler") {
+    let is_serving = words.contains(&"serve") && !words.contains(&"--observe");
+    if !programs
+        .chain(image_name)
+        .any(|program| program == "kube-scheduler" || program == "schedscope" && is_serving)
+    {
         return None;
     }
 

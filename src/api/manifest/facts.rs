@@ -104,6 +104,9 @@ pub(super) fn scheduler_pod(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Optio
         let arguments = lists.flat_map(|list| items(nodes, list)).filter_map(|item| text(nodes, item));
         scheduler_flags(text_at(nodes, container, &["image"]).unwrap_or_default(), arguments)
     })?;
+    if &*pod.metadata.namespace == control_plane::OWN_NAME {
+        return None;
+    }
     if !control_plane::is_trusted(&pod.metadata.namespace) {
         return Some(SchedulerPod { pod: pod.key().to_string(), ..SchedulerPod::default() });
     }

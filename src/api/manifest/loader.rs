@@ -438,6 +438,7 @@ impl Loader {
     fn add_configuration(&mut self, file: &str, location: Option<(NamespacedName, String)>, text: String) {
         if let Some((config_map, _)) = &location
             && !control_plane::is_trusted(&config_map.namespace)
+            && &*config_map.namespace != control_plane::OWN_NAME
         {
             self.loaded.inventory.untrusted_schedulers.insert(format!("ConfigMap {config_map}"));
             return;

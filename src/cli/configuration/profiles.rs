@@ -10,7 +10,7 @@ use std::io::BufRead;
 use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
-use schedscope_api::control_plane::OPENSHIFT_NAMESPACE;
+use schedscope_api::control_plane::{OPENSHIFT_NAMESPACE, OWN_NAME};
 use schedscope_api::inventory::{Approximation, Inventory};
 use schedscope_api::manifest::{FoundConfiguration, Loaded, Source};
 use schedscope_api::workloads::ControllerObject;
@@ -386,6 +386,8 @@ impl ConfigSelection {
             }
 
             profile.percentage_of_nodes_to_score.get_or_insert(imported.config.percentage_of_nodes_to_score);
+            // An armed session must not take over the pods of that scheduler.
+            self.is_verbatim = false;
             self.notes.push(match self.config.set_profile(name, profile, catalog) {
                 Ok(()) => format!("using the profile {name:?} from {source}"),
                 Err(error) => format!("{source}: not used: {error}"),
@@ -427,6 +429,18 @@ impl ConfigSelection {
             }
 
             match import(source, self.gates(), UnknownPlugins::OmitWithRules, program) {
+                Ok(imported)
+                    if config_map.as_ref().is_some_and(|it| &*it.namespace == OWN_NAME)
+                        && !imported
+                            .config
+                            .profiles
+                            .iter()
+                            .all(|it| it.scheduler_name.starts_with(OWN_NAME)) =>
+                {
+                    self.notes.push(format!(
+"{name}: not used, because not all of its scheduler names start with {OWN_NAME}; select it with --config"
+));
+                }
                 Ok(imported) => candidates.push((source, imported)),
                 Err(error) => {
                     self.notes.push(format!("an invalid scheduler configuration is not used: {error}"))

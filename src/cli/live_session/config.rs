@@ -1,5 +1,6 @@
 //! Selects the configuration of `live` and `serve --observe`, from the flags and from what the cluster reveals.
 
+use schedscope_api::control_plane::OWN_NAME;
 use schedscope_api::dump::{ObjectList, SchedulerPod};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{self, Source};
@@ -45,7 +46,8 @@ impl LiveSchedulers {
         }
 
         let client = client.as_client();
-        let names = Preset::SCHEDULER_NAMES.map(|(name, _)| name);
+        let names: Vec<&str> =
+            Preset::SCHEDULER_NAMES.into_iter().map(|(name, _)| name).chain([OWN_NAME]).collect();
         let (names, found) =
             tokio::join!(scheduler_names_in_use(client, &names, namespace), read_schedulers(client));
 

@@ -17,11 +17,11 @@ use super::requests::{self, Page, RequestError};
 /// Maximum time to wait for the schedulers of a cluster that is not read completely.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Reads only the schedulers of the control plane and their configurations. What cannot be read is omitted.
+/// Reads only the schedulers of the control plane and of `deploy`, and their configurations. What cannot be read is omitted.
 pub async fn read_schedulers(client: &Client) -> ClusterDump {
     let read = async {
         let mut finder = SchedulerFinder::default();
-        for namespace in control_plane::NAMESPACES {
+        for namespace in control_plane::NAMESPACES.into_iter().chain([control_plane::OWN_NAME]) {
             match list_candidates(client, namespace).await {
                 Ok(pods) => pods.iter().for_each(|pod| finder.inspect(pod)),
                 Err(error) => {
@@ -62,6 +62,25 @@ struct ConfigMapKey {
     key: String,
 }
 
+impl ConfigMapKey {
+    fn new(namespace: &str, name: &str, key: &str) -> Self {
+        Self { namespace: namespace.to_owned(), name: name.to_owned(), key: key.to_owned() }
+    }
+
+    /// Adds the configuration in this file to `config_maps`. Returns its ConfigMap as `NAMESPACE/NAME` if it is readable.
+    async fn read_into(self, config_maps: &mut BTreeMap<String, Value>, client: &Client) -> Option<String> {
+        let configuration = read_configuration(client, &self).await?;
+        let Self { namespace, name, key } = self;
+
+        let id = format!("{namespace}/{name}");
+        let config_map = config_maps.entry(id.clone()).or_insert_with(|| {
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": namespace}})
+        });
+        config_map["data"][key] = configuration.to_string().into();
+        Some(id)
+    }
+}
+
 /// The flags of a scheduler and the location of its configuration. Replicas have equal settings.
 type Settings = (BTreeMap<String, String>, Option<ConfigMapKey>);
 
@@ -72,6 +91,8 @@ pub(super) struct SchedulerFinder {
     pods: BTreeMap<Settings, String>,
     /// The first pod of each namespace outside the control plane, by namespace. Its settings are not read.
     untrusted: BTreeMap<String, String>,
+    /// The configuration of a scheduler in the namespace of the manifests in `deploy`. Its flags are not trusted.
+    own: Option<ConfigMapKey>,
 }
 
 impl SchedulerFinder {
@@ -86,6 +107,12 @@ impl SchedulerFinder {
         for container in items(&pod["spec"]["containers"]) {
             let arguments = items(&container["command"]).chain(items(&container["args"])).map(text);
             let Some(flags) = scheduler_flags(text(&container["image"]), arguments) else { continue };
+            if namespace == control_plane::OWN_NAME {
+                let file = flags.get("config").and_then(|path| mounted_config_map(pod, container, path));
+                self.own =
+                    file.map(|(name, key)| ConfigMapKey::new(namespace, name, key)).or(self.own.take());
+                return;
+            }
             if !control_plane::is_trusted(namespace) {
                 self.untrusted.entry(namespace.to_owned()).or_insert_with(|| format!("{namespace}/{name}"));
                 return;
@@ -97,11 +124,7 @@ impl SchedulerFinder {
                 Some(path) => mounted_config_map(pod, container, path),
                 None => None,
             };
-            let location = location.map(|(name, key)| ConfigMapKey {
-                namespace: namespace.to_owned(),
-                name: name.to_owned(),
-                key: key.to_owned(),
-            });
+            let location = location.map(|(name, key)| ConfigMapKey::new(namespace, name, key));
             self.pods.entry((flags, location)).or_insert_with(|| format!("{namespace}/{name}"));
         }
     }
@@ -115,18 +138,13 @@ impl SchedulerFinder {
         let mut config_maps: BTreeMap<String, Value> = BTreeMap::new();
         for ((flags, location), pod) in self.pods {
             let mut scheduler = SchedulerPod { pod, flags, config_map: None };
-            if let Some(location) = location
-                && let Some(configuration) = read_configuration(client, &location).await
-            {
-                let ConfigMapKey { namespace, name, key } = location;
-                let id = format!("{namespace}/{name}");
-                let config_map = config_maps.entry(id.clone()).or_insert_with(|| {
-                    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": namespace}})
-                });
-                config_map["data"][key] = configuration.to_string().into();
-                scheduler.config_map = Some(id);
+            if let Some(location) = location {
+                scheduler.config_map = location.read_into(&mut config_maps, client).await;
             }
             schedulers.push(scheduler);
+        }
+        if let Some(location) = self.own {
+            location.read_into(&mut config_maps, client).await;
         }
         for pod in self.untrusted.into_values() {
             schedulers.push(SchedulerPod { pod, ..SchedulerPod::default() });
@@ -186,7 +204,7 @@ mod tests {
     }
 
     fn location(name: &str, key: &str) -> ConfigMapKey {
-        ConfigMapKey { namespace: "kube-system".to_owned(), name: name.to_owned(), key: key.to_owned() }
+        ConfigMapKey::new("kube-system", name, key)
     }
 
     #[test]

@@ -178,7 +178,7 @@ fn exhausted_resource(node: &Node, others: &[&Pod], pod: &Pod) -> Option<Str> {
 
     let mut free = BTreeMap::clone(&node.status.allocatable);
     for (resource, amount) in others.iter().copied().flat_map(requests) {
-        free.entry(resource).and_modify(|rest| *rest = *rest - amount);
+        free.entry(resource).and_modify(|rest| *rest -= amount);
     }
 
     let mut own = requests(pod).into_iter().filter(|(_, amount)| !amount.is_zero());

@@ -93,6 +93,7 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
     let (mut pod, node) = pod_and_node(call)?;
     if let [word] = call.args
         && !call.view.scheduler.pods.contains_key(&pod)
+        && !predicted::has_ended(call.view, &pod)
         && glossary::meaning(&call.view.scheduler, word).is_some()
     {
         return Ok(ParsedCommand::Glossary(Some((*word).to_owned())));
