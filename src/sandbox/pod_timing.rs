@@ -13,6 +13,8 @@ use schedscope_scheduler::framework::pod_resources::is_sidecar;
 const MAX_START: Duration = Duration::from_secs(30 * 60);
 /// How much longer than expected a pod can take before it counts as stuck.
 const MAX_OVERRUN: Duration = Duration::from_secs(2 * 60);
+/// The time within which a kubelet reports a pod that it has accepted.
+const FIRST_STATUS: Duration = Duration::from_secs(5);
 /// A longer delay in a spec counts as this long, so that it cannot overflow the simulated clock.
 const MAX_DELAY: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Maximum number of replicas that are compared.
@@ -112,9 +114,17 @@ impl StartTimes {
         let has_failed = pod.status.phase == "Pending"
             && self.inventory.failure_events_of("Pod", &pod.metadata).next().is_some();
 
+        // A kubelet sets the condition with the pod's first status, so a later transition is from true.
+        let unready_since =
+            pod.condition("Ready").and_then(|it| it.last_transition_time).unwrap_or(scheduled);
+        let was_ready =
+            unready_since.saturating_since(pod.status.start_time.unwrap_or(scheduled)) > FIRST_STATUS;
+
+        // The later a pod already is, the longer it is likely to take.
         let age = self.inventory.captured_at?.saturating_since(scheduled);
         let expected = self.of(pod).duration();
-        (is_progressing && !has_failed && age < expected + MAX_OVERRUN).then(|| expected.saturating_sub(age))
+        (is_progressing && !has_failed && !was_ready && age < expected + MAX_OVERRUN)
+            .then(|| expected.abs_diff(age))
     }
 }
 
@@ -135,7 +145,7 @@ fn seconds(number: impl Into<i64>) -> Duration {
 /// Returns the time before which the delays of probes and hooks keep a pod from becoming ready.
 ///
 /// The delays of a container's probes all count from its start. A sidecar's startup probe holds up the next container.
-pub(crate) fn min_start_time(pod: &Pod) -> Duration {
+pub fn min_start_time(pod: &Pod) -> Duration {
     let started = |it: &Container| {
         seconds(it.startup_probe.initial_delay_seconds).max(seconds(it.lifecycle.post_start.sleep.seconds))
     };

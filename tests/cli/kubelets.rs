@@ -229,11 +229,12 @@ fn an_upgrade_outruns_replicas_that_start_slowly() {
 }
 
 #[test]
-fn a_starting_pod_blocks_a_drain_only_if_it_has_restarted_or_is_overdue() {
+fn a_starting_pod_blocks_a_drain_only_if_it_was_ready_has_restarted_or_is_overdue() {
     let cluster = dump("starting-pod-blocks-forever");
     assert_answer("whatif drain n1", &cluster, 0, "assumed to become ready");
 
-    let faults: [fn(&mut Value); 2] = [
+    let faults: [fn(&mut Value); 3] = [
+        |pod| pod["status"]["startTime"] = "2020-01-01T00:00:00Z".into(),
         |pod| pod["status"]["containerStatuses"][0]["restartCount"] = 1.into(),
         |pod| set_condition_time(pod, "PodScheduled", "2020-01-01T00:00:00Z"),
     ];
@@ -270,4 +271,33 @@ fn the_deployed_configuration_counts_only_for_its_own_scheduler_names() {
         assert_eq!(done.stderr.contains("using the"), is_used, "{done:?}");
         assert_eq!(done.stderr.contains("not used"), !is_used, "{done:?}");
     }
+}
+
+#[test]
+fn a_replacement_keeps_the_node_name_of_its_template() {
+    let pin = |workload: &mut Value| workload["spec"]["template"]["spec"]["nodeName"] = "n2".into();
+    let cluster = edited(&edited(&dump("drain-slow-start"), "ReplicaSet", pin), "Deployment", pin);
+
+    for change in ["remove", "upgrade", "down"] {
+        assert_answer(&format!("whatif {change} n2"), &cluster, 1, "is down until someone acts");
+    }
+}
+
+#[test]
+fn an_unusually_long_start_may_be_a_flap() {
+    let cluster = edited(&dump("drain-slow-start"), "Pod", |pod| {
+        set_condition_time(pod, "Ready", "2026-12-31T09:08:37Z")
+    });
+    assert_answer("whatif drain n2", &cluster, 1, "is assumed to take 25m to start");
+    assert_answer("whatif drain n2 -o json", &cluster, 1, "\"certain\":false");
+}
+
+#[test]
+fn a_rejection_does_not_explain_a_workload_whose_later_pod_has_run() {
+    let cluster = edited(&dump("kubelet-rejects-outofcpu"), "Pod", |pod| {
+        if pod["status"]["phase"] == "Pending" {
+            pod["status"]["phase"] = "Succeeded".into();
+        }
+    });
+    assert!(!run("pending", &cluster).stdout.contains("OutOfcpu"));
 }

@@ -255,14 +255,27 @@ fn never_ready(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observat
     are_all_unready(running).then(|| Observation::NeverReady(source.clone()))
 }
 
-/// Finds a bound pod of a ReplicaSet that fails to start. The pods of other controllers may be of an earlier template.
+/// Finds a bound pod of `source` that fails to start, and is like the new ones.
 fn unstarted_replica(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {
-    if &*source.kind != "ReplicaSet" {
-        return None;
-    }
     let pending = cluster.inventory.pending_pods.iter();
     let bound = pending.filter(|(key, it)| !it.node.is_empty() && key.namespace == source.key.namespace);
-    stuck_pod(cluster, source, bound.filter_map(|(key, _)| cluster.objects().pods.get(key)))
+    let bound = bound.filter_map(|(key, _)| cluster.objects().pods.get(key));
+
+    // The pods of a StatefulSet have their own volumes, and may be of an earlier template.
+    let lacks_same_image = |pod: &&Arc<Pod>| {
+        let Some(OutsideCause::Image { image, .. }) = outside::find(cluster, pod) else { return false };
+        let is_new =
+            |it: &&Arc<Pod>| cluster.objects().pods.get(&it.key()).is_none_or(|old| old.uid() != it.uid());
+        let new_pods = source.pods(cluster.sandbox.api().objects()).filter(is_new);
+        new_pods
+            .flat_map(|it| it.spec.init_containers.iter().chain(&it.spec.containers))
+            .any(|it| it.image == image)
+    };
+    match &*source.kind {
+        "ReplicaSet" => stuck_pod(cluster, source, bound),
+        "StatefulSet" => stuck_pod(cluster, source, bound.filter(lacks_same_image)),
+        _ => None,
+    }
 }
 
 /// Finds a pod of any revision of `source` that runs only because it has mounted its volume before the deletion.

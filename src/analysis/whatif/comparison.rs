@@ -17,7 +17,6 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::pod_timing::StartTime;
 use schedscope_sandbox::run::pod_result;
 use schedscope_sandbox::store::node_state::has_lost_node;
-use schedscope_sandbox::workloads::Owner;
 
 use super::availability::Availability;
 use super::changes::Changes;
@@ -191,8 +190,7 @@ impl Comparison<'_> {
     fn departure(&self, departure: &Departure, is_victim: bool) -> PodEffect {
         let Departure { pod, workload, replacement } = departure;
         let is_evicted = self.evicts_from(&pod.spec.node_name);
-        let pinned = if is_evicted && replacement.is_some() { self.pinned_node(pod) } else { None };
-        let to = pinned.or_else(|| node_of(replacement.as_ref()?));
+        let to = replacement.as_deref().and_then(node_of);
 
         let outcome = match replacement {
             _ if is_victim => PodOutcome::Preempted,
@@ -338,14 +336,6 @@ impl Comparison<'_> {
             Edit::Apply { .. } => n_nodes(&self.changed.sandbox) > n_nodes(&self.unchanged.sandbox),
             _ => false,
         })
-    }
-
-    /// Returns the `nodeName` in the template of a pod's controller, if that node still exists.
-    fn pinned_node(&self, pod: &Pod) -> Option<Str> {
-        let sandbox = &self.changed.sandbox;
-        let Owner::Workload(owner) = *sandbox.workloads().owners(pod).last()? else { return None };
-        let name = &owner.workload.template().spec.node_name;
-        sandbox.api().objects().node(name).map(|_| name.clone())
     }
 
     fn has_rollout(&self, workload: &WorkloadName) -> bool {

@@ -6,16 +6,21 @@ use std::fmt::{self, Display, Formatter};
 use std::sync::Arc;
 
 use schedscope_api::objects::{Pod, PodReadiness};
+use schedscope_api::time::format_age;
 use schedscope_api::url::mask_urls;
-use schedscope_api::{NamespacedName, Str};
+use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::kubelet_admission::unlisted_local_image;
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::pod_timing::{StartTime, min_start_time};
 use schedscope_sandbox::store::admission::is_safe_sysctl;
 
 use super::budgets::budgets_of;
 use super::effect::PodEffect;
 use crate::causes::{ClusterState, WorkloadName};
+
+/// Few pods take longer than this to start, beyond the delays of their probes.
+const USUAL_START: Duration = Duration::from_secs(2 * 60);
 
 /// A qualification of a verdict. `Display` gives full sentences, which are not sanitized.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
@@ -29,6 +34,8 @@ pub enum StartNote {
     UnsafeSysctl(WorkloadName, Str),
     /// A pod of this workload is starting in the input, and becomes ready in the simulation.
     Starting(WorkloadName),
+    /// The replicas of this workload seem to have taken this unusually long to start.
+    SlowStart(WorkloadName, Duration),
     /// The changes delete the mirror of this static pod.
     StaticPod(NamespacedName),
 }
@@ -58,6 +65,13 @@ impl StartNote {
             notes.extend(local_image(start, end, new).map(|image| Self::LocalImage(workload.clone(), image)));
             notes.extend(unsafe_sysctl(start, new).map(|name| Self::UnsafeSysctl(workload.clone(), name)));
 
+            if let Some(StartTime::Estimated(time)) = end.start_time(new)
+                && time > min_start_time(new) + USUAL_START
+                && effect.from.is_some()
+            {
+                notes.insert(Self::SlowStart(workload.clone(), time));
+            }
+
             // A release is meant to start a new revision.
             if !effect.is_in_rollout
                 && let Some(old) = old_pods.get(&effect.pod)
@@ -82,7 +96,7 @@ impl StartNote {
         self.into()
     }
 
-    /// Whether a pod that becomes ready in the simulation may not do so in the cluster.
+    /// Whether a pod that becomes ready in the simulation may not do so in the cluster, or at another time.
     pub(super) const fn is_risk(&self) -> bool {
         !matches!(self, Self::StaticPod(_))
     }
@@ -163,6 +177,12 @@ impl Display for StartNote {
             Self::Starting(workload) => {
                 write!(f, "{} has a starting pod, which is assumed to become ready.", named(workload))
             }
+            Self::SlowStart(workload, time) => write!(
+                f,
+                "{} is assumed to take {} to start. That is too long if its readiness has flapped.",
+                named(workload),
+                format_age(*time)
+            ),
             Self::StaticPod(pod) => {
                 write!(
                     f,

@@ -55,10 +55,8 @@ pub fn availability_cells(workload: &Availability) -> [String; 5] {
 
 /// Returns both ends of a range with a `separator`, or one if they are equal.
 pub(super) fn time_range((shortest, longest): (Duration, Duration), separator: &str) -> String {
-    if shortest == longest {
-        return format_age(longest);
-    }
-    format!("{}{separator}{}", format_age(shortest), format_age(longest))
+    let [from, to] = [shortest, longest].map(format_age);
+    if from == to { to } else { format!("{from}{separator}{to}") }
 }
 
 /// Returns the clause for `n` pods with an outcome, such as `2 pods are rescheduled`.

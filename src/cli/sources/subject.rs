@@ -131,7 +131,9 @@ pub(crate) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) ->
     }
 
     let found = find_pod(objects, namespace, name);
+    let is_ambiguous = namespace.is_none() && objects.pods.keys().any(|key| *key.name == *name);
     if found.is_err()
+        && !is_ambiguous
         && let Ok(key) = find_key(cluster.inventory().finished_pods.keys(), namespace, name)
     {
         return Err(PodFinished(key).into());
@@ -197,6 +199,15 @@ fn from_workload(
                 is_hypothetical: true,
                 stands_for: Some(Box::new(Subject::Finished(last))),
             });
+        }
+        if let Some(failed) =
+            workload.status.conditions.iter().find(|it| it.type_ == "Failed" && it.status == "True")
+        {
+            print_notice(&format!(
+                "{} has failed ({}), and no failed pod remains",
+                workload.label(),
+                failed.reason
+            ));
         }
         return create_pod(cluster.fork(), workload, missing);
     };

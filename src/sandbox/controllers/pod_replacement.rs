@@ -15,6 +15,7 @@ use schedscope_api::{NamespacedName, Object, Rng, Str, Time, Uid};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
+use super::manager::workloads::store::WorkloadOrigin;
 use crate::store::{ApiError, CreateRejection, ObjectRef, SandboxApi};
 
 /// What happens to a pod that is removed from its node.
@@ -97,7 +98,8 @@ impl Controller for PodReplacement {
 
         for old in self.due.drain(..) {
             let name = if is_stateful(&old) { old.metadata.name.clone() } else { free_name(cx.api, &old) };
-            let new = recreated_pod(&old, name);
+            let mut new = recreated_pod(&old, name);
+            new.spec.node_name = node_in_template(cx, &old).unwrap_or_default();
             let key = new.key();
             let controller = controller_reference(&old);
 
@@ -127,6 +129,13 @@ impl Controller for PodReplacement {
             }
         }
     }
+}
+
+/// Returns the `nodeName` in the template of a pod's controller. An inferred ReplicaSet has none, but its Deployment may.
+fn node_in_template(cx: &ControllerContext<'_>, pod: &Pod) -> Option<Str> {
+    let owner = cx.workloads.controller_of(&pod.metadata)?;
+    let declared = if owner.origin == WorkloadOrigin::Inferred { cx.workloads.parent(owner)? } else { owner };
+    Some(declared.workload.template().spec.node_name.clone())
 }
 
 /// Returns the controller of a pod, or the pod if it has none.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Node, PersistentVolumeClaim, Pod, PodReadiness, Taint, TaintEffect};
 use schedscope_api::watch::WatchEvent;
+use schedscope_api::workload_name::{WorkloadName, apparent_owner};
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Uid};
 
@@ -57,6 +58,8 @@ pub(super) struct PredictionController {
     pub start_times: Option<Arc<StartTimes>>,
     /// The pods that were starting then.
     pub starting: BTreeMap<Uid, Arc<Pod>>,
+    /// The workloads with a pod on a node that has changed. It is filled only if pods were starting.
+    on_changed_nodes: BTreeSet<WorkloadName>,
 }
 
 impl Controller for PredictionController {
@@ -80,6 +83,10 @@ impl Controller for PredictionController {
             WatchEvent::Modified { old: Object::Node(old), new: Object::Node(new) } => {
                 if is_unreachable(old) {
                     self.were_unreachable.insert(new.name().clone());
+                }
+                if !self.starting.is_empty() {
+                    self.on_changed_nodes
+                        .extend(pods_on(cx.api, new.name()).iter().map(|pod| apparent_owner(pod)));
                 }
                 cx.queue.insert(Item::Node(new.name().clone()));
             }
@@ -212,7 +219,12 @@ impl PredictionController {
             cx.update_pod(&pod, updated);
         }
 
-        resume_owner(cx, &pod, &[WorkloadKind::StatefulSet, WorkloadKind::Deployment]);
+        // A busy cluster always has rollouts under way, and each run would have to finish all of them.
+        let is_unrelated =
+            self.starting.contains_key(pod.uid()) && !self.on_changed_nodes.contains(&apparent_owner(&pod));
+        if !is_unrelated {
+            resume_owner(cx, &pod, &[WorkloadKind::StatefulSet, WorkloadKind::Deployment]);
+        }
     }
 }
 

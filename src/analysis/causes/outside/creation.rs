@@ -70,14 +70,23 @@ pub fn missing_pods(sandbox: &Sandbox, namespace: Option<&str>) -> Vec<MissingPo
         .map(|(namespace, owner)| (namespace, owner.kind.as_str(), owner.name.as_str()))
         .collect();
 
+    let by_kubelet = sandbox.inventory().finished_pods.values().filter(|it| it.end.is_by_kubelet());
+    let with_stopped_pods: BTreeSet<(&str, &str)> = by_kubelet
+        .filter_map(|it| Some((&*it.pod.metadata.namespace, it.pod.metadata.controller()?.name.as_str())))
+        .collect();
+
     for workload in loaded {
         let ObjectMeta { namespace, name, .. } = &workload.metadata;
         let creates_pods = !owners.contains(&(&**namespace, workload.kind_name(), &**name));
+        let stopped = || {
+            if with_stopped_pods.contains(&(&**namespace, &**name)) {
+                stopped_by_kubelet(sandbox, workload)
+            } else {
+                None
+            }
+        };
         let rejected = if creates_pods { of_workload(sandbox, workload) } else { None };
-        if let Some(missing) = rejected
-            .or_else(|| unprocessed(sandbox, workload))
-            .or_else(|| stopped_by_kubelet(sandbox, workload))
-        {
+        if let Some(missing) = rejected.or_else(|| unprocessed(sandbox, workload)).or_else(stopped) {
             found.entry(missing.workload.clone()).or_insert(missing);
         }
     }

@@ -1,6 +1,5 @@
 //! Pods that have ended, and the workloads whose pods a kubelet rejects or evicts.
 
-use std::cell::LazyCell;
 use std::sync::Arc;
 
 use schedscope_api::finished_pod::{FinishedPod, KubeletRejection, PodEnd, kubelet_events};
@@ -70,17 +69,17 @@ fn finished_pods_of<'a>(
     })
 }
 
-/// Returns the pod that has ended last, if the workload is a Job that is not suspended.
+/// Returns the pod that has ended last, if the workload is a Job that is not suspended. A failed Job is not
+/// explained by a pod that has succeeded.
 pub fn last_pod_of_job<'a>(cluster: ClusterState<'a>, workload: &'a Workload) -> Option<&'a Arc<Pod>> {
     if !matches!(&workload.spec, WorkloadSpec::Job(spec) if !spec.suspend) {
         return None;
     }
 
-    // The pod that decides the Job's result may have ended before the others.
     let has_failed = workload.status.conditions.iter().any(|it| it.type_ == "Failed" && it.status == "True");
-    let last = finished_pods_of(cluster, workload)
-        .max_by_key(|it| (has_failed && it.end != PodEnd::Succeeded, it.at))?;
-    Some(&last.pod)
+    let decisive =
+        finished_pods_of(cluster, workload).filter(|it| !has_failed || it.end != PodEnd::Succeeded);
+    Some(&decisive.max_by_key(|it| it.at)?.pod)
 }
 
 /// Returns the last pod of a workload that a kubelet has rejected or evicted, unless it has been replaced.
@@ -88,15 +87,17 @@ pub(super) fn unreplaced_pod<'a>(
     cluster: ClusterState<'a>,
     workload: &'a Workload,
 ) -> Option<&'a FinishedPod> {
-    let pods = LazyCell::new(|| cluster.workloads.pods(workload));
-    let is_replaced = |ended: &FinishedPod| {
-        if workload.kind() == WorkloadKind::DaemonSet {
-            pods.iter().any(|it| it.spec.node_name == ended.pod.spec.node_name)
-        } else {
-            pods.iter().any(|it| it.metadata.creation_timestamp > ended.at)
-        }
-    };
+    let active = cluster.workloads.pods(workload);
+    let mut stopped: Vec<&FinishedPod> =
+        finished_pods_of(cluster, workload).filter(|it| it.end.is_by_kubelet()).collect();
 
-    let stopped = finished_pods_of(cluster, workload).filter(|it| it.end.is_by_kubelet());
-    stopped.filter(|it| !is_replaced(it)).max_by_key(|it| it.at)
+    if workload.kind() == WorkloadKind::DaemonSet {
+        stopped.retain(|ended| active.iter().all(|it| it.spec.node_name != ended.pod.spec.node_name));
+    } else {
+        let others =
+            finished_pods_of(cluster, workload).filter(|it| !it.end.is_by_kubelet()).map(|it| &it.pod);
+        let last_created = others.chain(&active).filter_map(|it| it.metadata.creation_timestamp).max();
+        stopped.retain(|ended| ended.at > last_created);
+    }
+    stopped.into_iter().max_by_key(|it| it.at)
 }

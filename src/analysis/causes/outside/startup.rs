@@ -107,6 +107,14 @@ fn simulated_failure(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCaus
 fn is_in_post_start_hook(cluster: ClusterState<'_>, pod: &Pod) -> bool {
     let last = kubelet_events(&cluster.inventory.reported, pod).max_by_key(|event| event.at);
     let started = last.filter(|event| &*event.reason == "Started").and_then(|event| event.at);
+
+    // Until then, the Event may be that of an init container.
+    let initialized =
+        pod.condition("Initialized").filter(|it| it.status == "True").and_then(|it| it.last_transition_time);
+    if !pod.spec.init_containers.is_empty() && (initialized.is_none() || started <= initialized) {
+        return false;
+    }
+
     started
         .zip(cluster.inventory.captured_at)
         .is_some_and(|(at, now)| now.saturating_since(at) >= STATUS_DELAY)
