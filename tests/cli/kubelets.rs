@@ -301,3 +301,13 @@ fn a_rejection_does_not_explain_a_workload_whose_later_pod_has_run() {
     });
     assert!(!run("pending", &cluster).stdout.contains("OutOfcpu"));
 }
+
+#[test]
+fn a_lack_of_room_is_not_certain_during_another_rollout() {
+    // On a real control plane, the replacement took the room that the rollout's next step freed.
+    let report = Answer::of("whatif drain case-24-1", &["-f", &file("other-rollout-frees-room")]).report;
+    assert!(
+        report["certain"] == false && report["startNotes"][0]["code"] == "rollout-under-way",
+        "{report:#}"
+    );
+}

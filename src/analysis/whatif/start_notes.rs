@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
 use std::sync::Arc;
 
+use schedscope_api::node_selector::RequiredNodeAffinity;
 use schedscope_api::objects::{Pod, PodReadiness};
 use schedscope_api::time::format_age;
 use schedscope_api::url::mask_urls;
@@ -16,7 +17,7 @@ use schedscope_sandbox::pod_timing::{StartTime, min_start_time};
 use schedscope_sandbox::store::admission::is_safe_sysctl;
 
 use super::budgets::budgets_of;
-use super::effect::PodEffect;
+use super::effect::{PodEffect, PodOutcome};
 use crate::causes::{ClusterState, WorkloadName};
 
 /// Few pods take longer than this to start, beyond the delays of their probes.
@@ -36,6 +37,8 @@ pub enum StartNote {
     Starting(WorkloadName),
     /// The replicas of this workload seem to have taken this unusually long to start.
     SlowStart(WorkloadName, Duration),
+    /// A pod lacks room, and this other workload is replacing its pods on nodes that it selects.
+    RolloutUnderWay(WorkloadName),
     /// The changes delete the mirror of this static pod.
     StaticPod(NamespacedName),
 }
@@ -88,6 +91,7 @@ impl StartNote {
             }
         }
         notes.extend(awaited_workloads(start, end, effects).into_iter().map(Self::Starting));
+        notes.extend(competing_rollout(start, end, effects).map(Self::RolloutUnderWay));
         notes
     }
 
@@ -121,6 +125,30 @@ fn awaited_workloads(start: &Sandbox, end: &Sandbox, effects: &[PodEffect]) -> V
         }
     }
     awaited
+}
+
+/// Returns a workload whose rollout the run leaves as it is, although it can free the room that another pod lacks.
+fn competing_rollout(start: &Sandbox, end: &Sandbox, effects: &[PodEffect]) -> Option<WorkloadName> {
+    let cluster = ClusterState::of(start);
+    let crowded =
+        effects.iter().filter(|it| matches!(it.outcome, PodOutcome::Pending | PodOutcome::Preempted));
+    let crowded: BTreeMap<_, _> =
+        crowded.filter_map(|it| Some((&it.workload, end.api().objects().pods.get(it.current())?))).collect();
+
+    let mut seen = BTreeSet::new();
+    for pod in end.starting_pods() {
+        let Some(node) = cluster.objects().node(&pod.spec.node_name) else { continue };
+        if !crowded.values().any(|it| RequiredNodeAffinity::of(it).matches(node)) {
+            continue;
+        }
+
+        let workload = cluster.replica_owner(pod);
+        let is_other = seen.insert(workload.clone()) && effects.iter().all(|it| it.workload != workload);
+        if is_other && cluster.pods_of(&workload).iter().any(|it| is_updated(it, pod)) {
+            return Some(workload);
+        }
+    }
+    None
 }
 
 /// Whether two pods of a workload have different revisions.
@@ -182,6 +210,11 @@ impl Display for StartNote {
                 "{} is assumed to take {} to start. That is too long if its readiness has flapped.",
                 named(workload),
                 format_age(*time)
+            ),
+            Self::RolloutUnderWay(workload) => write!(
+                f,
+                "The rollout of {} can change what fits. Check again when it has finished.",
+                named(workload)
             ),
             Self::StaticPod(pod) => {
                 write!(
