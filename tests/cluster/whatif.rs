@@ -117,7 +117,10 @@ fn whatif_in_a_live_console_reads_leases_and_webhooks() {
         let text = String::from_utf8(output.stdout).unwrap();
         assert!(text.contains(expected), "{text}");
     };
-    assert_answer("whatif drain a\n", "SAFE: 1 pod is rescheduled");
+    assert_answer(
+        "whatif drain a\n",
+        "\nSAFE: rs/web-1 in default has no ready pod before the change. 1 pod is rescheduled",
+    );
     cluster.create(
         "leases",
         json!({
