@@ -311,3 +311,22 @@ fn a_lack_of_room_is_not_certain_during_another_rollout() {
         "{report:#}"
     );
 }
+
+#[test]
+fn a_lack_of_nodes_is_not_certain_while_one_is_about_to_lose_its_taint() {
+    for (ready_since, is_certain) in [("2026-12-31T08:45:11Z", false), ("2026-12-31T08:00:00Z", true)] {
+        let cluster = edited(&dump("drain-slow-start"), "Node", |node| {
+            if node["metadata"]["name"] == "n1" {
+                node["spec"] =
+                    json!({"taints": [{"key": "node.kubernetes.io/not-ready", "effect": "NoExecute"}]});
+                set_condition_time(node, "Ready", ready_since);
+            }
+        });
+        let cluster = edited(&cluster, "Pod", |pod| pod["spec"]["tolerations"] = json!([]));
+        let cluster =
+            edited(&cluster, "ClusterDump", |dump| dump["capturedAt"] = "2026-12-31T08:45:14Z".into());
+
+        let report: Value = serde_json::from_str(&run("whatif drain n2 -o json", &cluster).stdout).unwrap();
+        assert!(report["verdict"] == "unsafe" && report["certain"] == is_certain, "{report:#}");
+    }
+}

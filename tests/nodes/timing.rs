@@ -65,7 +65,9 @@ fn assert_predicted(report: &Value, downtimes: &BTreeMap<String, f64>) {
         assert_eq!(workload["lowest"] == 0, *measured > 0.0, "{app}: {report:#}");
 
         if *measured > 0.0 {
-            let [shortest, longest] = [0, 1].map(|end| workload["rangeAtLowest"][end].as_f64().unwrap());
+            let [shortest, longest] = [0, 1].map(|end| {
+                workload["rangeAtLowest"][end].as_f64().unwrap_or_else(|| panic!("{app}: {report:#}"))
+            });
             let limit = if shortest < longest { longest } else { longest + TOLERANCE_SECONDS };
             println!("{app}: predicted {shortest} to {longest} s, measured {measured:.0} s");
             assert!((shortest - TOLERANCE_SECONDS..=limit).contains(measured), "{report:#}");

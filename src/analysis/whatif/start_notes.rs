@@ -23,6 +23,9 @@ use crate::causes::{ClusterState, WorkloadName};
 /// Few pods take longer than this to start, beyond the delays of their probes.
 const USUAL_START: Duration = Duration::from_secs(2 * 60);
 
+/// The time within which a working node lifecycle controller removes the taint of a node that has become ready.
+const TAINT_REMOVAL: Duration = Duration::from_secs(60);
+
 /// A qualification of a verdict. `Display` gives full sentences, which are not sanitized.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
 #[strum(serialize_all = "kebab-case")]
@@ -39,6 +42,8 @@ pub enum StartNote {
     SlowStart(WorkloadName, Duration),
     /// A pod lacks room, and this other workload is replacing its pods on nodes that it selects.
     RolloutUnderWay(WorkloadName),
+    /// A pod lacks a node, and this one has just become ready and still has its taint.
+    LingeringTaint(Str),
     /// The changes delete the mirror of this static pod.
     StaticPod(NamespacedName),
 }
@@ -92,6 +97,9 @@ impl StartNote {
         }
         notes.extend(awaited_workloads(start, end, effects).into_iter().map(Self::Starting));
         notes.extend(competing_rollout(start, end, effects).map(Self::RolloutUnderWay));
+        if effects.iter().any(|it| it.outcome == PodOutcome::Pending) {
+            notes.extend(node_with_lingering_taint(start).map(Self::LingeringTaint));
+        }
         notes
     }
 
@@ -149,6 +157,18 @@ fn competing_rollout(start: &Sandbox, end: &Sandbox, effects: &[PodEffect]) -> O
         }
     }
     None
+}
+
+fn node_with_lingering_taint(start: &Sandbox) -> Option<Str> {
+    let now = start.inventory().captured_at?;
+    let nodes = start.api().objects().nodes.values();
+    let mut tainted =
+        nodes.filter(|node| node.spec.taints.iter().any(|it| &*it.key == "node.kubernetes.io/not-ready"));
+
+    tainted.find_map(|node| {
+        let ready = node.status.conditions.iter().find(|it| it.type_ == "Ready" && it.status == "True")?;
+        (now.saturating_since(ready.last_transition_time?) < TAINT_REMOVAL).then(|| node.name().clone())
+    })
 }
 
 /// Whether two pods of a workload have different revisions.
@@ -216,6 +236,9 @@ impl Display for StartNote {
                 "The rollout of {} can change what fits. Check again when it has finished.",
                 named(workload)
             ),
+            Self::LingeringTaint(node) => {
+                write!(f, "Node {node} has just become ready. Check again when its taint not-ready is gone.")
+            }
             Self::StaticPod(pod) => {
                 write!(
                     f,
