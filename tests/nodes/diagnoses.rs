@@ -99,7 +99,7 @@ fn on_real_nodes_each_end_of_a_pod_is_explained() {
 
 #[test]
 #[ignore = "requires real nodes"]
-fn on_real_nodes_a_hook_a_sidecar_and_a_missing_command_are_told_apart() {
+fn on_real_nodes_a_hook_a_sidecar_and_a_missing_command_have_different_causes() {
     let cluster = RealCluster::start();
     let sidecar = "initContainers: [{name: proxy, image: 'busybox:1', command: [httpd, -f], restartPolicy: Always, \
                    startupProbe: {tcpSocket: {port: 81}, failureThreshold: 99}}]";

@@ -108,7 +108,7 @@ impl StartNote {
         self.into()
     }
 
-    /// Whether a pod that becomes ready in the simulation may not do so in the cluster, or at another time.
+    /// Whether the cluster may have another outcome than the simulation, so that the verdict is not certain.
     pub(super) const fn is_risk(&self) -> bool {
         !matches!(self, Self::StaticPod(_))
     }
@@ -201,6 +201,7 @@ fn unsafe_sysctl(start: &Sandbox, pod: &Pod) -> Option<Str> {
 impl Display for StartNote {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let named = |workload: &WorkloadName| format!("{workload} in {}", workload.key.namespace);
+
         match self {
             Self::UntriedRevision(workload, image) => {
                 let image =
@@ -222,15 +223,17 @@ impl Display for StartNote {
                 "{} starts only if the kubelet has the sysctl {name} in allowedUnsafeSysctls.",
                 named(workload)
             ),
+
             Self::Starting(workload) => {
                 write!(f, "{} has a starting pod, which is assumed to become ready.", named(workload))
             }
             Self::SlowStart(workload, time) => write!(
                 f,
-                "{} is assumed to take {} to start. That is too long if its readiness has flapped.",
+                "{} is assumed to take {} to start. If its readiness has flapped, it starts faster.",
                 named(workload),
                 format_age(*time)
             ),
+
             Self::RolloutUnderWay(workload) => write!(
                 f,
                 "The rollout of {} can change what fits. Check again when it has finished.",
@@ -239,6 +242,7 @@ impl Display for StartNote {
             Self::LingeringTaint(node) => {
                 write!(f, "Node {node} has just become ready. Check again when its taint not-ready is gone.")
             }
+
             Self::StaticPod(pod) => {
                 write!(
                     f,

@@ -50,7 +50,9 @@ pub fn explain_finished(sandbox: &Sandbox, key: &NamespacedName) -> Option<Histo
 
     let mut summary = Summary::new(pod, &diagnose(cluster, pod));
     if let Some(time) = finished.at.map(Time::to_rfc3339) {
-        summary.remarks.push(format!("It has had the phase {} since {time}.", pod.status.phase));
+        summary
+            .remarks
+            .push(format!("Its phase is {}, and its latest timestamp is {time}.", pod.status.phase));
     }
 
     let explanation = Explanation {
