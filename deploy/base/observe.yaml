@@ -1,5 +1,5 @@
 # Read-only permissions for `schedscope live` and `schedscope serve --observe`: list and watch on the resources that a
-# scheduler reads. Bind the ClusterRole to the users who are allowed to observe the cluster.
+# scheduler reads, and on Events. Bind both ClusterRoles to the users who are allowed to observe the cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -46,5 +46,23 @@ metadata:
   name: schedscope-observe
   labels: {app.kubernetes.io/name: schedscope}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: schedscope-observe}
+subjects:
+  - {kind: ServiceAccount, name: schedscope-observe, namespace: schedscope}
+---
+# The history records the Events with the reason Preempted, which name the preemptor of each victim. A scheduler does not need this.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: schedscope-events
+  labels: {app.kubernetes.io/name: schedscope}
+rules:
+  - {apiGroups: [""], resources: [events], verbs: [list, watch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: schedscope-events
+  labels: {app.kubernetes.io/name: schedscope}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: schedscope-events}
 subjects:
   - {kind: ServiceAccount, name: schedscope-observe, namespace: schedscope}

@@ -47,6 +47,7 @@ pub mod custom_workloads;
 pub mod digest;
 pub mod distribution;
 pub mod dump;
+pub mod fact;
 pub mod field;
 pub mod finished_pod;
 pub mod go_text;

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use schedscope_api::fact::{Fact, PreemptedEvent};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
@@ -369,8 +370,8 @@ impl Engine {
 
     /// Handles a report from an informer.
     pub fn report(&mut self, kind: Kind, report: Report, now: Time) {
-        let is_watched =
-            self.informers.has_started() && matches!(report, Report::Applied(_) | Report::Deleted(_));
+        let is_watched = self.informers.has_started()
+            && matches!(report, Report::Applied(_) | Report::Deleted(_) | Report::Finished(_));
         let delivery = if is_watched { Delivery::Watch } else { Delivery::List };
         for input in self.informers.handle(kind, report, now) {
             // One report can have all objects of a large cluster.
@@ -395,6 +396,13 @@ impl Engine {
         }
         while self.verifier.poll_effect().is_some() {}
         self.analyze_disagreements(now);
+    }
+
+    /// Adds a fact to the history, unless that still waits for the initial lists.
+    pub fn record_fact(&mut self, fact: Fact, now: Time) {
+        if self.informers.has_started() {
+            self.input(fact.into(), now);
+        }
     }
 
     /// Analyzes the disagreements whose wait for subsequent watch events has ended, or as many as fit in a short time.
@@ -621,11 +629,24 @@ impl Engine {
     fn dispatch_effects(&mut self) {
         while let Some(effect) = self.effects.pop_front() {
             if self.control.is_armed() {
+                if let Some(event) = self.preempted_event(&effect) {
+                    self.handle(Fact::Preempted(event).into());
+                }
                 self.cluster_effects.push_back(effect);
             } else {
                 self.withhold(effect);
             }
         }
+    }
+
+    /// Returns what an effect states about a victim. A scheduler's role does not allow it to watch its own Events.
+    fn preempted_event(&self, effect: &Effect) -> Option<PreemptedEvent> {
+        let EffectKind::Event(event) = &effect.kind else { return None };
+        if event.reason != "Preempted" {
+            return None;
+        }
+
+        PreemptedEvent::parse(self.informers.objects().pods.get(&event.regarding)?, &event.note)
     }
 
     fn withhold(&mut self, effect: Effect) {

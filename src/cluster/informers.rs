@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::fact::{Fact, LastStatus};
 use schedscope_api::inventory::{Coverage, Inventory, SkippedObject};
 use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::input::Input;
@@ -24,6 +25,8 @@ pub enum Report {
     Applied(Object),
     /// An object was deleted.
     Deleted(NamespacedName),
+    /// A pod of a list or a watch is in the phase `Succeeded` or `Failed`. For a scheduler, it is deleted.
+    Finished(LastStatus),
     /// An object cannot be decoded.
     Unreadable {
         /// The object's key.
@@ -278,6 +281,14 @@ impl Informers {
                 informer.n_changes += 1;
                 informer.unreadable.remove(&key);
                 inputs.extend(self.objects.remove(kind, &key).map(Input::Deleted));
+            }
+            Report::Finished(status) => {
+                let key = NamespacedName::new(status.pod.namespace.clone(), status.pod.name.clone());
+                informer.unreadable.remove(&key);
+                if let Some(pod) = self.objects.remove(kind, &key) {
+                    informer.n_changes += 1;
+                    inputs.extend([Fact::Finished(status).into(), Input::Deleted(pod)]);
+                }
             }
             Report::Unreadable { key, error } => {
                 informer.listed.insert(key.clone());

@@ -84,6 +84,7 @@ pub mod metrics;
 pub mod mutation;
 pub mod mutation_log;
 pub mod pod_ordering;
+pub mod preempted_events;
 pub mod preflight;
 pub mod rbac;
 pub mod read_only;

@@ -17,6 +17,7 @@ use tokio::sync::mpsc::Sender;
 use tokio::time::{sleep, timeout};
 
 use schedscope_api::conversion::Conversion;
+use schedscope_api::manifest::read_last_status;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Kind, NamespacedName, Object, Str};
 
@@ -28,22 +29,24 @@ use crate::transform::{strip_unused_fields, strip_unused_pod_fields};
 use crate::watched_object::WatchedObject;
 
 /// The field selector for the pods that the scheduler watches.
-pub(crate) const NON_TERMINAL_PODS: &str = "status.phase!=Succeeded,status.phase!=Failed";
+const NON_TERMINAL_PODS: &str = "status.phase!=Succeeded,status.phase!=Failed";
 /// Server-side timeout of a watch, in seconds. The next watch resumes where it ended.
 const WATCH_TIMEOUT_SECS: u32 = 290;
 /// How long a stream must be silent before a streaming list counts as stalled, or a retried watch as resumed.
 const SILENCE: Duration = Duration::from_secs(10);
 
+/// Which objects the reflectors request.
+#[derive(Clone, Debug)]
+pub struct WatchScope {
+    /// The namespace in which a namespaced kind is watched if its first cluster-wide request is forbidden.
+    pub fallback_namespace: Option<Str>,
+    /// Whether to request the pods that have succeeded or failed. kube-scheduler does not, and receives a deletion
+    /// without the last status instead.
+    pub includes_finished_pods: bool,
+}
+
 /// Reports all changes to a kind until the receiver is dropped.
-///
-/// If the first cluster-wide request for a namespaced kind is forbidden, the kind is watched in
-/// `fallback_namespace`.
-pub async fn reflect(
-    client: Client,
-    kind: Kind,
-    fallback_namespace: Option<Str>,
-    reports: Sender<(Kind, Report)>,
-) {
+pub async fn reflect(client: Client, kind: Kind, scope: WatchScope, reports: Sender<(Kind, Report)>) {
     let mut reflector = Reflector {
         client,
         kind,
@@ -51,7 +54,8 @@ pub async fn reflect(
         reports,
         interner: Interner::default(),
         namespace: None,
-        fallback_namespace: if kind.is_namespaced() { fallback_namespace } else { None },
+        fallback_namespace: if kind.is_namespaced() { scope.fallback_namespace } else { None },
+        includes_finished_pods: scope.includes_finished_pods,
         is_streaming: true,
     };
 
@@ -66,7 +70,7 @@ pub async fn reflect(
             WatchEnd::ServedAs(version) => reflector.version = version,
             WatchEnd::Restricted(namespace) => {
                 reflector.namespace = Some(namespace.clone());
-                if reflector.reports.send((kind, Report::Restricted { namespace })).await.is_err() {
+                if !reflector.send(Report::Restricted { namespace }).await {
                     return;
                 }
             }
@@ -148,6 +152,7 @@ struct Reflector {
     /// Cleared once the server has allowed a cluster-wide request, so that an armed scheduler never continues
     /// with a part of the cluster.
     fallback_namespace: Option<Str>,
+    includes_finished_pods: bool,
     /// Whether the initial objects are requested with the watch (`sendInitialEvents`) instead of by LIST.
     is_streaming: bool,
 }
@@ -179,6 +184,12 @@ impl Reflector {
                     if !matches!(event, Err(_) | Ok(Event::Init)) {
                         backoff.reset();
                     }
+                    if is_retrying
+                        && matches!(event, Ok(Event::Apply(_)))
+                        && !self.send(Report::Resumed).await
+                    {
+                        return WatchEnd::ReceiverClosed;
+                    }
                     is_retrying = event.is_err();
                     self.report_of(event)
                 }
@@ -194,13 +205,18 @@ impl Reflector {
                 Err(_) => continue,
             };
 
-            if self.reports.send((self.kind, report)).await.is_err() {
+            if !self.send(report).await {
                 return WatchEnd::ReceiverClosed;
             }
             if is_retrying {
                 sleep(backoff.next().unwrap_or(SILENCE)).await;
             }
         }
+    }
+
+    /// Returns false if the receiver was dropped.
+    async fn send(&self, report: Report) -> bool {
+        self.reports.send((self.kind, report)).await.is_ok()
     }
 
     fn api(&self) -> Api<WatchedObject> {
@@ -214,7 +230,7 @@ impl Reflector {
 
     fn config(&self) -> watcher::Config {
         let mut config = watcher::Config::default().timeout(WATCH_TIMEOUT_SECS);
-        if self.kind == Kind::Pod {
+        if self.kind == Kind::Pod && !self.includes_finished_pods {
             config = config.fields(NON_TERMINAL_PODS);
         }
         if self.is_streaming { config.streaming_lists() } else { config }
@@ -237,21 +253,28 @@ impl Reflector {
         served.filter(|version| *version != self.version)
     }
 
-    fn report_of(&mut self, event: watcher::Result<Event<WatchedObject>>) -> Report {
-        let mut report_object =
-            |object, report: fn(Object) -> Report| match decode(self.kind, self.version, object) {
-                Ok(mut object) => {
-                    self.interner.intern(&mut object);
-                    report(object)
-                }
-                Err((key, error)) => Report::Unreadable { key, error },
-            };
+    fn report_object(&mut self, object: WatchedObject, report: fn(Object) -> Report) -> Report {
+        let phase = object.fields.get("status").and_then(|status| status["phase"].as_str());
+        // Decoding strips the statuses of the containers.
+        let finished =
+            matches!(phase, Some("Succeeded" | "Failed")).then(|| Value::Object(object.fields.clone()));
 
+        match (decode(self.kind, self.version, object), finished) {
+            (Ok(Object::Pod(pod)), Some(whole)) => Report::Finished(read_last_status(pod, whole)),
+            (Ok(mut object), _) => {
+                self.interner.intern(&mut object);
+                report(object)
+            }
+            (Err((key, error)), _) => Report::Unreadable { key, error },
+        }
+    }
+
+    fn report_of(&mut self, event: watcher::Result<Event<WatchedObject>>) -> Report {
         match event {
             Ok(Event::Init) => Report::Listing,
-            Ok(Event::InitApply(object)) => report_object(object, Report::Listed),
+            Ok(Event::InitApply(object)) => self.report_object(object, Report::Listed),
             Ok(Event::InitDone) => Report::ListDone,
-            Ok(Event::Apply(object)) => report_object(object, Report::Applied),
+            Ok(Event::Apply(object)) => self.report_object(object, Report::Applied),
             Ok(Event::Delete(object)) => Report::Deleted(object.key()),
             Err(error) => match status_of(&error).map(|status| status.code) {
                 Some(401 | 403) => Report::Forbidden { message: message_of(&error) },

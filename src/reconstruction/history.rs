@@ -5,13 +5,15 @@ use std::error::Error;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use schedscope_api::fact::{Fact, LastStatus};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Str, Time, Uid};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 
-use crate::period::{MAX_WRITE_DELAY, Period, Preemptor};
+use crate::attribution::{MAX_WRITE_DELAY, Preemptor};
+use crate::period::Period;
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::reconstruction::{MissingInput, Reconstruction};
 
@@ -36,7 +38,7 @@ pub trait WatchLog {
     /// Returns the segments, oldest first.
     fn segments(&self) -> Vec<Segment>;
 
-    /// Returns the inputs of some segments. Those that are not watch events may be omitted. With `name`, so may those
+    /// Returns the inputs of some segments. Those other than watch events and facts may be omitted. With `name`, so may those
     /// that concern neither a pod of that name nor a pod of a workload of that name.
     ///
     /// # Errors
@@ -69,8 +71,19 @@ pub struct PodHistory {
 impl PodHistory {
     /// Returns the last decision at or before `at`, or else the first one after it.
     pub fn decision_at(&self, at: Time) -> Option<&PodEvent> {
-        let mut decisions = self.events.iter().filter(|event| event.decision().is_some());
-        decisions.clone().rfind(|event| event.at <= at).or_else(|| decisions.next())
+        self.nearest(at, |event| event.decision().is_some())
+    }
+
+    /// Like [`Self::decision_at`], but includes the attempts that ended with an error.
+    pub fn attempt_at(&self, at: Time) -> Option<&PodEvent> {
+        self.nearest(at, |event| {
+            event.decision().is_some() || matches!(event.kind, PodEventKind::SchedulerError(_))
+        })
+    }
+
+    fn nearest(&self, at: Time, is_selected: fn(&&PodEvent) -> bool) -> Option<&PodEvent> {
+        let mut selected = self.events.iter().filter(is_selected);
+        selected.clone().rfind(|event| event.at <= at).or_else(|| selected.next())
     }
 
     /// Returns the first event of a kind.
@@ -103,10 +116,18 @@ struct Histories {
     positions: BTreeMap<Uid, usize>,
     /// The last version of each selected pod that exists.
     existing: PodsByUid,
+    /// The status of the pod whose deletion is the next input.
+    last_status: Option<LastStatus>,
 }
 
 impl Histories {
     fn record(&mut self, at: Time, input: &Input, is_selected: impl Fn(&Pod) -> bool) {
+        if let Input::Fact(fact) = input
+            && let Fact::Finished(status) = &**fact
+        {
+            self.last_status = Some(status.clone());
+        }
+
         if let Input::Updated { old: Object::Pod(pod), .. } | Input::Deleted(Object::Pod(pod)) = input {
             self.existing.remove(pod.uid());
         }
@@ -131,7 +152,15 @@ impl Histories {
     }
 
     fn extend(&mut self, events: impl IntoIterator<Item = PodEvent>) {
-        for event in events {
+        for mut event in events {
+            // The containers of a deleted pod exit too, which does not explain its end.
+            if let Some(status) =
+                self.last_status.take_if(|status| event.is_end() && status.pod.uid == *event.pod.uid())
+                && (status.end.is_by_kubelet() || !event.pod.is_terminating())
+            {
+                event.kind = PodEventKind::Finished(Box::new(status));
+            }
+
             let index = *self.positions.entry(event.pod.uid().clone()).or_insert(self.pods.len());
             match self.pods.get_mut(index) {
                 Some(history) if history.end().is_some() => {}
@@ -270,13 +299,13 @@ impl<'a> ClusterHistory<'a> {
         Ok(found.into_values().collect())
     }
 
-    /// Returns the pod for which a victim was preempted. `event` is the victim's [`PodEventKind::Preempted`].
+    /// Finds the pod for which a victim was preempted. `event` is the victim's [`PodEventKind::Preempted`].
     ///
     /// # Errors
     /// Returns an error if the log cannot be read.
     pub fn preemptor(&mut self, event: &PodEvent) -> Result<Preemptor, LogError> {
         let period = self.period_around(event.at)?;
-        Ok(period.map_or(Preemptor::OneOf(Vec::new()), |period| period.preemptor(event)))
+        Ok(period.map(|period| period.preemptor(event)).unwrap_or_default())
     }
 
     /// Loads the segments around a time, as far as no gap separates them.

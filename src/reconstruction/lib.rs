@@ -29,6 +29,7 @@
 //! A live session takes these steps as events arrive. [`ClusterHistory`] takes them on a [`WatchLog`], such as a
 //! recording, and returns a [`Reconstruction`]: the state, a trace with the real outcome, and a [`Certainty`].
 
+mod attribution;
 mod history;
 mod period;
 mod pod_event;
@@ -38,8 +39,8 @@ mod states;
 mod timeline;
 mod verdict;
 
+pub use attribution::Preemptor;
 pub use history::{ClusterHistory, LogError, PodHistory, Segment, WatchLog};
-pub use period::Preemptor;
 pub use pod_event::{Decision, PodEvent, PodEventKind};
 pub use reconstruction::{Certainty, MissingInput, RECONSTRUCTED_CYCLE, Reconstruction};
 pub use states::{Deviations, State, Window};

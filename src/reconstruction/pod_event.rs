@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use schedscope_api::fact::LastStatus;
 use schedscope_api::objects::{Pod, PodStatus};
 use schedscope_api::{Duration, Object, Str, Time};
 use schedscope_scheduler::input::Input;
@@ -74,13 +75,17 @@ pub enum PodEventKind {
         /// The node on which the same cycle started a preemption.
         nominated: Option<Str>,
     },
+    /// An attempt ended with this error, such as a binding that admission denied.
+    SchedulerError(Str),
     /// The scheduler selected the pod as a victim.
     Preempted,
     /// Another component disrupts the pod, with this reason in the `DisruptionTarget` condition.
     Disrupted(Str),
     /// The pod's graceful deletion started.
     Terminating,
-    /// The pod was deleted or has finished. A scheduler's watch reports both alike.
+    /// The pod has reached the phase `Succeeded` or `Failed`, and not because it was deleted.
+    Finished(Box<LastStatus>),
+    /// The pod was deleted. In a log without last statuses, it may have finished instead.
     Deleted,
 }
 
@@ -113,6 +118,11 @@ impl PodEvent {
         created.into_iter().chain(changes(&first, new).into_iter().map(|kind| event(new, kind))).collect()
     }
 
+    /// Returns the time between two events.
+    pub(crate) fn distance_to(&self, other: &Self) -> Duration {
+        self.at.saturating_since(other.at).max(other.at.saturating_since(self.at))
+    }
+
     /// Returns the scheduler's decision, if the event is one.
     pub fn decision(&self) -> Option<Decision> {
         match &self.kind {
@@ -122,9 +132,9 @@ impl PodEvent {
         }
     }
 
-    /// Returns whether the pod no longer exists after the event.
+    /// Returns whether no scheduler sees the pod after the event.
     pub const fn is_end(&self) -> bool {
-        matches!(self.kind, PodEventKind::Deleted)
+        matches!(self.kind, PodEventKind::Finished(_) | PodEventKind::Deleted)
     }
 }
 
@@ -156,6 +166,13 @@ fn changes(old: &Pod, new: &Pod) -> Vec<PodEventKind> {
         None => {}
     }
 
+    let [old_error, error] = [old, new].map(|pod| failure_message(pod, "SchedulerError"));
+    if let Some(message) = error
+        && error != old_error
+    {
+        kinds.push(PodEventKind::SchedulerError(message.into()));
+    }
+
     match disruption(new).filter(|reason| disruption(old) != Some(*reason)) {
         Some(_) if new.is_preempted() => kinds.push(PodEventKind::Preempted),
         Some(reason) => kinds.push(PodEventKind::Disrupted(reason.into())),
@@ -177,8 +194,12 @@ fn disruption(pod: &Pod) -> Option<&str> {
 }
 
 fn unschedulable_message(pod: &Pod) -> Option<&str> {
+    failure_message(pod, "Unschedulable")
+}
+
+fn failure_message<'a>(pod: &'a Pod, reason: &str) -> Option<&'a str> {
     pod.condition("PodScheduled")
-        .filter(|condition| condition.status == "False" && condition.reason == "Unschedulable")
+        .filter(|condition| condition.status == "False" && condition.reason == reason)
         .map(|condition| condition.message.as_str())
 }
 

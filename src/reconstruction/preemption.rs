@@ -29,20 +29,15 @@ pub(crate) struct Evictions {
     pub message: Str,
     /// The evictions that the preemption can have caused, oldest first.
     pub possible: Vec<PodEvent>,
-    /// Those of their pods that no other preemption can have selected.
+    /// Those of their pods that this cycle must have selected.
     pub certain: BTreeSet<Uid>,
+    /// Those of their pods that may be the victims of another pod instead.
+    pub ambiguous: BTreeSet<Uid>,
     /// The pods that were deleted at that time. A victim that is already being deleted is not always marked.
     pub leaving: BTreeSet<Uid>,
 }
 
 impl Evictions {
-    /// Treats the victims of other preemptions as pods that are leaving. Returns `None` if no eviction remains.
-    pub fn without(mut self, claimed: &BTreeSet<Uid>) -> Option<Self> {
-        self.possible.retain(|event| !claimed.contains(event.pod.uid()));
-        self.leaving.extend(claimed.iter().cloned());
-        (!self.possible.is_empty()).then_some(self)
-    }
-
     /// Returns the last dry run, its verdict, and the number of dry runs. `None` if the pod has no profile.
     pub fn evaluate(
         &self,
@@ -53,7 +48,7 @@ impl Evictions {
         let mut suspects = pods_on(scheduler, &self.node);
         let order = |pod: &Pod| self.possible.iter().rev().position(|event| event.pod.uid() == pod.uid());
         suspects.retain(|pod| self.can_be_victim(pod));
-        suspects.sort_by_key(|pod| order(pod));
+        suspects.sort_by_key(|pod| (self.certain.contains(pod.uid()), order(pod), pod.is_terminating()));
         move_to_end(scheduler, &suspects);
 
         let mut rng = Rng::new(0);
@@ -87,6 +82,11 @@ impl Evictions {
     pub fn are_explained_by(&self, trace: &CycleTrace) -> bool {
         let own = trace.preemption().and_then(|evidence| self.candidate(evidence));
         own.is_some_and(|own| own.victims.pods.iter().any(|victim| self.was_evicted(victim.uid())))
+    }
+
+    /// Returns the evictions that may belong to another pod.
+    pub fn ambiguous_evictions(&self) -> Vec<PodEvent> {
+        self.possible.iter().filter(|event| self.ambiguous.contains(event.pod.uid())).cloned().collect()
     }
 
     fn can_be_victim(&self, pod: &Pod) -> bool {
@@ -140,6 +140,8 @@ impl Evictions {
     /// preemption is not reproduced, removes the dry run's selection.
     pub fn apply(&self, trace: &mut CycleTrace, verdict: &DecisionVerdict, now: Time) -> Vec<PodEvent> {
         let mut victims = self.possible.clone();
+        victims.retain(|event| !self.ambiguous.contains(event.pod.uid()));
+
         let mut evidence = if verdict.is_possible() { trace.preemption().cloned() } else { None };
         if let Some(evidence) = &mut evidence {
             evidence.selected = Some(self.node.clone());

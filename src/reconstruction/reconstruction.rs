@@ -82,6 +82,8 @@ pub struct Reconstruction {
     pub deviations: Deviations,
     /// The observed evictions that belong to the decision.
     pub victims: Vec<PodEvent>,
+    /// The evictions that belong either to the decision or to that for another pod. The trace may select the wrong ones.
+    pub possible_victims: Vec<PodEvent>,
     /// Whether a rejection's message counts the nodes differently than the dry run.
     pub has_other_counts: bool,
 }
@@ -201,6 +203,7 @@ impl Reconstruction {
         let selection = trace.selection.take();
 
         let mut victims = Vec::new();
+        let mut possible_victims = Vec::new();
         let mut has_other_counts = false;
 
         match observed {
@@ -228,6 +231,7 @@ impl Reconstruction {
             }
             Observed::Preemption(evictions) => {
                 victims = evictions.apply(&mut trace, &verdict, before.now());
+                possible_victims = evictions.ambiguous_evictions();
                 let message = evictions.message.to_string();
                 trace.outcome =
                     CycleOutcome::Unschedulable { message, nominated_node: Some(evictions.node.clone()) };
@@ -241,6 +245,6 @@ impl Reconstruction {
             before.handle(at, Input::Added(Object::Pod(Arc::clone(pod))));
         }
 
-        Self { at, before, trace, verdict, deviations, victims, has_other_counts }
+        Self { at, before, trace, verdict, deviations, victims, possible_victims, has_other_counts }
     }
 }

@@ -6,6 +6,7 @@ use indexmap::IndexMap;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use schedscope_api::fact::Fact;
 use schedscope_api::manifest::limits::{MAX_OBJECT_BYTES, MAX_OBJECT_VALUES, ObjectTooLarge};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Time};
@@ -69,6 +70,7 @@ struct Fields<'a> {
     plugin: Option<String>,
     weight: Option<i64>,
     configuration: Option<String>,
+    fact: Option<Fact>,
     decided: Option<String>,
     digest: Option<IndexMap<String, String>>,
     inputs: Option<u64>,
@@ -168,9 +170,9 @@ fn input_prefix(line: &[u8]) -> Option<(Time, &[u8])> {
     rest.starts_with(b"\"").then_some((time_text::parse(std::str::from_utf8(time).ok()?)?, name))
 }
 
-/// Returns false if the line of an input is certainly not a watch event.
+/// Returns false if the line of an input is certainly neither a watch event nor a fact.
 pub(super) fn may_be_watch_event(line: &[u8]) -> bool {
-    input_prefix(line).is_none_or(|(_, name)| matches!(name, b"added" | b"updated" | b"deleted"))
+    input_prefix(line).is_none_or(|(_, name)| matches!(name, b"added" | b"updated" | b"deleted" | b"fact"))
 }
 
 /// Returns whether the scheduler operates after the input in this line, if the input sets that.
@@ -360,6 +362,7 @@ impl Fields<'_> {
                 let result = if self.failure.is_some() { Err(self.failure()?) } else { Ok(self.object()?) };
                 Input::Written { id, result }
             }
+            "fact" => required(self.fact, "fact")?.into(),
             "timeout" => Input::Timeout,
             _ => Input::Command(self.into_command()?),
         };

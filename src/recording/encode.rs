@@ -136,6 +136,9 @@ impl Line {
                     Err(failure) => self.failure(failure),
                 };
             }
+            Input::Fact(fact) => {
+                self.value("fact").field("fact", &**fact);
+            }
             Input::Timeout => {
                 self.value("timeout");
             }

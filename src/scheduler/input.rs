@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schedscope_api::fact::Fact;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Str, Uid};
 
@@ -47,10 +48,18 @@ pub enum Input {
         /// The result.
         result: WriteResult,
     },
+    /// A statement for the history. It affects no decision.
+    Fact(Arc<Fact>),
     /// Time has advanced: backoffs expire, flushes run and Permit waits time out.
     Timeout,
     /// A command from the user or the driver.
     Command(Command),
+}
+
+impl From<Fact> for Input {
+    fn from(fact: Fact) -> Self {
+        Self::Fact(Arc::new(fact))
+    }
 }
 
 /// A command that controls the scheduler.

@@ -225,7 +225,7 @@ impl Scheduler {
             Input::EffectDone { id, result } => self.effect_done(id, result),
             Input::ExtenderResponded { id, answer } => self.handle_extender_response(id, answer),
             Input::Written { id, result } => self.handle_write_result(id, result),
-            Input::Timeout => {}
+            Input::Timeout | Input::Fact(_) => {}
             Input::Command(command) => self.command(command),
         }
 

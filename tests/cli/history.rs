@@ -2,16 +2,20 @@
 //!
 //! The recorded scheduler runs its own cycles in between, so an answer that used them would be wrong.
 
+mod facts;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schedscope_api::fact::Fact;
 use schedscope_api::inventory::{Coverage, Inventory};
+use schedscope_api::manifest::read_preempted_event;
 use schedscope_api::{Kind, Object, Time};
 use schedscope_debugger::Debugger;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::watch_log::{HistoryLog, RecordingLog};
-use schedscope_reconstruction::{Certainty, ClusterHistory, PodEventKind, Preemptor};
+use schedscope_reconstruction::{Certainty, ClusterHistory, PodEventKind};
 use schedscope_recording::{
     Compression, Gap, Header, Masking, RecordingIndex, RecordingWriter, Replayer, decisions_checksum,
 };
@@ -127,6 +131,24 @@ impl Cluster {
     fn preempt(&mut self, name: &str) {
         self.mark_as_victim(name);
         self.delete(name);
+    }
+
+    /// Writes the Event that names the preemptor of a pod.
+    fn report_preemption(&mut self, victim: &str, preemptor: &str) {
+        let text = |name: &str, pointer| self.pods[name].pointer(pointer).unwrap().as_str().unwrap();
+        let event = json!({
+            "metadata": {"namespace": "shop"},
+            "involvedObject": {"kind": "Pod", "name": victim, "uid": text(victim, "/metadata/uid")},
+            "reason": "Preempted",
+            "message": format!("Preempted by pod {} on node {}", text(preemptor, "/metadata/uid"), text(victim, "/spec/nodeName")),
+        });
+        self.input(Fact::Preempted(read_preempted_event(event).unwrap()).into());
+    }
+
+    fn preempt_for(&mut self, victim: &str, preemptor: &str) {
+        self.mark_as_victim(victim);
+        self.report_preemption(victim, preemptor);
+        self.delete(victim);
     }
 
     fn mark_as_victim(&mut self, name: &str) {
@@ -302,9 +324,9 @@ fn two_preemptors_on_one_node_each_get_their_victim() {
     cluster.create("first", 5, 1000);
     cluster.create("second", 5, 1000);
     cluster.reject("first", "n0");
-    cluster.preempt("a");
+    cluster.preempt_for("a", "first");
     cluster.reject("second", "n0");
-    cluster.preempt("b");
+    cluster.preempt_for("b", "second");
     let recording = cluster.finish();
     recording.assert_reports("a", "", 0, &["to make room for shop/first"]);
     recording.assert_reports("b", "", 0, &["to make room for shop/second"]);
@@ -624,7 +646,7 @@ fn the_segments_around_a_decision_share_the_limit_on_the_input_size() {
     assert!(recording.explain("web", "").stdout.contains("was bound to n0"));
 }
 
-/// The recording is from a run of `cluster::reconstruction`, in which kube-scheduler v1.34 preempted 53 pods.
+/// The recording is from a run of `cluster::reconstruction`, in which kube-scheduler v1.34 preempted 53 pods. It has no Events.
 #[test]
 fn every_preemption_of_a_real_scheduler_is_reproduced_or_overlaps_another() {
     let bytes: &[u8] = include_bytes!("../recordings/observed-1.34.rec.zst");
@@ -635,10 +657,8 @@ fn every_preemption_of_a_real_scheduler_is_reproduced_or_overlaps_another() {
     let victims: Vec<_> = pods.iter().filter_map(|pod| pod.find(&PodEventKind::Preempted)).collect();
     assert_eq!(victims.len(), 53);
     for victim in victims {
-        let is_reproduced =
-            matches!(history.preemptor(victim).unwrap(), Preemptor::Known(it) if it.verdict.is_possible());
-        let overlaps = matches!(history.preemptor(victim).unwrap(), Preemptor::OneOf(it) if it.len() > 1);
-        assert!(is_reproduced || overlaps, "{}", victim.pod.key());
+        let preemptor = history.preemptor(victim).unwrap();
+        assert!(preemptor.is_reproduced() || preemptor.pods.len() > 1, "{}", victim.pod.key());
     }
 }
 

@@ -37,6 +37,7 @@ mod operate;
 mod parity;
 mod partial_view;
 mod pod_security;
+mod postmortem;
 mod proxy;
 mod rate;
 mod rbac;

@@ -142,7 +142,8 @@ fn tokens(prefix: &str, n: usize) -> String {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn observe_mode_uses_every_rule_of_its_role_and_reports_missing_rules() {
-    let all = rules(&role("base/observe.yaml", "ClusterRole"));
+    let roles = objects("base/observe.yaml").into_iter().filter(|object| object["kind"] == "ClusterRole");
+    let all: Vec<Rule> = roles.flat_map(|role| rules(&role)).collect();
     let resources: BTreeSet<(String, String)> =
         all.iter().map(|rule| (rule.group.clone(), rule.resource.clone())).collect();
     let tokens = tokens("without", resources.len());

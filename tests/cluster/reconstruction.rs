@@ -161,8 +161,8 @@ impl Reported {
 fn check_event(history: &mut ClusterHistory<'_>, event: &PodEvent, reported: &Reported) -> Option<String> {
     let reconstruction = if event.kind == PodEventKind::Preempted {
         match history.preemptor(event).unwrap() {
-            Preemptor::Known(preemption) => *preemption,
-            Preemptor::OneOf(pods) => return Some(format!("{} possible preemptors", pods.len())),
+            Preemptor { preemption: Some(preemption), .. } => preemption,
+            Preemptor { pods, .. } => return Some(format!("{} possible preemptors", pods.len())),
         }
     } else {
         history.reconstruct(event).unwrap().expect("a reconstruction")

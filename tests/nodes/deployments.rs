@@ -72,7 +72,7 @@ fn on_real_nodes_the_scheduler_starts_the_example_pod_and_is_recognized() {
 
 #[test]
 #[ignore = "requires real nodes"]
-fn on_real_nodes_the_observer_explains_a_decision_from_its_volume() {
+fn on_real_nodes_the_observer_explains_a_decision_and_an_eviction_from_its_volume() {
     let cluster = RealCluster::start();
     cluster.on_node("n1", "mkdir /var/lib/history");
     cluster.apply(LOCAL_STORAGE);
@@ -89,5 +89,19 @@ fn on_real_nodes_the_observer_explains_a_decision_from_its_volume() {
         let output = cluster.command("kubectl", explain).output().unwrap();
         let report = String::from_utf8_lossy(&output.stdout);
         output.status.success() && report.lines().next().is_some_and(|headline| headline.contains(&node))
+    });
+
+    let writer = App::new("writer")
+        .running("dd if=/dev/zero of=/scratch/data bs=1M count=5; exec httpd -f")
+        .spec("volumes: [{name: scratch, emptyDir: {sizeLimit: 1Mi}}]")
+        .container("volumeMounts: [{name: scratch, mountPath: /scratch}]");
+    cluster.apply(&writer.pod());
+    cluster.kubectl("wait --for=jsonpath={.status.reason}=Evicted pod/writer --timeout=4m");
+    let message = cluster.kubectl("get pod writer -o jsonpath={.status.message}");
+
+    wait_for("the history to have the eviction", || {
+        let output = cluster.command("kubectl", &explain.replace("observed", "writer")).output().unwrap();
+        let report = String::from_utf8_lossy(&output.stdout);
+        report.starts_with("Pod default/writer was evicted by the kubelet") && report.contains(message.trim())
     });
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use schedscope_api::fact::{Fact, PreemptedEvent};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::workload_name::controller_of;
@@ -59,6 +60,7 @@ impl<'a> EventLog<'a> {
 
         for life in lives {
             log.add_versions(life.versions(stop_time));
+            log.inputs.extend(preempted_event(life));
         }
         log.inputs.sort_by_key(|(at, _)| *at);
         log
@@ -94,6 +96,16 @@ impl<'a> EventLog<'a> {
             }
         }
     }
+}
+
+fn preempted_event(life: &PodLife) -> Option<(Time, Input)> {
+    let (at, preemption) = life.preempted.as_ref()?;
+    let event = PreemptedEvent {
+        victim: life.pod.as_deref()?.into(),
+        node: preemption.node.clone(),
+        preemptor: preemption.preemptor_uid.clone(),
+    };
+    Some((*at, Fact::Preempted(event).into()))
 }
 
 /// Returns when a new node became ready. It can also have become ready again, after pods had selected it.

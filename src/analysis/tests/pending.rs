@@ -284,7 +284,7 @@ fn held_pod_names_its_operator_until_it_is_released() {
 fn pod_whose_binding_has_failed_is_stuck_although_it_fits() {
     let failure = event("Pod", "p", "FailedScheduling", "running Bind plugin \"DefaultBinder\": denied");
     let sentence = "The pod fits, but default-scheduler has failed to bind it";
-    assert_cause(&[pod("p", &json!({})), failure], "unexplained", sentence);
+    assert_cause(&[pod("p", &json!({})), failure], "binding-failed", sentence);
 }
 
 #[test]

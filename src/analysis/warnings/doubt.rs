@@ -364,6 +364,7 @@ const fn is_unsimulated(cause: &OutsideCause) -> bool {
         cause,
         OutsideCause::Provisioning { .. }
             | OutsideCause::Held { .. }
+            | OutsideCause::BindingFailed { .. }
             | OutsideCause::Unexplained { .. }
             | OutsideCause::Starved(_)
             | OutsideCause::VolumeAttach { .. }

@@ -296,7 +296,7 @@ impl Lockstep {
             }
             Input::Command(manual) => self.sandbox.input(Input::Command(manual)),
             Input::ExtenderResponded { .. } => self.record_omitted("extender responses"),
-            Input::EffectDone { .. } | Input::Written { .. } => {}
+            Input::EffectDone { .. } | Input::Written { .. } | Input::Fact(_) => {}
         }
 
         let recorded = self.recorded.scheduler();

@@ -36,6 +36,7 @@ mod schema;
 mod tree;
 mod uids;
 pub mod value;
+mod watched;
 mod yaml;
 
 #[cfg(test)]
@@ -54,6 +55,7 @@ use item::{ReadOptions, Rules};
 pub use loaded::{FoundConfiguration, LoadReport, LoadWarning, Loaded, Origin, Source, WarningKind};
 pub use loader::{FileOptions, FileOutcome, LoadOptions, Loader};
 pub use schema::FieldSuggestion;
+pub use watched::{read_last_status, read_preempted_event};
 
 /// Returns every object of the sources in unstructured form, with `apiVersion` and `kind` set, including
 /// unsupported kinds.

@@ -59,7 +59,7 @@ impl Segment {
         self.lines.iter().map(|(_, line)| line.len() as u64).sum()
     }
 
-    /// Returns the inputs `Added`, `Updated` and `Deleted` in order. Each is decoded when the iterator reaches it.
+    /// Returns the inputs `Added`, `Updated`, `Deleted` and `Fact` in order. Each is decoded when the iterator reaches it.
     pub fn events(&self) -> impl Iterator<Item = Result<(Time, Input), InvalidRecord>> + use<'_> {
         decode_events(self.lines.iter())
     }
@@ -83,7 +83,11 @@ fn decode_events<'a>(
 ) -> impl Iterator<Item = Result<(Time, Input), InvalidRecord>> {
     let mut store = ObjectStore::default();
     lines.filter_map(move |(line, text)| match decode::input(text, &mut store) {
-        Ok(Record::Input { at, input, .. }) if changed_object(&input).is_some() => Some(Ok((at, *input))),
+        Ok(Record::Input { at, input, .. })
+            if changed_object(&input).is_some() || matches!(*input, Input::Fact(_)) =>
+        {
+            Some(Ok((at, *input)))
+        }
         Ok(_) => None,
         Err(error) => Some(Err(InvalidRecord { line: *line, reason: error.to_string() })),
     })

@@ -7,6 +7,7 @@
 
 mod attributes;
 mod dump;
+mod facts;
 mod fields;
 mod integers;
 mod known;

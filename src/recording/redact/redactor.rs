@@ -129,6 +129,7 @@ impl Redactor {
                 };
                 Input::Written { id: *id, result }
             }
+            Input::Fact(fact) => super::facts::redact(&mut self.names, fact).into(),
             Input::Timeout => Input::Timeout,
             Input::Command(command) => Input::Command(self.command(command)?),
         })

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
+use schedscope_api::fact::Fact;
 use schedscope_api::{Kind, NamespacedName, Str, Time};
 use schedscope_cluster::absence::{AbsenceTimer, GiveWay};
 use schedscope_cluster::agreement::Decision;
@@ -23,8 +24,9 @@ use schedscope_cluster::holds;
 use schedscope_cluster::informers::Report;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
+use schedscope_cluster::preempted_events::{EventReport, watch_preempted_events};
 use schedscope_cluster::read_only::ReadOnly;
-use schedscope_cluster::reflector::reflect;
+use schedscope_cluster::reflector::{WatchScope, reflect};
 use schedscope_cluster::view::LiveView;
 use schedscope_cluster::write_gate::WriteGate;
 use schedscope_cluster::writer::Writer;
@@ -74,6 +76,7 @@ pub(super) enum LiveEvent {
     Inspection(Inspection),
     Dump,
     Report(Kind, Report),
+    Preempted(EventReport),
 }
 
 /// What the user sees, or has requested to see.
@@ -96,6 +99,7 @@ pub(super) struct LiveBackend {
     /// Starts the reflectors. `None` once they are running.
     start_reflectors: Option<Box<dyn FnOnce() + Send>>,
     reports: mpsc::Receiver<(Kind, Report)>,
+    preempted_events: mpsc::Receiver<EventReport>,
     /// Whether a reflector may fall back to one namespace, which is known only after the initial lists.
     may_be_partial: bool,
     flight: Option<FlightRecorder>,
@@ -164,18 +168,21 @@ impl LiveBackend {
             .is_none()
             .then(|| Arc::new(Fetcher::new(client.clone(), runtime.clone(), fallback_namespace.clone())));
 
+        // A session that starts as the scheduler requests no more than kube-scheduler does.
+        let records_facts = flight.is_some() && !is_armed;
+        let (event_sender, preempted_events) = mpsc::channel(REPORT_CHANNEL_CAPACITY);
+        if records_facts {
+            runtime.spawn(watch_preempted_events(client.as_client().clone(), event_sender));
+        }
+
+        let scope = WatchScope { fallback_namespace, includes_finished_pods: records_facts };
         let (report_sender, reports) = mpsc::channel(REPORT_CHANNEL_CAPACITY);
         let start = {
             let client = client.as_client().clone();
             let runtime = runtime.clone();
             move || {
                 for kind in kinds {
-                    runtime.spawn(reflect(
-                        client.clone(),
-                        kind,
-                        fallback_namespace.clone(),
-                        report_sender.clone(),
-                    ));
+                    runtime.spawn(reflect(client.clone(), kind, scope.clone(), report_sender.clone()));
                 }
             }
         };
@@ -199,6 +206,7 @@ impl LiveBackend {
             dump_signal: DumpSignal::listen(runtime)?,
             start_reflectors,
             reports,
+            preempted_events,
             may_be_partial,
             flight,
             history: None,
@@ -720,6 +728,7 @@ impl Backend for LiveBackend {
             Some(()) = async { self.fetcher.as_ref()?.finished.notified().await; Some(()) } => Some(LiveEvent::Fetched),
             Some(()) = self.dump_signal.next() => Some(LiveEvent::Dump),
             report = self.reports.recv() => report.map(|(kind, report)| LiveEvent::Report(kind, report)),
+            Some(report) = self.preempted_events.recv() => Some(LiveEvent::Preempted(report)),
         }
     }
 
@@ -767,6 +776,14 @@ impl Backend for LiveBackend {
             }
             LiveEvent::Dump => {
                 cache_dump::log(&self.engine.scheduler().view());
+                Refresh::Never
+            }
+            LiveEvent::Preempted(Ok(event)) => {
+                self.engine.record_fact(Fact::Preempted(event), now());
+                CHANGED
+            }
+            LiveEvent::Preempted(Err(forbidden)) => {
+                tracing::warn!(target: "live", "{forbidden}");
                 Refresh::Never
             }
             LiveEvent::Report(kind, report) => {

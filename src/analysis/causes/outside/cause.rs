@@ -61,12 +61,17 @@ pub enum OutsideCause {
         /// The holder of the Lease, which names the user and the host.
         leader: Str,
     },
+    /// The pod fits, but its last attempt ended with an error.
+    BindingFailed {
+        /// The pod's `schedulerName`.
+        name: Str,
+        /// The scheduler's message.
+        message: String,
+    },
     /// The pod fits, but the cluster does not bind it, and the input shows no other cause.
     Unexplained {
         /// The pod's `schedulerName`.
         name: Str,
-        /// Whether the scheduler has reported a failure after it selected a node.
-        has_binding_failed: bool,
     },
     /// The pod fits on a node that became ready after its last attempt, and the next attempt is overdue.
     NotRetried {
@@ -343,6 +348,7 @@ impl OutsideCause {
         "other-scheduler",
         "scheduler-down",
         "scheduler-paused",
+        "binding-failed",
         "unexplained",
         "not-retried",
         "requeue-skipped",

@@ -173,10 +173,8 @@ fn provisioning(objects: &ObjectStore, pod: &Pod) -> Option<OutsideCause> {
 }
 
 fn binding_failure(inventory: &Inventory, pod: &Pod) -> Option<OutsideCause> {
-    RecordedVerdict::of(pod, inventory)?.is_binding_failure().then(|| OutsideCause::Unexplained {
-        name: pod.spec.scheduler_name.clone(),
-        has_binding_failed: true,
-    })
+    let verdict = RecordedVerdict::of(pod, inventory).filter(RecordedVerdict::is_binding_failure)?;
+    Some(OutsideCause::BindingFailed { name: pod.spec.scheduler_name.clone(), message: verdict.message })
 }
 
 /// Returns when each scheduler last attempted a pod.
@@ -239,7 +237,7 @@ fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<Ou
     })?;
 
     if last_attempt(cluster, name) > Some(created) {
-        let unexplained = OutsideCause::Unexplained { name: name.clone(), has_binding_failed: false };
+        let unexplained = OutsideCause::Unexplained { name: name.clone() };
         return Some(
             Starvation::in_cluster(cluster.scheduler, inventory, pod, waited)
                 .map_or(unexplained, OutsideCause::Starved),

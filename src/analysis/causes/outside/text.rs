@@ -48,10 +48,10 @@ impl Display for OutsideCause {
                     "The scheduler may be paused: {leader} holds the Lease of {name} and attempts no pod"
                 )
             }
-            Self::Unexplained { name, has_binding_failed: true } => {
+            Self::BindingFailed { name, .. } => {
                 write!(f, "The pod fits, but {name} has failed to bind it")
             }
-            Self::Unexplained { name, has_binding_failed: false } => {
+            Self::Unexplained { name } => {
                 write!(f, "The pod fits, but {name} attempts only other pods")
             }
             Self::NotRetried { node, waited } => write!(

@@ -103,8 +103,11 @@ pub struct EvictionReport {
     pub time: String,
     /// The pod's node.
     pub node: String,
-    /// The preemptor. If the preemption is not reproduced, all pods that can have been it.
+    /// The pods that selected the victim according to Events, or else all that can have.
     pub preemptors: Vec<String>,
+    /// Whether Events name the preemptors.
+    #[serde(rename = "namedByEvents")]
+    pub is_named_by_events: bool,
     /// How sure the reconstruction of the preemption is.
     pub certainty: CertaintyReport,
 }

@@ -15,10 +15,7 @@ const REJECTIONS: &[(&str, &str)] = &[
     ),
     (" usage per ", LIMIT_RANGE),
     (" limit to request ratio per ", LIMIT_RANGE),
-    (
-        "failed calling webhook",
-        "Restore the pods behind the webhook's Service. If it was uninstalled, remove its configuration too.",
-    ),
+    ("failed calling webhook", UNREACHABLE_WEBHOOK),
     (
         "violates PodSecurity",
         "Set the fields that the message names, or use a namespace whose Pod Security level allows the pod.",
@@ -26,6 +23,21 @@ const REJECTIONS: &[(&str, &str)] = &[
     ("error looking up service account", "Create the ServiceAccount, or correct serviceAccountName."),
     ("no PriorityClass with name", "Create the PriorityClass, or correct priorityClassName."),
 ];
+/// Phrases with which the API server rejects a Binding, and what to do about each. The first match applies.
+const BINDING_FAILURES: &[(&str, &str)] = &[
+    ("failed calling webhook", UNREACHABLE_WEBHOOK),
+    (
+        "ValidatingAdmissionPolicy",
+        "A ValidatingAdmissionPolicy denies the binding. Meet its condition, or have its owner exempt the pod.",
+    ),
+    (
+        "admission webhook",
+        "An admission webhook denies the binding. Meet its condition, or have its owner exempt the pod.",
+    ),
+    ("cannot create resource", "Grant the scheduler the permission that its message names."),
+];
+const UNREACHABLE_WEBHOOK: &str =
+    "Restore the pods behind the webhook's Service. If it was uninstalled, remove its configuration too.";
 const LIMIT_RANGE: &str =
     "Set requests and limits that the namespace's LimitRange allows, or change the LimitRange.";
 
@@ -87,6 +99,11 @@ pub(super) fn for_inaction(cause: &OutsideCause, pod: &NamespacedName) -> Option
                 .to_owned()
         }
 
+        OutsideCause::BindingFailed { message, .. } => {
+            let known = BINDING_FAILURES.iter().find(|(phrase, _)| message.contains(phrase));
+            let remedy = known.map_or("Correct what the scheduler's message names.", |(_, remedy)| remedy);
+            format!("{remedy} The scheduler then binds the pod by itself.")
+        }
         OutsideCause::Unexplained { name, .. } => format!(
             "The scheduler {name} is running. Search its logs for the pod. If it no longer attempts the pod, restart \
              it, which rebuilds its queue."

@@ -1,6 +1,7 @@
 //! Words the events of pods, and the certainty of a reconstruction.
 
 use schedscope_api::Time;
+use schedscope_api::finished_pod::{KubeletEviction, PodEnd};
 use schedscope_reconstruction::{Certainty, PodEvent, PodEventKind, Reconstruction};
 
 use crate::explain::report::model::{CertaintyReport, EventReport};
@@ -19,6 +20,14 @@ pub(super) fn event_report(event: &PodEvent) -> EventReport {
                 None => ("rejected", format!("Rejected: {counts}")),
             }
         }
+        PodEventKind::SchedulerError(message) => ("scheduler-error", format!("Scheduler error: {message}")),
+        PodEventKind::Finished(status) => match &status.end {
+            PodEnd::Succeeded => ("succeeded", "Succeeded".to_owned()),
+            PodEnd::Rejected(rejection) => ("failed", format!("Rejected by the kubelet: {rejection}")),
+            PodEnd::Evicted(KubeletEviction::Unknown) => ("evicted", "Evicted by the kubelet".to_owned()),
+            PodEnd::Evicted(eviction) => ("evicted", format!("Evicted by the kubelet: {eviction}")),
+            PodEnd::Failed(failure) => ("failed", failure.to_string()),
+        },
         PodEventKind::Preempted => ("preempted", format!("Preempted{on_node}")),
         PodEventKind::Disrupted(reason) => ("disrupted", format!("Disrupted{on_node}: {reason}")),
         PodEventKind::Terminating => ("terminating", "Terminating".to_owned()),

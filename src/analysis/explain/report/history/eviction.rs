@@ -23,34 +23,71 @@ pub(super) fn explain_eviction(
     let from = if node.is_empty() { String::new() } else { format!(" from {node}") };
     let evicted = format!("Pod {} was evicted{from} {}", victim.key(), when(event));
 
-    let (preemptors, certainty, headline, mut remarks) = match preemptor {
-        Preemptor::Known(preemption) => {
-            let key = preemption.pod().key();
-            let priorities = (preemption.pod().priority(), victim.priority());
-            let headline =
-                format!("{evicted} to make room for {key} (priority {} > {}).", priorities.0, priorities.1);
-            (vec![key.to_string()], certainty_report(preemption), headline, reasons(event, preemption))
+    let preemptors: Vec<String> = preemptor.pods.iter().map(|pod| pod.key().to_string()).collect();
+    let names = listed(&preemptors, MAX_NAMED);
+
+    let headline = match preemptor.pods.as_slice() {
+        [pod] if preemptor.is_known() => {
+            format!(
+                "{evicted} to make room for {names} (priority {} > {}).",
+                pod.priority(),
+                victim.priority()
+            )
         }
-        Preemptor::OneOf(pods) => {
-            let names: Vec<String> = pods.iter().map(|pod| pod.key().to_string()).collect();
-            let message = if names.is_empty() {
-                "not reproduced. No nomination to its node was observed, so the preemptor is unknown"
-                    .to_owned()
-            } else {
-                format!(
-                    "not reproduced. It may have been for {}, nominated to {node}",
-                    listed(&names, MAX_NAMED)
-                )
-            };
-            let certainty = CertaintyReport { level: "not-reproduced", nodes: None, message };
-            (names, certainty, format!("{evicted} by preemption."), Vec::new())
+        [] | [_] => format!("{evicted} by preemption."),
+        _ if preemptor.is_known() => {
+            format!("{evicted} to make room for {names}, each of which selected it.")
         }
+        _ => format!("{evicted} to make room for one of {names}."),
     };
 
+    let mut remarks = preemptor.preemption.as_ref().map(|it| reasons(event, it)).unwrap_or_default();
+    if preemptor.is_known() && !preemptor.is_named_by_events {
+        remarks
+            .push(format!("No Event names the preemptor, but no other pod was preempting on {node} then."));
+    }
+
+    let certainty =
+        preemptor.preemption.as_ref().map_or_else(|| without_dry_run(preemptor), certainty_report);
     remarks.push(sentence(format!("The preemption is {}", certainty.message)));
     let time = event.at.to_rfc3339_nanos();
     let node = node.to_string();
-    (EvictionReport { time, node, preemptors, certainty }, headline, remarks)
+    (
+        EvictionReport {
+            time,
+            node,
+            preemptors,
+            is_named_by_events: preemptor.is_named_by_events,
+            certainty,
+        },
+        headline,
+        remarks,
+    )
+}
+
+/// Returns the words that name the preemptor after those of an eviction, with a leading space.
+pub(super) fn preemptor_clause(preemptor: &Preemptor) -> String {
+    let keys: Vec<String> = preemptor.pods.iter().map(|pod| pod.key().to_string()).collect();
+    let names = listed(&keys, MAX_NAMED);
+
+    match &preemptor.preemption {
+        Some(preemption) => format!(" for {names} ({})", preemption.certainty()),
+        None if preemptor.is_named_by_events => format!(" for {names}"),
+        None if keys.len() > 1 => format!(" for one of {names}"),
+        None => String::new(),
+    }
+}
+
+fn without_dry_run(preemptor: &Preemptor) -> CertaintyReport {
+    let reason = match preemptor.pods.as_slice() {
+        _ if preemptor.is_named_by_events => "The scheduler's Event names the preemptor".to_owned(),
+        [] => "No nomination to its node was observed, so the preemptor is unknown".to_owned(),
+        [pod] => {
+            format!("It may have been for {}, nominated to {}", pod.key(), pod.status.nominated_node_name)
+        }
+        _ => "All were nominated to the node then, and the input has no Event that names one".to_owned(),
+    };
+    CertaintyReport { level: "not-reproduced", nodes: None, message: format!("not reproduced. {reason}") }
 }
 
 fn reasons(event: &PodEvent, preemption: &Reconstruction) -> Vec<String> {

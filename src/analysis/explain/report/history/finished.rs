@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
-use schedscope_api::finished_pod::PodEnd;
+use schedscope_api::fact::LastStatus;
+use schedscope_api::finished_pod::{KubeletEviction, PodEnd};
 use schedscope_api::{NamespacedName, Time};
+use schedscope_reconstruction::{PodEvent, PodEventKind};
 use schedscope_sandbox::Sandbox;
 
+use super::events::when;
 use super::query::{HistoryError, HistoryQuery, HistoryReport};
 use super::rebuilt::{NotRebuilt, rebuild};
 use crate::causes::{ClusterState, diagnose};
@@ -66,4 +69,29 @@ pub fn explain_finished(sandbox: &Sandbox, key: &NamespacedName) -> Option<Histo
         ..empty_report(pod)
     };
     Some(HistoryReport { explanation, pending: Some(Arc::clone(pod)), ..HistoryReport::default() })
+}
+
+pub(super) fn is_eviction_by_kubelet(event: &PodEvent) -> bool {
+    matches!(&event.kind, PodEventKind::Finished(status) if matches!(status.end, PodEnd::Evicted(_)))
+}
+
+/// Adds the recorded end of a pod to the summary of its decision. What its kubelet did becomes the headline.
+pub(super) fn add_last_status(summary: &mut Summary, event: &PodEvent, status: &LastStatus) {
+    let when = when(event);
+    let (verb, reason) = match &status.end {
+        PodEnd::Succeeded => return summary.remarks.push(format!("It succeeded {when}.")),
+        PodEnd::Failed(failure) => return summary.remarks.push(format!("It ended {when}. {failure}.")),
+        PodEnd::Rejected(rejection) => ("rejected", format!(": {rejection}")),
+        PodEnd::Evicted(KubeletEviction::Unknown) => ("evicted", String::new()),
+        PodEnd::Evicted(eviction) => ("evicted", format!(": {eviction}")),
+    };
+
+    let pod = &event.pod;
+    let headline =
+        format!("Pod {} was {verb} by the kubelet of {} {when}{reason}.", pod.key(), pod.spec.node_name);
+    summary.remarks.insert(0, std::mem::replace(&mut summary.headline, headline));
+    if !status.message.is_empty() {
+        summary.remarks.insert(0, format!("Kubelet's message: {}", status.message));
+    }
+    summary.is_placed = false;
 }

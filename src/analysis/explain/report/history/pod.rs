@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Kind, Object, Str, Time};
 use schedscope_reconstruction::{
-    Certainty, ClusterHistory, MissingInput, PodEvent, PodEventKind, PodHistory, Preemptor, Reconstruction,
+    Certainty, ClusterHistory, MissingInput, PodEvent, PodEventKind, PodHistory, Reconstruction,
 };
 use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::input::Input;
@@ -13,6 +13,7 @@ use schedscope_scheduler::trace::CycleTrace;
 
 use super::events::{certainty_report, event_report, has_finished, when};
 use super::eviction::explain_eviction;
+use super::finished::{add_last_status, is_eviction_by_kubelet};
 use super::query::{
     CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport, gap_remark, selector,
 };
@@ -83,18 +84,20 @@ impl FoundPod {
 
         let against = self.query.against.as_ref();
         let mut events = pod.events.clone();
-        let mut report = match (recorded, pod.decision_at(at)) {
-            (Some(cycle), None) => explain_cycle(&pod.pod, cycle, against)?,
-            (Some(cycle), Some(_)) if self.took_effect(cycle, history)? => {
+        let error = self.of_scheduler_error(at);
+        let mut report = match (recorded, pod.decision_at(at), error) {
+            (Some(cycle), None, _) => explain_cycle(&pod.pod, cycle, against)?,
+            (Some(cycle), Some(_), _) if self.took_effect(cycle, history)? => {
                 explain_cycle(&pod.pod, cycle, against)?
             }
-            (_, Some(decision)) => {
+            (_, _, Some(report)) => report,
+            (_, Some(decision), None) => {
                 let mut report = self.of_decision(decision, history)?;
                 events.extend(self.add_preemptions(&mut report.explanation, decision, history)?);
                 report
             }
-            (None, None) if awaits_start || is_as_loaded => return Ok(None),
-            (None, None) => match self.without_decision() {
+            (None, None, None) if awaits_start || is_as_loaded => return Ok(None),
+            (None, None, None) => match self.without_decision() {
                 Some(report) => report,
                 None => return Ok(None),
             },
@@ -115,7 +118,11 @@ impl FoundPod {
             && let Some(event) = notable_end(namesake)
         {
             let node = &event.pod.spec.node_name;
-            let what = if event.is_end() { "deleted".to_owned() } else { format!("preempted on {node}") };
+            let what = match event.kind {
+                PodEventKind::Preempted => format!("preempted on {node}"),
+                _ if is_eviction_by_kubelet(event) => format!("evicted by the kubelet of {node}"),
+                _ => "deleted".to_owned(),
+            };
             let remark = format!("An earlier pod with this name was {what} {}.", when(event));
             explanation.diagnosis.remarks.push(remark);
             report.related = selector(namesake, history.time_span().1);
@@ -125,7 +132,7 @@ impl FoundPod {
         explanation.headline = explanation.diagnosis.headline.clone();
         let has_node = pod.pod.is_assigned() && pod.end().is_none();
         explanation.assigned_to = has_node.then(|| pod.pod.spec.node_name.to_string());
-        if explanation.eviction.is_some() {
+        if explanation.eviction.is_some() || pod.end().is_some_and(is_eviction_by_kubelet) {
             explanation.status = PodStatus::Evicted;
         } else if pod.end().is_some() {
             explanation.status = PodStatus::Deleted;
@@ -184,6 +191,26 @@ impl FoundPod {
             is_inconclusive: certainty == Certainty::NotReproduced,
             ..HistoryReport::default()
         })
+    }
+
+    /// Reports the pod's last attempt up to `at`, or else its first one, if that ended with an error.
+    fn of_scheduler_error(&self, at: Time) -> Option<HistoryReport> {
+        let event = self.history.attempt_at(at)?;
+        let PodEventKind::SchedulerError(message) = &event.kind else { return None };
+
+        let pod = &event.pod;
+        let mut report = self.plain(format!(
+            "Pod {} was not bound {}, because {} failed with an error",
+            pod.key(),
+            when(event),
+            pod.spec.scheduler_name
+        ));
+        report.explanation.status = PodStatus::Pending;
+
+        let summary = &mut report.explanation.diagnosis;
+        summary.message = Some(message.to_string());
+        summary.is_placed = false;
+        Some(report)
     }
 
     fn without_reconstruction(&self, event: &PodEvent, missing: MissingInput) -> HistoryReport {
@@ -296,14 +323,18 @@ impl FoundPod {
                     remarks.push(std::mem::replace(&mut summary.headline, headline));
                     summary.remarks.splice(0..0, remarks);
                     *eviction = Some(found);
-                    report.is_inconclusive |=
-                        !matches!(&preemptor, Preemptor::Known(it) if it.verdict.is_possible());
-                    if let Preemptor::Known(preemption) = preemptor {
+                    report.is_inconclusive |= !preemptor.is_reproduced();
+                    if let Some(preemption) = preemptor.preemption {
                         report
                             .warnings
                             .merge(warnings(&sandbox_before(&preemption, history), &preemption.trace));
-                        report.cycle.get_or_insert_with(|| ExplainedCycle::from(&*preemption));
+                        report.cycle.get_or_insert_with(|| ExplainedCycle::from(&preemption));
                     }
+                }
+                PodEventKind::Finished(status) => {
+                    add_last_status(summary, event, status);
+                    // The status states that outright, whatever is known about the binding.
+                    report.is_inconclusive &= !status.end.is_by_kubelet();
                 }
                 PodEventKind::Disrupted(reason) => {
                     summary.remarks.push(format!(
@@ -344,9 +375,10 @@ pub fn explain_cycle(
     })
 }
 
-/// Returns the pod's preemption, or else its deletion in a gap, which may have been a preemption.
+/// Returns the pod's preemption or eviction, or else its deletion in a gap, which may have been a preemption.
 fn notable_end(pod: &PodHistory) -> Option<&PodEvent> {
-    pod.find(&PodEventKind::Preempted).or_else(|| pod.end().filter(|end| end.gap_start.is_some()))
+    pod.find(&PodEventKind::Preempted)
+        .or_else(|| pod.end().filter(|end| end.gap_start.is_some() || is_eviction_by_kubelet(end)))
 }
 
 fn sandbox_before(reconstruction: &Reconstruction, history: &ClusterHistory<'_>) -> Sandbox {
@@ -435,7 +467,8 @@ fn explain_reconstruction(
         certainty: Some(certainty),
         ..DecisionReport::default()
     };
-    let preemption = if trace.post_filter.is_some() { explanation.preemption.take() } else { None };
+    let has_known_victims = trace.post_filter.is_some() && reconstruction.possible_victims.is_empty();
+    let preemption = if has_known_victims { explanation.preemption.take() } else { None };
     Ok(Explanation {
         status,
         next: String::new(),
@@ -465,6 +498,14 @@ fn preemption_remark(node: &Str, preemption: &Reconstruction, decision: &PodEven
 
     let certainty = if is_own { String::new() } else { format!(" ({})", preemption.certainty()) };
     match preemption.trace.preemption() {
+        _ if !preemption.possible_victims.is_empty() => {
+            let possible = preemption.victims.iter().chain(&preemption.possible_victims);
+            let possible: Vec<String> = possible.map(|it| it.pod.key().to_string()).collect();
+            format!(
+                "{start}, as were other pods. It may have evicted {}: no Event shows that.",
+                listed(&possible, MAX_NAMED)
+            )
+        }
         _ if victims.is_empty() && leaving.is_empty() => {
             format!("{start}. No observed eviction is known to be for it.")
         }

@@ -201,6 +201,7 @@ fn as_reported(life: &PodLife, lives: &[PodLife]) -> HistoryReport {
         EvictionReport {
             time: at.to_rfc3339_nanos(),
             node: node.to_string(),
+            is_named_by_events: preemptor.is_some(),
             preemptors: Vec::from_iter(preemptor),
             certainty: CertaintyReport { level: "not-reproduced", nodes: None, message: reason.to_owned() },
         }

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, ObjectStore, Time};
-use schedscope_reconstruction::{ClusterHistory, PodEvent, PodEventKind, PodHistory, Preemptor};
+use schedscope_reconstruction::{ClusterHistory, PodEvent, PodEventKind, PodHistory};
 
 use super::events::{event_report, has_finished};
+use super::eviction::preemptor_clause;
 use super::query::{HistoryError, HistoryQuery, HistoryReport, gap_remark, selector};
 use crate::causes::WorkloadName;
 use crate::explain::counted;
@@ -49,15 +50,16 @@ pub fn explain_workload(
     let preemptions =
         events.iter().zip(&mut reports).filter(|(event, _)| event.kind == PodEventKind::Preempted);
     for (event, report) in preemptions.rev().take(N_EVENTS) {
-        if let Preemptor::Known(preemption) = history.preemptor(event)? {
-            report.message += &format!(" for {} ({})", preemption.pod().key(), preemption.certainty());
-        }
+        report.message += &preemptor_clause(&history.preemptor(event)?);
     }
 
     let namespace = pods.first().map(|it| &*it.pod.metadata.namespace).or(query.namespace.as_deref());
     let key = NamespacedName::new(namespace.unwrap_or("default"), query.name.as_str());
     let workload = WorkloadName { kind: kind.into(), key };
-    let totals = totals(&reports, events.iter().any(|event| event.is_end() && has_finished(event)));
+    let totals = totals(
+        &reports,
+        events.iter().any(|event| event.kind == PodEventKind::Deleted && has_finished(event)),
+    );
     let headline = format!("{workload} from {} to {}: {totals}.", from.to_rfc3339(), to.to_rfc3339());
 
     let pending: Vec<&PodHistory> = pods.iter().filter(|pod| is_pending_at(pod, to)).collect();
@@ -121,18 +123,34 @@ fn is_pending_at(pod: &PodHistory, at: Time) -> bool {
 
 /// Counts the pods by what happened to them.
 fn totals(events: &[EventReport], may_have_finished: bool) -> String {
-    let kinds = ["created", "bound", "rejected", "nominated", "preempted", "disrupted", "deleted"];
+    let kinds = [
+        "created",
+        "bound",
+        "rejected",
+        "scheduler-error",
+        "nominated",
+        "preempted",
+        "disrupted",
+        "evicted",
+        "succeeded",
+        "failed",
+        "deleted",
+    ];
     let mut parts: Vec<String> = Vec::new();
     for kind in kinds {
         // A pod can be rejected many times, and a name can be deleted many times.
         let mut pods: Vec<&str> =
             events.iter().filter(|it| it.kind == kind).map(|it| it.pod.as_str()).collect();
-        if matches!(kind, "rejected" | "nominated") {
+        if matches!(kind, "rejected" | "scheduler-error" | "nominated") {
             pods.sort_unstable();
             pods.dedup();
         }
 
-        let kind = if kind == "deleted" && may_have_finished { "finished or deleted" } else { kind };
+        let kind = match kind {
+            "deleted" if may_have_finished => "finished or deleted",
+            "scheduler-error" => "with a scheduler error",
+            _ => kind,
+        };
         match (pods.len(), parts.is_empty()) {
             (0, _) => {}
             (n, true) => parts.push(format!("{} {kind}", counted(n, "pod"))),
