@@ -1,13 +1,20 @@
-//! What a cluster states about its pods beyond the objects that a scheduler reads.
+//! What a cluster states beyond the objects that a scheduler reads, and when it could not be watched.
 //!
 //! A history records facts among the watch events. They affect no scheduling decision.
+
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use crate::finished_pod::PodEnd;
 use crate::lifecycle::LifecycleMessage;
 use crate::objects::Pod;
-use crate::{Str, Time, Uid};
+use crate::{Duration, Str, Time, Uid};
+
+/// Maximum time between two inputs in the history of a running session, and between two reports of one [`Outage`].
+pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
+/// The time without an input after which a session is no longer taken to be running.
+pub const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A statement for the history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +24,8 @@ pub enum Fact {
     Preempted(PreemptedEvent),
     /// A pod has reached the phase `Succeeded` or `Failed`. For a scheduler, its deletion follows.
     Finished(LastStatus),
+    /// The watch of pods or nodes is or was behind the cluster. It is repeated while it lasts.
+    Outage(Outage),
 }
 
 /// Identifies one pod among those that have had its name.
@@ -69,6 +78,35 @@ pub struct LastStatus {
     pub end: PodEnd,
     /// The message of a kubelet that has rejected or evicted it, without the credentials in URLs. Otherwise empty.
     pub message: Str,
-    /// The newest time in the status.
+    /// When its kubelet set the condition `DisruptionTarget`. No field has the time of another end.
     pub at: Option<Time>,
+}
+
+/// A period in which changes were received late or not at all. `Display` gives `from TIME to TIME` or `since TIME`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Outage {
+    /// The last time at which the objects are known to have been current.
+    pub start: Time,
+    /// When they were current again, if that is known.
+    pub end: Option<Time>,
+    /// Whether only the result of the changes to pods is known. Otherwise, a resumed watch has delivered each of them.
+    pub has_lost_events: bool,
+}
+
+impl Outage {
+    /// Creates a period whose events were all received by its end.
+    pub const fn delay(start: Time, end: Time) -> Self {
+        Self { start, end: Some(end), has_lost_events: false }
+    }
+}
+
+impl fmt::Display for Outage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let start = self.start.to_rfc3339();
+        match self.end {
+            Some(end) => write!(f, "from {start} to {}", end.to_rfc3339()),
+            None => write!(f, "since {start}"),
+        }
+    }
 }

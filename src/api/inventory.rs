@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::autoscaling::Autoscaling;
 use crate::control_plane::Component;
+use crate::fact::Outage;
 use crate::finished_pod::{FinishedPod, is_start_error};
 use crate::lifecycle::LifecycleEvent;
 use crate::objects::{ObjectMeta, Pod, PodReadiness};
@@ -259,6 +260,8 @@ pub struct Inventory {
     pub kinds: BTreeMap<Str, Coverage>,
     /// Whether the input has only what a scheduler watches. All other kinds are then [`Coverage::NotRead`].
     pub has_only_watches: bool,
+    /// Set if the objects are older than the time that they stand for, because the cluster was not watched then.
+    pub outage: Option<Outage>,
     /// The API server's `gitVersion`, such as `v1.35.2-gke.1200`, if the input contains it.
     pub server_version: Option<String>,
     /// The distinct values of `status.nodeInfo.kubeletVersion` of the nodes.

@@ -11,7 +11,7 @@ use schedscope_api::fact::{Fact, PreemptedEvent};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, Kind, Object, Time, Uid};
+use schedscope_api::{Kind, Object, Time, Uid};
 use schedscope_reconstruction::Delivery;
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
@@ -29,13 +29,12 @@ use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
 use crate::holds::Holds;
-use crate::informers::{InformerState, Informers, Report};
+use crate::informers::{Informers, Report};
+use crate::outage_reporter::OutageReporter;
 use crate::write_gate::WriteDenied;
 
 /// Maximum number of withheld writes retained for the caller.
 const MAX_WITHHELD: usize = 4_096;
-/// Maximum time between two inputs of a recorded scheduler.
-const MAX_IDLE: Duration = Duration::from_secs(15);
 
 /// A scheduler on a live cluster.
 #[derive(Debug)]
@@ -62,6 +61,8 @@ pub struct Engine {
     cluster_effects: VecDeque<Effect>,
     /// Captures the scheduler's inputs for the flight recorder, if enabled.
     capture: Option<Box<dyn InputSink>>,
+    /// Set from the initial lists on, if inputs are captured.
+    outages: Option<OutageReporter>,
     /// The collected watch events, if collection is enabled.
     events: Option<Vec<WatchEvent>>,
     now: Time,
@@ -102,6 +103,7 @@ impl Engine {
             effects: VecDeque::new(),
             cluster_effects: VecDeque::new(),
             capture: None,
+            outages: None,
             events: None,
             now: Time::ZERO,
             n_withheld: 0,
@@ -241,15 +243,9 @@ impl Engine {
     }
 
     /// Returns when the scheduler next needs [`Input::Timeout`].
-    ///
-    /// Time passes in a recording only with its inputs, and pods also age in a cluster in which nothing happens. It does
-    /// not pass while a watch fails, because the objects may be outdated.
     pub fn next_timeout(&self) -> Option<Time> {
-        let is_lagging =
-            self.informers.iter().any(|(_, it)| matches!(it.state, InformerState::Lagging { .. }));
-        let is_recorded = self.capture.is_some() && self.informers.has_started() && !is_lagging;
-        let idle = is_recorded.then(|| self.now + MAX_IDLE);
-        self.scheduler.poll_timeout().into_iter().chain(idle).min()
+        let heartbeat = self.outages.as_ref().map(OutageReporter::next_heartbeat);
+        self.scheduler.poll_timeout().into_iter().chain(heartbeat).min()
     }
 
     /// Sets whether new decisions require confirmation. A plan that is already waiting keeps waiting.
@@ -373,6 +369,7 @@ impl Engine {
         let is_watched = self.informers.has_started()
             && matches!(report, Report::Applied(_) | Report::Deleted(_) | Report::Finished(_));
         let delivery = if is_watched { Delivery::Watch } else { Delivery::List };
+        let outage = self.informers.outage();
         for input in self.informers.handle(kind, report, now) {
             // One report can have all objects of a large cluster.
             self.heartbeat.beat();
@@ -388,6 +385,13 @@ impl Engine {
             let holds = self.holds.follow(&self.scheduler, &input);
             self.input(input, now);
             self.execute(holds);
+        }
+
+        if self.capture.is_some() && self.informers.has_started() {
+            self.outages.get_or_insert(OutageReporter::new(now));
+        }
+        if self.informers.outage() != outage {
+            self.input(Input::Timeout, now);
         }
 
         self.update_observing(now);
@@ -418,6 +422,12 @@ impl Engine {
     /// Handles the result of an effect, or a command.
     pub fn input(&mut self, input: Input, now: Time) {
         self.now = self.now.max(now);
+        if let Some(reporter) = &mut self.outages {
+            for outage in reporter.before(&input, self.informers.outage(), self.now) {
+                self.admit(Fact::Outage(outage).into());
+            }
+        }
+
         let changes_plan = matches!(input, Input::Command(Command::SelectNode { .. }));
         self.admit(input);
         if changes_plan {

@@ -7,10 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::fact::{Fact, LastStatus};
+use schedscope_api::fact::{Fact, LastStatus, Outage};
 use schedscope_api::inventory::{Coverage, Inventory, SkippedObject};
-use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Time};
+use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::input::Input;
+
+/// How long a dead connection can go unnoticed, until its pings or keep-alive probes time out.
+const MAX_DETECTION_TIME: Duration = Duration::from_secs(60);
 
 /// A report from the reflector of one kind.
 #[derive(Clone, Debug)]
@@ -150,6 +153,9 @@ pub struct Informers {
     objects: ObjectStore,
     has_started: bool,
     base_inventory: Inventory,
+    outage: Option<Outage>,
+    /// When the server last responded for any kind.
+    last_report: Time,
 }
 
 impl Informers {
@@ -170,6 +176,8 @@ impl Informers {
             objects: ObjectStore::default(),
             has_started: false,
             base_inventory: Inventory::default(),
+            outage: None,
+            last_report: Time::ZERO,
         }
     }
 
@@ -207,6 +215,11 @@ impl Informers {
         stale.map(|(kind, _)| kind).min_by_key(|kind| !matches!(kind, Kind::Pod | Kind::Node))
     }
 
+    /// Returns the current outage, which lasts while the watch of pods or nodes fails.
+    pub const fn outage(&self) -> Option<Outage> {
+        self.outage
+    }
+
     /// Returns why the cache is only a part of the cluster, if it is.
     pub fn partial_view(&self) -> Option<PartialView> {
         let essential = [Kind::Pod, Kind::Node].map(|kind| Some((kind, self.informers.get(&kind)?)));
@@ -224,6 +237,7 @@ impl Informers {
     /// Returns the coverage of the objects that the scheduler has received, which is none before the start.
     pub fn inventory(&self) -> Inventory {
         let mut inventory = self.base_inventory.clone().into_watched();
+        inventory.outage = self.outage;
         for (kind, informer) in self.iter() {
             let coverage = match informer.coverage() {
                 Coverage::Listed | Coverage::Namespaces(_) if !self.has_started => Coverage::Unavailable,
@@ -241,6 +255,25 @@ impl Informers {
 
     /// Handles a report and returns the resulting scheduler inputs, in order.
     pub fn handle(&mut self, kind: Kind, report: Report, now: Time) -> Vec<Input> {
+        let is_relist = kind == Kind::Pod && matches!(report, Report::Listing);
+        let last_report = self.last_report;
+        if !matches!(report, Report::Failing { .. }) {
+            self.last_report = now;
+        }
+
+        let inputs = self.apply(kind, report, now);
+
+        if self.has_started && matches!(self.stale_kind(), Some(Kind::Pod | Kind::Node)) {
+            let start = last_report + now.saturating_since(last_report).saturating_sub(MAX_DETECTION_TIME);
+            let outage = self.outage.get_or_insert(Outage { start, end: None, has_lost_events: false });
+            outage.has_lost_events |= is_relist;
+        } else {
+            self.outage = None;
+        }
+        inputs
+    }
+
+    fn apply(&mut self, kind: Kind, report: Report, now: Time) -> Vec<Input> {
         let Some(informer) = self.informers.get_mut(&kind) else { return Vec::new() };
         informer.last_report = Some(now);
 

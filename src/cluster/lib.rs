@@ -83,6 +83,7 @@ pub mod list;
 pub mod metrics;
 pub mod mutation;
 pub mod mutation_log;
+mod outage_reporter;
 pub mod pod_ordering;
 pub mod preempted_events;
 pub mod preflight;

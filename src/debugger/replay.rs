@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::Time;
+use schedscope_api::fact::{Fact, Outage};
 use schedscope_api::inventory::Inventory;
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::lazy::LazyRecord;
@@ -115,10 +116,31 @@ impl Replay {
         if self.divergence.is_some() || self.replayer.restore(snapshot).is_err() {
             return false;
         }
-        self.now = snapshot.at;
-        self.pending = PendingEffects::default();
+        self.start_segment(snapshot.at);
         self.play_records(rest, |_, _| {});
         true
+    }
+
+    /// Forgets what a snapshot lacks, because nothing may depend on whether a seek has restored it.
+    fn start_segment(&mut self, at: Time) {
+        self.now = at;
+        self.pending = PendingEffects::default();
+        self.set_outage(None);
+    }
+
+    fn follow_outage(&mut self, reported: Outage) {
+        if reported.end.is_none() {
+            self.set_outage(Some(reported));
+        } else if self.inventory.outage.is_some_and(|current| current.start == reported.start) {
+            self.set_outage(None);
+        }
+    }
+
+    /// Sets the outage because of which the objects are older than the time that they stand for.
+    pub fn set_outage(&mut self, outage: Option<Outage>) {
+        if self.inventory.outage != outage {
+            Arc::make_mut(&mut self.inventory).outage = outage;
+        }
     }
 
     fn play_records(&mut self, records: &[LazyRecord], mut observe: impl FnMut(&Record, &Replayer)) {
@@ -141,12 +163,13 @@ impl Replay {
                 Record::Input { at, input, .. } => {
                     self.now = self.now.max(*at);
                     self.pending.update(input, self.replayer.effects());
+                    if let Input::Fact(fact) = &**input
+                        && let Fact::Outage(outage) = **fact
+                    {
+                        self.follow_outage(outage);
+                    }
                 }
-                // A snapshot has no effects, and a fork must not depend on whether a seek has restored it.
-                Record::Snapshot(snapshot) => {
-                    self.now = snapshot.at;
-                    self.pending = PendingEffects::default();
-                }
+                Record::Snapshot(snapshot) => self.start_segment(snapshot.at),
                 _ => {}
             }
 

@@ -85,7 +85,14 @@ impl<'a> RecordingLog<'a> {
 impl WatchLog for RecordingLog<'_> {
     fn segments(&self) -> Vec<Segment> {
         let segments = self.index.segments().iter();
-        segments.map(|it| Segment { start: it.start, end: it.end, follows_gap: it.gap.is_some() }).collect()
+        segments
+            .map(|it| Segment {
+                start: it.start,
+                end: it.end,
+                follows_gap: it.gap.is_some(),
+                is_watched: it.header().observed,
+            })
+            .collect()
     }
 
     fn events(
@@ -134,6 +141,8 @@ pub struct HistoryLog<'a> {
 impl<'a> HistoryLog<'a> {
     /// Creates the log of a replay or of a live session. That of a sandbox is empty.
     pub fn new(history: &'a History<Target>) -> Self {
+        let is_watched = !history.machine().scheduler().observed_periods().is_empty();
+
         let mut segments: Vec<(Segment, Range<usize>)> = Vec::new();
         for position in history.start()..history.end() {
             let Some(group) = group_at(history, position) else { break };
@@ -147,7 +156,7 @@ impl<'a> HistoryLog<'a> {
                 }
                 _ => {
                     let first = position + usize::from(restored.is_some());
-                    let segment = Segment { start: group.at, end: group.at, follows_gap };
+                    let segment = Segment { start: group.at, end: group.at, follows_gap, is_watched };
                     segments.push((segment, first..position + 1));
                 }
             }

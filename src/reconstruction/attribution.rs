@@ -170,7 +170,7 @@ impl<'a> Evidence<'a> {
         prefer(&mut nominations, |nomination| !self.is_waiting(nomination, victim));
         // Only a simulation writes both at one time.
         prefer(&mut nominations, |nomination| {
-            !is_named_by_events && self.event(nomination).at == eviction.at
+            !is_named_by_events && self.event(nomination).received == eviction.received
         });
 
         let mut seen = BTreeSet::new();

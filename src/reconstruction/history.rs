@@ -1,21 +1,26 @@
 //! Finds what happened to pods in a log of watch events, and reconstructs the decisions.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use schedscope_api::fact::{Fact, LastStatus};
+use schedscope_api::fact::{Fact, LastStatus, Outage};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
-use schedscope_api::{Object, Str, Time, Uid};
+use schedscope_api::{Duration, Object, Str, Time, Uid};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 
 use crate::attribution::{MAX_WRITE_DELAY, Preemptor};
+use crate::outages::{MAX_DELAY, OutageReports, Outages};
 use crate::period::Period;
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::reconstruction::{MissingInput, Reconstruction};
+
+/// How long after its start an outage is first reported at the latest, unless the process is suspended.
+const MAX_REPORT_DELAY: Duration = Duration::from_secs(75);
 
 /// A part of a [`WatchLog`] that can be read alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +31,8 @@ pub struct Segment {
     pub end: Time,
     /// Whether events are missing before it.
     pub follows_gap: bool,
+    /// Whether it was received from a real cluster, whose timestamps are on about the same clock.
+    pub is_watched: bool,
 }
 
 /// A part of a [`WatchLog`] cannot be read.
@@ -142,11 +149,11 @@ impl Histories {
     }
 
     /// Records what happened in a gap, given the pods after it. Deletions come first, because names are reused.
-    fn record_gap(&mut self, start: Time, end: Time, after: PodsByUid) {
+    fn record_gap(&mut self, end: Time, after: PodsByUid) {
         let before = std::mem::take(&mut self.existing);
         let deleted = before.keys().filter(|uid| !after.contains_key(*uid));
         for uid in deleted.chain(after.keys()) {
-            self.extend(PodEvent::of_gap(start, end, before.get(uid), after.get(uid)));
+            self.extend(PodEvent::of_gap(end, before.get(uid), after.get(uid)));
         }
         self.existing = after;
     }
@@ -158,6 +165,7 @@ impl Histories {
                 self.last_status.take_if(|status| event.is_end() && status.pod.uid == *event.pod.uid())
                 && (status.end.is_by_kubelet() || !event.pod.is_terminating())
             {
+                event.timestamp = status.at;
                 event.kind = PodEventKind::Finished(Box::new(status));
             }
 
@@ -173,11 +181,21 @@ impl Histories {
         }
     }
 
-    fn finish(mut self) -> Vec<PodHistory> {
+    fn finish(mut self, outages: &Outages) -> Vec<PodHistory> {
         for history in &mut self.pods {
             if let Some(last) = self.existing.remove(history.pod.uid()) {
                 history.pod = last;
             }
+
+            // A pod that was created in an outage is old by the time it is received.
+            if let Some(first) = history.events.first().filter(|first| first.kind == PodEventKind::Listed)
+                && outages
+                    .delaying(first)
+                    .is_some_and(|outage| first.timestamp >= Some(outage.start.truncate_to_second()))
+            {
+                history.events.splice(..1, PodEvent::of_gap(first.received, None, Some(&first.pod)));
+            }
+            outages.set_times(history.events.iter_mut().collect());
         }
         self.pods
     }
@@ -188,17 +206,34 @@ fn selected_pods(state: &Scheduler, is_selected: impl Fn(&Pod) -> bool) -> PodsB
     pods.map(|pod| (pod.uid().clone(), Arc::clone(pod))).collect()
 }
 
+fn has_late_event(inputs: &[(Time, Input)]) -> bool {
+    let events = inputs.iter().flat_map(|(at, input)| PodEvent::of_input(*at, input));
+    let mut changes = events.filter(|event| event.kind != PodEventKind::Listed);
+    changes.any(|event| {
+        event.timestamp.is_some_and(|happened| event.received.saturating_since(happened) > MAX_DELAY)
+    })
+}
+
 /// Answers queries about a log. Queries about the same time share the decoded events.
 pub struct ClusterHistory<'a> {
     log: &'a dyn WatchLog,
     segments: Vec<Segment>,
     loaded: Option<(RangeInclusive<usize>, Period)>,
+    outages: RefCell<OutageReports>,
 }
 
 impl<'a> ClusterHistory<'a> {
     /// Creates the history of a log, without reading its events.
     pub fn new(log: &'a dyn WatchLog) -> Self {
-        Self { log, segments: log.segments(), loaded: None }
+        let segments = log.segments();
+
+        let mut outages = OutageReports::default();
+        for (before, after) in segments.iter().zip(segments.iter().skip(1)) {
+            if after.follows_gap {
+                outages.add_gap(before.end, after.start);
+            }
+        }
+        Self { log, segments, loaded: None, outages: outages.into() }
     }
 
     /// Returns the times of the first and the last event.
@@ -207,15 +242,48 @@ impl<'a> ClusterHistory<'a> {
         (start, self.segments.last().map_or(start, |last| last.end))
     }
 
-    /// Returns the start and the end of each period whose events are missing.
-    pub fn gaps(&self) -> impl Iterator<Item = (Time, Time)> + '_ {
-        let pairs = self.segments.iter().zip(self.segments.iter().skip(1));
-        pairs.filter(|(_, after)| after.follows_gap).map(|(before, after)| (before.end, after.start))
+    /// Returns the gaps between segments, and the outages that the queries so far have met, oldest first.
+    pub fn outages(&self) -> Vec<Outage> {
+        self.outages.borrow().merged().iter().collect()
+    }
+
+    /// Returns the gap or the outage because of which the state at a time is unknown.
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read.
+    pub fn outage_at(&self, at: Time) -> Result<Option<Outage>, LogError> {
+        let own = self.segments.iter().rposition(|segment| segment.start <= at).unwrap_or(0);
+        for (index, segment) in self.segments.iter().enumerate().skip(own) {
+            if segment.is_watched {
+                self.read(index..=index, None)?;
+            }
+            if segment.end.saturating_since(at) > MAX_REPORT_DELAY {
+                break;
+            }
+        }
+        Ok(self.outages.borrow().merged().at(at))
+    }
+
+    /// Reads segments that no gap separates, and notes their outages. See [`WatchLog::events`].
+    fn read(&self, range: RangeInclusive<usize>, name: Option<&str>) -> Result<Vec<(Time, Input)>, LogError> {
+        let own = *range.start();
+        let inputs = self.log.events(range, name)?;
+
+        let segments = &self.segments;
+        if segments[own].is_watched {
+            let first = (0..=own).rfind(|index| segments[*index].follows_gap).unwrap_or(0);
+            let next = (own + 1..segments.len())
+                .find(|index| segments[*index].follows_gap)
+                .unwrap_or(segments.len());
+            self.outages.borrow_mut().add_inputs(&inputs, &(segments[first].start..=segments[next - 1].end));
+        }
+        Ok(inputs)
     }
 
     /// Returns what the watches covered at a time.
     pub fn inventory(&self, at: Time) -> Inventory {
-        self.log.inventory(at)
+        // The position of a console may be in an outage, whatever time a query is about.
+        Inventory { outage: None, ..self.log.inventory(at) }
     }
 
     /// Returns the history of each selected pod that has an event, in the order of their first events. `name` is the
@@ -238,7 +306,12 @@ impl<'a> ClusterHistory<'a> {
         }
 
         for (index, segment) in self.segments.iter().enumerate().skip(first) {
-            let inputs = self.log.events(index..=index, name)?;
+            let inputs = self.read(index..=index, name)?;
+            // Unless the log states an outage, only the events of other pods may prove it.
+            if segment.is_watched && name.is_some() && has_late_event(&inputs) {
+                self.read(index..=index, None)?;
+            }
+
             if index > first && segment.follows_gap {
                 let state = self.log.initial_state(index)?;
                 let mut after = selected_pods(&state, &is_selected);
@@ -251,7 +324,7 @@ impl<'a> ClusterHistory<'a> {
                         after.insert(pod.uid().clone(), Arc::clone(pod));
                     }
                 }
-                histories.record_gap(self.segments[index - 1].end, segment.start, after);
+                histories.record_gap(segment.start, after);
             }
 
             for (at, input) in &inputs {
@@ -259,7 +332,7 @@ impl<'a> ClusterHistory<'a> {
             }
         }
 
-        Ok(histories.finish())
+        Ok(histories.finish(&self.outages.borrow().merged()))
     }
 
     /// Reconstructs the decision of an event that has [one](PodEvent::decision), or returns what the log lacks for that.
@@ -270,11 +343,11 @@ impl<'a> ClusterHistory<'a> {
         &mut self,
         event: &PodEvent,
     ) -> Result<Result<Reconstruction, MissingInput>, LogError> {
-        if event.gap_start.is_some() {
+        if event.is_derived {
             return Ok(Err(MissingInput::State));
         }
         Ok(self
-            .period_around(event.at)?
+            .period_around(event.received)?
             .ok_or(MissingInput::State)
             .and_then(|period| period.reconstruct(event)))
     }
@@ -289,11 +362,11 @@ impl<'a> ClusterHistory<'a> {
         let mut found = BTreeMap::new();
         let mut searched = None;
         for event in pod.events.iter().filter(is_nominated) {
-            self.period_around(event.at)?;
+            self.period_around(event.received)?;
             if let Some((range, period)) = &mut self.loaded
                 && searched.replace(range.clone()).as_ref() != Some(&*range)
             {
-                found.extend(period.preemptions_by(pod.pod.uid()).into_iter().map(|it| (it.1.at, it)));
+                found.extend(period.preemptions_by(pod.pod.uid()).into_iter().map(|it| (it.1.received, it)));
             }
         }
         Ok(found.into_values().collect())
@@ -304,7 +377,7 @@ impl<'a> ClusterHistory<'a> {
     /// # Errors
     /// Returns an error if the log cannot be read.
     pub fn preemptor(&mut self, event: &PodEvent) -> Result<Preemptor, LogError> {
-        let period = self.period_around(event.at)?;
+        let period = self.period_around(event.received)?;
         Ok(period.map(|period| period.preemptor(event)).unwrap_or_default())
     }
 
@@ -324,8 +397,9 @@ impl<'a> ClusterHistory<'a> {
         if !self.loaded.as_ref().is_some_and(|(range, _)| range.contains(&first) && range.contains(&last)) {
             // The previous period must not add to the memory that this one may use.
             self.loaded = None;
-            let inputs = self.log.events(first..=last, None)?;
-            let period = Period::new(self.log.initial_state(first)?, segments[first].start, inputs);
+            let inputs = self.read(first..=last, None)?;
+            let outages = self.outages.borrow().merged();
+            let period = Period::new(self.log.initial_state(first)?, segments[first].start, inputs, &outages);
             self.loaded = Some((first..=last, period));
         }
         Ok(self.loaded.as_mut().map(|(_, period)| period))

@@ -31,6 +31,7 @@
 
 mod attribution;
 mod history;
+mod outages;
 mod period;
 mod pod_event;
 mod preemption;
@@ -41,6 +42,7 @@ mod verdict;
 
 pub use attribution::Preemptor;
 pub use history::{ClusterHistory, LogError, PodHistory, Segment, WatchLog};
+pub use outages::delay_of;
 pub use pod_event::{Decision, PodEvent, PodEventKind};
 pub use reconstruction::{Certainty, MissingInput, RECONSTRUCTED_CYCLE, Reconstruction};
 pub use states::{Deviations, State, Window};

@@ -9,6 +9,7 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 
 use crate::attribution::{Attribution, Entry, MAX_WRITE_DELAY, Preemptor, attribute};
+use crate::outages::Outages;
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::preemption::Evictions;
 use crate::reconstruction::{MissingInput, Observed, Reconstruction};
@@ -37,7 +38,7 @@ pub(crate) struct Period {
 }
 
 impl Period {
-    pub fn new(initial: Scheduler, start: Time, mut inputs: Vec<(Time, Input)>) -> Self {
+    pub fn new(initial: Scheduler, start: Time, mut inputs: Vec<(Time, Input)>, outages: &Outages) -> Self {
         let mut preempted_events = BTreeSet::new();
         for (_, input) in &inputs {
             if let Input::Fact(fact) = input
@@ -76,6 +77,12 @@ impl Period {
             let is_listed = list_time == Some(*at) && matches!(input, Input::Added(_));
             record(*at, input, if is_listed { Delivery::List } else { Delivery::Watch });
         }
+
+        let mut by_pod: BTreeMap<Uid, Vec<&mut PodEvent>> = BTreeMap::new();
+        for Entry { event, .. } in &mut entries {
+            by_pod.entry(event.pod.uid().clone()).or_default().push(event);
+        }
+        by_pod.into_values().for_each(|events| outages.set_times(events));
 
         let attributions = attribute(&entries, preempted_events);
         let first_number = pending.len() as u64;
@@ -130,9 +137,10 @@ impl Period {
     /// Finds the preemption that has the pod of `event` as a victim.
     pub fn preemptor(&mut self, event: &PodEvent) -> Preemptor {
         let Some(victim) = self.position(event) else {
-            // The eviction was in the gap before this period, so only the nominations that outlasted it are known.
-            let candidates = self.entries.iter().take_while(|it| it.event.at <= event.at).filter(|it| {
-                it.nominated_node() == Some(&event.pod.spec.node_name)
+            // The eviction was in a gap, so only the nominations that outlasted it are known.
+            let candidates = self.entries.iter().filter(|it| {
+                (it.event.is_derived || it.event.received == event.received)
+                    && it.nominated_node() == Some(&event.pod.spec.node_name)
                     && it.event.pod.priority() > event.pod.priority()
             });
             let pods = candidates.map(|it| Arc::clone(&it.event.pod)).collect();
@@ -173,7 +181,10 @@ impl Period {
 
     fn position(&self, event: &PodEvent) -> Option<usize> {
         self.entries.iter().rposition(|Entry { event: other, .. }| {
-            other.at == event.at && other.kind == event.kind && other.pod.uid() == event.pod.uid()
+            !other.is_derived
+                && other.received == event.received
+                && other.kind == event.kind
+                && other.pod.uid() == event.pod.uid()
         })
     }
 
@@ -219,7 +230,10 @@ impl Period {
         observed: &Observed,
     ) -> Option<Reconstruction> {
         let number = self.entries[revealed].number;
-        let at = self.entries[revealed].event.at;
+        let PodEvent { at, gap_start, received, is_derived, .. } = self.entries[revealed].event;
+        if is_derived {
+            return None;
+        }
         let state = self.state_before(number)?;
 
         let subject = &self.entries[subject].event.pod;
@@ -234,7 +248,8 @@ impl Period {
                 Window::of_preemption(&self.timeline, &pod, attempt, number, state.objects())
             }
         };
-        Reconstruction::search(&window, &state, &pod, observed, at)
+        let found = Reconstruction::search(&window, &state, &pod, observed, at)?;
+        Some(Reconstruction { gap_start, received, ..found })
     }
 
     /// Returns a scheduler that has received the events before the one with this number.

@@ -49,10 +49,16 @@ impl fmt::Display for Decision {
 /// Something that happened to a pod.
 #[derive(Clone, Debug)]
 pub struct PodEvent {
-    /// When the watch event was received, or the end of the gap.
+    /// When it happened, or the latest time at which it can have. Outside outages, that is when it was received.
     pub at: Time,
-    /// The start of the gap in which it happened, if only its result was observed.
+    /// The earliest time at which it can have happened, if it was in an outage and has no timestamp.
     pub gap_start: Option<Time>,
+    /// When the watch event was received, or the end of the gap.
+    pub received: Time,
+    /// The second of the event according to the pod, if a field has it.
+    pub timestamp: Option<Time>,
+    /// Whether it is derived from the versions of the pod before and after a gap, so that the state at its time is unknown.
+    pub is_derived: bool,
     /// The pod after the event, or its last version.
     pub pod: Arc<Pod>,
     /// What happened.
@@ -90,9 +96,29 @@ pub enum PodEventKind {
 }
 
 impl PodEvent {
+    fn new(received: Time, pod: &Arc<Pod>, kind: PodEventKind) -> Self {
+        let is_first = matches!(kind, PodEventKind::Created | PodEventKind::Listed);
+        let timestamp = if is_first { pod.metadata.creation_timestamp } else { None };
+        Self {
+            at: received,
+            gap_start: None,
+            received,
+            timestamp,
+            is_derived: false,
+            pod: Arc::clone(pod),
+            kind,
+        }
+    }
+
+    fn of_update(received: Time, old: &Pod, new: &Arc<Pod>) -> Vec<Self> {
+        let event =
+            |kind| Self { timestamp: transition_time(&kind, old, new), ..Self::new(received, new, kind) };
+        changes(old, new).into_iter().map(event).collect()
+    }
+
     /// Returns the events that an input reveals, in order.
     pub fn of_input(at: Time, input: &Input) -> Vec<Self> {
-        let event = |pod: &Arc<Pod>, kind| Self { at, gap_start: None, pod: Arc::clone(pod), kind };
+        let event = |pod: &Arc<Pod>, kind| Self::new(at, pod, kind);
         let added = |pod: &Arc<Pod>| event(pod, first_kind(pod, at));
         match input {
             Input::Added(Object::Pod(pod)) => vec![added(pod)],
@@ -100,27 +126,38 @@ impl PodEvent {
             Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } if old.uid() != new.uid() => {
                 vec![event(old, PodEventKind::Deleted), added(new)]
             }
-            Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } => {
-                changes(old, new).into_iter().map(|kind| event(new, kind)).collect()
-            }
+            Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } => Self::of_update(at, old, new),
             _ => Vec::new(),
         }
     }
 
     /// Returns the events that turned the version of a pod before a gap into the one after it.
-    pub(crate) fn of_gap(start: Time, at: Time, old: Option<&Arc<Pod>>, new: Option<&Arc<Pod>>) -> Vec<Self> {
-        let event = |pod: &Arc<Pod>, kind| Self { at, gap_start: Some(start), pod: Arc::clone(pod), kind };
-        let Some(new) = new else {
-            return old.map(|old| event(old, PodEventKind::Deleted)).into_iter().collect();
+    pub(crate) fn of_gap(end: Time, old: Option<&Arc<Pod>>, new: Option<&Arc<Pod>>) -> Vec<Self> {
+        let events = match (old, new) {
+            (Some(old), Some(new)) => Self::of_update(end, old, new),
+            (Some(old), None) => vec![Self::new(end, old, PodEventKind::Deleted)],
+            (None, Some(new)) => {
+                let first = Arc::new(as_created(new));
+                [vec![Self::new(end, &first, PodEventKind::Created)], Self::of_update(end, &first, new)]
+                    .concat()
+            }
+            (None, None) => Vec::new(),
         };
-        let first = old.map_or_else(|| Arc::new(as_created(new)), Arc::clone);
-        let created = old.is_none().then(|| event(&first, PodEventKind::Created));
-        created.into_iter().chain(changes(&first, new).into_iter().map(|kind| event(new, kind))).collect()
+        events.into_iter().map(|event| Self { is_derived: true, ..event }).collect()
     }
 
-    /// Returns the time between two events.
+    /// Returns whether the event was received in an outage, so that its time is not that of its receipt.
+    pub fn is_delayed(&self) -> bool {
+        self.at != self.received || self.gap_start.is_some()
+    }
+
+    /// Returns the least time that can have passed between two events.
     pub(crate) fn distance_to(&self, other: &Self) -> Duration {
-        self.at.saturating_since(other.at).max(other.at.saturating_since(self.at))
+        let after = |later: &Self, earlier: &Self| {
+            let truncated = Duration::from_secs(earlier.is_delayed().into());
+            later.gap_start.unwrap_or(later.at).saturating_since(earlier.at).saturating_sub(truncated)
+        };
+        after(self, other).max(after(other, self))
     }
 
     /// Returns the scheduler's decision, if the event is one.
@@ -186,6 +223,21 @@ fn changes(old: &Pod, new: &Pod) -> Vec<PodEventKind> {
         kinds.push(PodEventKind::Deleted);
     }
     kinds
+}
+
+/// Returns the time of the condition that shows a change. It stays the same unless the condition's status changes.
+fn transition_time(kind: &PodEventKind, old: &Pod, new: &Pod) -> Option<Time> {
+    let type_ = match kind {
+        PodEventKind::Bound | PodEventKind::Rejected { .. } | PodEventKind::SchedulerError(_) => {
+            "PodScheduled"
+        }
+        PodEventKind::Preempted | PodEventKind::Disrupted(_) => "DisruptionTarget",
+        _ => return None,
+    };
+
+    let condition = new.condition(type_)?;
+    let has_changed = old.condition(type_).is_none_or(|old| old.status != condition.status);
+    if has_changed { condition.last_transition_time } else { None }
 }
 
 fn disruption(pod: &Pod) -> Option<&str> {

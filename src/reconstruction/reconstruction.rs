@@ -69,8 +69,12 @@ pub(crate) enum Observed {
 /// A decision of the cluster's scheduler, with the first state that yields it, or else the most likely state.
 #[derive(Clone, Debug)]
 pub struct Reconstruction {
-    /// When the decision was observed.
+    /// See [`PodEvent::at`], for the event that revealed the decision.
     pub at: Time,
+    /// See [`PodEvent::gap_start`].
+    pub gap_start: Option<Time>,
+    /// See [`PodEvent::received`].
+    pub received: Time,
     /// The state.
     pub before: Scheduler,
     /// A dry run on that state, with the real outcome. It has a selection only if the real node is among the best, and
@@ -245,6 +249,17 @@ impl Reconstruction {
             before.handle(at, Input::Added(Object::Pod(Arc::clone(pod))));
         }
 
-        Self { at, before, trace, verdict, deviations, victims, possible_victims, has_other_counts }
+        Self {
+            at,
+            gap_start: None,
+            received: at,
+            before,
+            trace,
+            verdict,
+            deviations,
+            victims,
+            possible_victims,
+            has_other_counts,
+        }
     }
 }

@@ -175,6 +175,12 @@ pub(super) fn may_be_watch_event(line: &[u8]) -> bool {
     input_prefix(line).is_none_or(|(_, name)| matches!(name, b"added" | b"updated" | b"deleted" | b"fact"))
 }
 
+/// Returns whether the line of an input reports an outage, which concerns every object.
+pub(super) fn is_outage(line: &[u8]) -> bool {
+    input_prefix(line).is_some_and(|(_, name)| name == b"fact")
+        && memchr::memmem::find(line, br#""fact":{"outage":"#).is_some()
+}
+
 /// Returns whether the scheduler operates after the input in this line, if the input sets that.
 pub(super) fn sets_operating(line: &[u8]) -> Option<bool> {
     match input_prefix(line)?.1 {

@@ -108,6 +108,7 @@ impl Supplement {
             omits_namespaces: false,
             workload_without_pods: None,
             unprocessed_workloads: self.unprocessed_workloads(objects, captured_at.unwrap_or_default()),
+            outage: watched.outage,
             version: watched.version,
             omitted_plugins: watched.omitted_plugins,
             omitted_extenders: watched.omitted_extenders,

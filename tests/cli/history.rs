@@ -3,6 +3,7 @@
 //! The recorded scheduler runs its own cycles in between, so an answer that used them would be wrong.
 
 mod facts;
+mod outages;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -452,7 +453,7 @@ fn what_happened_during_a_restart_is_reported_from_the_pods_before_and_after_it(
         "d",
         "",
         3,
-        &["Created (in a gap)", "An earlier pod with this name was deleted"],
+        &["Created (or earlier, in a gap)", "An earlier pod with this name was deleted"],
     );
     recording.assert_reports("d", "@03:10:01", 0, &["was bound to n1 at", "It was deleted in a gap"]);
     assert_eq!(recording.json("b")["events"].as_array().unwrap().len(), 2);

@@ -171,15 +171,18 @@ fn history_has_a_gap_after_a_restart_and_after_a_missing_file() {
     };
     let [first, second, third] = [0, 3, 6].map(|hour| three_hours(START + hour * HOUR, Compression::Zstd));
     let removed = Some(directory.path().join("removed"));
-    let index = RecordingIndex::of_history([
-        vec![write("a", &first[..first.len() - 5])],
-        vec![write("b", &second), removed, write("c", &third), write("d", &third[..20])],
-    ])
+    let index = RecordingIndex::of_history(
+        [
+            vec![write("a", &first[..first.len() - 5])],
+            vec![write("b", &second), removed, write("c", &third), write("d", &third[..20])],
+        ],
+        Time::ZERO,
+    )
     .unwrap();
     let starts: Vec<_> = index.segments().iter().step_by(3).map(|it| (it.gap, it.is_restart)).collect();
     assert_eq!(starts, [(None, false), (Some(Gap::Unknown), true), (Some(Gap::Unknown), false)]);
     assert!(index.damage().is_empty(), "{:?}", index.damage());
-    let nothing = RecordingIndex::of_history([vec![Some(Path::new("no such file").to_owned())]]);
+    let nothing = RecordingIndex::of_history([vec![Some(Path::new("no such file").to_owned())]], Time::ZERO);
     assert!(matches!(nothing, Err(ReadError::NotARecording(_))));
 }
 

@@ -126,7 +126,7 @@ fn usable_since(node: &Node, lives: &[PodLife]) -> Option<Time> {
 impl WatchLog for EventLog<'_> {
     fn segments(&self) -> Vec<Segment> {
         let end = self.inputs.last().map_or(self.start, |(at, _)| *at);
-        vec![Segment { start: self.start, end, follows_gap: false }]
+        vec![Segment { start: self.start, end, follows_gap: false, is_watched: false }]
     }
 
     fn events(

@@ -123,7 +123,7 @@ impl Warnings {
     /// Declares that the verdict does not depend on any of the warnings.
     pub(crate) fn set_conclusive(&mut self) {
         for warning in &mut self.warnings {
-            warning.severity = warning.severity.max(Severity::Warning);
+            warning.severity = warning.subject.when_certain(warning.severity);
         }
     }
 
@@ -176,6 +176,10 @@ impl Findings {
 
     /// Adds the findings that affect every answer.
     pub(crate) fn add_omissions(&mut self, inventory: &Inventory) {
+        if let Some(outage) = inventory.outage {
+            self.add_general(Severity::Inconclusive, WarningSubject::Outage(outage));
+        }
+
         self.add_unsupported(Severity::Warning, inventory.version);
         for setting in &inventory.unused_settings {
             self.add_general(Severity::Warning, WarningSubject::UnusedSetting(setting.clone()));
@@ -291,7 +295,7 @@ impl Findings {
                 findings.iter().filter(|finding| finding.pod.is_some()).map(|finding| finding.effect);
             let effect = effects.reduce(|a, b| if a == b { a } else { GapEffect::MayDiffer });
             let effect = effect.unwrap_or(GapEffect::MayDiffer);
-            let severity = if is_certain { severity.max(Severity::Warning) } else { severity };
+            let severity = if is_certain { subject.when_certain(severity) } else { severity };
             warnings.push(Warning {
                 severity,
                 subject,

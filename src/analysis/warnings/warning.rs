@@ -1,5 +1,6 @@
 //! One warning: its subject, its stable code and its text.
 
+use schedscope_api::fact::Outage;
 use schedscope_api::inventory::{Approximation, UnusedSetting, WorkloadWithoutPods};
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 use schedscope_scheduler::config::{NotEvaluated, Release};
@@ -15,8 +16,9 @@ use crate::explain::{counted, listed};
 const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 19] = [
+pub const CODES: [&str; 20] = [
     "verdict-disagrees",
+    "watch-outage",
     "kind-missing",
     "kind-forbidden",
     "kind-unavailable",
@@ -86,6 +88,8 @@ pub enum LikelyReason {
 pub enum WarningSubject {
     /// The simulation disagrees with the cluster's scheduler.
     Disagreement(VerdictDifference, Vec<LikelyReason>),
+    /// The objects are older than the time of the question.
+    Outage(Outage),
     /// The input has evidence against an assumption of the simulation.
     Doubt(Doubt),
     /// Objects of a kind are missing.
@@ -120,6 +124,14 @@ pub enum WarningSubject {
     UntrustedSchedulers(Vec<String>),
 }
 
+impl WarningSubject {
+    /// Returns the severity that remains of `severity` if the verdict follows from the objects that the input has.
+    pub(super) fn when_certain(&self, severity: Severity) -> Severity {
+        // An outage puts those objects in doubt too.
+        if matches!(self, Self::Outage(_)) { severity } else { severity.max(Severity::Warning) }
+    }
+}
+
 /// A reason why an answer may be wrong.
 ///
 /// Its texts contain names from the input, so the caller must sanitize them before printing.
@@ -142,6 +154,7 @@ impl Warning {
     pub const fn code(&self) -> &'static str {
         match &self.subject {
             WarningSubject::Disagreement(..) => "verdict-disagrees",
+            WarningSubject::Outage(_) => "watch-outage",
             WarningSubject::Doubt(_) => "assumption-doubted",
             WarningSubject::Unread(unread) => unread.code(),
             WarningSubject::Missing(_, GapEvidence::Forbidden) => "kind-forbidden",
@@ -199,6 +212,7 @@ impl Warning {
     pub fn summary(&self) -> String {
         match &self.subject {
             WarningSubject::Disagreement(..) => "the cluster's scheduler disagrees".to_owned(),
+            WarningSubject::Outage(_) => "the state is stale".to_owned(),
             WarningSubject::Doubt(doubt) => doubt.summary().to_owned(),
             WarningSubject::Unread(unread) => unread.summary(),
             WarningSubject::Missing(kind, evidence) => {
@@ -263,6 +277,9 @@ impl Warning {
                     reasons.join("; ")
                 )
             }
+            WarningSubject::Outage(outage) => format!(
+                "The state at this time is unknown: the watch has a gap {outage}. The objects are from before it."
+            ),
             WarningSubject::Doubt(doubt) => doubt.message(),
             WarningSubject::Unread(unread) => unread.message(),
             WarningSubject::Missing(kind, evidence) => {

@@ -29,15 +29,19 @@ fn tree(object: Value) -> Vec<Node<'static>> {
 /// Reads why a pod in the phase `Succeeded` or `Failed` has ended. `object` is its whole JSON form.
 pub fn read_last_status(pod: Arc<Pod>, object: Value) -> LastStatus {
     let status = read_final_status(&tree(object), 0);
-    let FinishedPod { pod, at, end } = FinishedPod::new(pod, &status, &Reported::default());
+    let FinishedPod { pod, end, .. } = FinishedPod::new(pod, &status, &Reported::default());
 
-    let message = match pod.condition("DisruptionTarget") {
+    let disruption = pod.condition("DisruptionTarget");
+    let message = match disruption {
         _ if !end.is_by_kubelet() => "",
         Some(condition) if status.message.is_empty() => &condition.message,
         _ => &status.message,
     };
     let message: String = mask_urls(message.trim()).chars().take(MAX_MESSAGE_LEN).collect();
 
+    let at = disruption
+        .filter(|condition| condition.reason == "TerminationByKubelet")
+        .and_then(|condition| condition.last_transition_time);
     LastStatus { pod: PodReference::from(&*pod), end, message: message.into(), at }
 }
 

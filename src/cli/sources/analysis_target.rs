@@ -219,10 +219,8 @@ impl AnalysisTarget {
         let mut target = if let Some(location) = &args.rec
             && let Some(recording) = recording
         {
-            // Like the target, the replay is never freed.
-            let replay = Box::leak(Box::new(recording.skipping_damage(|it| it.replay(program))?));
-            let cluster =
-                load_recording(replay.target().as_reported(), location, &args.input.gates, program)?;
+            let state = recording.skipping_damage(|it| it.state(program))?;
+            let cluster = load_recording(state, location, &args.input.gates, program)?;
             let version = Release::select(cluster.inventory().version.map(|version| version.cluster));
             Self {
                 cluster,
@@ -277,7 +275,14 @@ impl AnalysisTarget {
         args: &AnalysisArgs,
     ) -> anyhow::Result<Subject> {
         let loaded = self.cluster.clone();
-        let subject = Subject::of(self.resolve_pod(name, file, args))?;
+        let subject = Subject::of(self.resolve_pod(name, file, args)).map_err(|error| {
+            match loaded.inventory().outage {
+                Some(outage) => {
+                    anyhow!("{error:#}\nThe objects are from before an outage of the watch {outage}.")
+                }
+                None => error,
+            }
+        })?;
 
         if !matches!(subject, Subject::Pod(_)) {
             self.cluster = loaded;

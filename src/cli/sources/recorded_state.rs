@@ -6,12 +6,14 @@ use std::path::Path;
 use anyhow::{Context as _, anyhow, bail};
 use schedscope_analysis::explain::report::HistoryError;
 use schedscope_api::Time;
+use schedscope_api::fact::{HEARTBEAT_TIMEOUT, Outage};
+use schedscope_cluster::clock::now;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::recorded::{Ending, RecordedSession};
 use schedscope_debugger::search::{SeekResult, SeekTo};
-use schedscope_debugger::watch_log::DamagedSegment;
-use schedscope_debugger::{Debugger, PositionSpec};
-use schedscope_reconstruction::LogError;
+use schedscope_debugger::watch_log::{DamagedSegment, RecordingLog};
+use schedscope_debugger::{Debugger, PositionSpec, Target};
+use schedscope_reconstruction::{ClusterHistory, LogError};
 use schedscope_recording::{Divergence, ReadError, RecordingIndex};
 use schedscope_scheduler::config::Release;
 
@@ -32,7 +34,7 @@ pub(crate) struct RecordedPosition {
 }
 
 impl RecordedPosition {
-    /// Resolves `FILE@POSITION`, or `FILE` for its end. Prints a notice about damage, and if the position is in a gap.
+    /// Resolves `FILE@POSITION`, or `FILE` for its end. Prints a notice about damage, and about a history that has stopped.
     pub fn find(location: &str) -> anyhow::Result<Self> {
         // The file name itself may contain an `@`.
         let (file, position) = match location.rsplit_once('@') {
@@ -51,7 +53,20 @@ impl RecordedPosition {
             }
         }
 
-        found.locate()?;
+        let end = found.index.span().1;
+        let age = now().saturating_since(end);
+        if matches!(source, RecordingSource::History(_))
+            && found.position == PositionSpec::End
+            && age > HEARTBEAT_TIMEOUT
+        {
+            print_notice(&format!(
+                "{} ends at {}: nothing has been recorded since",
+                found.name,
+                end.to_rfc3339()
+            ));
+        }
+
+        found.time = found.resolve_time()?;
         Ok(found)
     }
 
@@ -73,22 +88,31 @@ impl RecordedPosition {
                 }
                 _ => return Err(error),
             }
-            self.locate()?;
+            self.time = self.resolve_time()?;
         }
     }
 
-    /// Finds the time of the position. Prints a notice if it is in a gap.
-    fn locate(&mut self) -> anyhow::Result<()> {
-        self.time = self.resolve_time()?;
-        if let Some(time) = self.time
-            && let Some([before, after, ..]) = self.index.segments().get(self.segment()..)
-            && after.gap.is_some()
-            && time > before.end
-        {
-            let [from, to] = [before.end, after.start].map(Time::to_rfc3339);
-            print_notice(&format!("{} has a gap from {from} to {to}: using the state before it", self.name));
+    /// Returns the gap or the outage that contains the position.
+    fn outage(&self, at: Time, program: &Program) -> Result<Option<Outage>, HistoryError> {
+        if self.index.has_rewinds() {
+            return Ok(None);
         }
-        Ok(())
+
+        let log = RecordingLog::new(&self.index, &program.registry);
+        Ok(ClusterHistory::new(&log).outage_at(at)?)
+    }
+
+    /// Returns the state that the cluster had reported at the position.
+    pub fn state(&self, program: &Program) -> anyhow::Result<Target> {
+        // Freeing the replay of a large cluster takes longer than most analyses.
+        let replay = Box::leak(Box::new(self.replay(program)?));
+        let mut state = replay.target().as_reported();
+
+        let outage = self.outage(self.time.unwrap_or(state.now()), program)?;
+        if let Target::Replay(replay) = &mut state {
+            replay.set_outage(outage);
+        }
+        Ok(state)
     }
 
     fn resolve_time(&self) -> anyhow::Result<Option<Time>> {

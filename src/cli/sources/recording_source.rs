@@ -5,6 +5,7 @@ use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use schedscope_cluster::clock::now;
 use schedscope_debugger::recorded::bundled::{self, Bundled};
 use schedscope_recording::{Header, ReadError, RecordingIndex, RecordingReader};
 use schedscope_scheduler::config::Release;
@@ -61,7 +62,7 @@ impl RecordingSource {
         let index = match self {
             Self::File(path) => RecordingIndex::of_file(path),
             Self::History(path) => {
-                RecordingIndex::of_history(history_paths(path).with_context(|| self.name())?)
+                RecordingIndex::of_history(history_paths(path).with_context(|| self.name())?, now())
             }
             Self::Bundled(bundled) => RecordingIndex::of_bytes(bundled.name, bundled.bytes.into()),
         };

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use schedscope_api::Time;
+use schedscope_api::fact::HEARTBEAT_TIMEOUT;
 use schedscope_files::InputBudget;
 
 pub use self::segment::Segment;
@@ -68,7 +69,7 @@ impl IndexedFile {
 pub struct IndexedSegment {
     /// The time of its snapshot, or else of its first input.
     pub start: Time,
-    /// The time of its last input, or else of its snapshot.
+    /// The time of its last input, or else of its snapshot. The present time if it is still being written.
     pub end: Time,
     /// The inputs that are missing just before it, if any.
     pub gap: Option<Gap>,
@@ -97,7 +98,8 @@ impl IndexedSegment {
     }
 
     /// Returns false if no watch event in the segment is about an object that has this name, or whose owner has it.
-    /// A name also matches the longer ones that continue with a `-`, so `web` finds the pods of `deploy/web`.
+    /// A name also matches the longer ones that continue with a `-`, so `web` finds the pods of `deploy/web`. An outage
+    /// mentions every name.
     pub fn may_mention(&self, name: &str) -> bool {
         self.summary.may_mention(name)
     }
@@ -179,13 +181,17 @@ impl RecordingIndex {
     /// Indexes the files that consecutive processes wrote, oldest first. `None` stands for missing files.
     ///
     /// A file that was removed or ends early is followed by a gap. That is not damage, because a process may be running,
-    /// or may have been killed.
+    /// or may have been killed. If the last one has written recently and has not finished, the history lasts until `now`.
     ///
     /// # Errors
     /// Returns an error if no file has an input or a snapshot.
-    pub fn of_history(processes: impl IntoIterator<Item = Vec<Option<PathBuf>>>) -> Result<Self, ReadError> {
+    pub fn of_history(
+        processes: impl IntoIterator<Item = Vec<Option<PathBuf>>>,
+        now: Time,
+    ) -> Result<Self, ReadError> {
         let mut segments = Vec::new();
         let mut damage = Vec::new();
+        let mut is_unfinished = false;
 
         for paths in processes {
             let n_earlier = segments.len();
@@ -200,6 +206,7 @@ impl RecordingIndex {
                     first.is_restart = segments.len() == n_earlier;
                 }
                 is_cut = file.segments.is_empty() || !file.damage.is_empty();
+                is_unfinished = file.damage.iter().any(|it| matches!(it.error, ReadError::Truncated { .. }));
                 segments.append(&mut file.segments);
                 damage.extend(file.damage.into_iter().filter(|it| !is_expected_in_history(&it.error)));
             }
@@ -208,6 +215,13 @@ impl RecordingIndex {
         if segments.is_empty() {
             let empty = ReadError::NotARecording("nothing has been recorded yet".to_owned());
             return Err(damage.into_iter().next().map_or(empty, |first| first.error));
+        }
+
+        if let Some(last) = segments.last_mut()
+            && is_unfinished
+            && now.saturating_since(last.end) <= HEARTBEAT_TIMEOUT
+        {
+            last.end = last.end.max(now);
         }
         Ok(Self { segments, damage })
     }

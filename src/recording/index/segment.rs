@@ -72,7 +72,8 @@ impl Segment {
     ) -> impl Iterator<Item = Result<(Time, Input), InvalidRecord>> + use<'_> {
         // A line may refer to the previous one of its object, so the lines of an object are selected together.
         let finder = Finder::new(text);
-        let matching = self.lines.iter().filter(|(_, line)| finder.find(line).is_some());
+        let matching =
+            self.lines.iter().filter(|(_, line)| finder.find(line).is_some() || decode::is_outage(line));
         let names: BTreeSet<_> = matching.map(|(_, line)| metadata_names(line).next()).collect();
         decode_events(self.lines.iter().filter(move |(_, line)| names.contains(&metadata_names(line).next())))
     }

@@ -40,6 +40,8 @@ pub(crate) struct Summary {
     /// The CRC-32 of the names in watch events, and of each prefix that ends before a `-`.
     names: BTreeSet<u32>,
     has_more_names: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_outage: bool,
 }
 
 impl Summary {
@@ -49,7 +51,7 @@ impl Summary {
     }
 
     pub fn may_mention(&self, name: &str) -> bool {
-        self.has_more_names || self.names.contains(&crc32fast::hash(name.as_bytes()))
+        self.has_outage || self.has_more_names || self.names.contains(&crc32fast::hash(name.as_bytes()))
     }
 
     pub fn is_operating_at(&self, at: Time) -> bool {
@@ -78,6 +80,7 @@ impl Summary {
             self.set_operating(at, is_operating);
         }
 
+        self.has_outage |= decode::is_outage(line);
         if !decode::may_be_watch_event(line) {
             return;
         }

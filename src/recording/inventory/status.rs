@@ -87,6 +87,8 @@ impl RecordedStatus {
             untrusted_schedulers,
             failure_events,
             finished_pods,
+            // The inputs have it.
+            outage: _,
             // These are elsewhere in the header.
             scheduling_events: _,
             reported: _,

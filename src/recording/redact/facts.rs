@@ -13,6 +13,7 @@ pub(super) fn redact(names: &mut Names, fact: &Fact) -> Fact {
             node: names.name(&event.node).into(),
             preemptor: names.uid(&event.preemptor).into(),
         }),
+        Fact::Outage(outage) => Fact::Outage(*outage),
         Fact::Finished(status) => Fact::Finished(LastStatus {
             pod: pod_reference(names, &status.pod),
             end: pod_end(names, status.end.clone()),

@@ -1,5 +1,6 @@
 //! Compares what a history states with the audit log and the Events of a real control plane.
 
+mod outage;
 mod preemptors;
 
 use std::path::{Path, PathBuf};
@@ -8,6 +9,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::harness::{ControlPlane, Live};
+use crate::support::process::Command;
 
 /// A session that records a cluster.
 struct Observer {
@@ -39,6 +41,20 @@ impl Observer {
 }
 
 impl History {
+    /// Runs a command at a position, and returns its exit code and its JSON report.
+    fn query(&self, words: &str, position: &str) -> (i32, Value) {
+        let mut command = Command::schedscope();
+        command.args(words.split(' ')).args([
+            "-o",
+            "json",
+            &format!("--rec={}@{position}", self.path().display()),
+        ]);
+
+        let output = command.output().unwrap();
+        let report = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+        (output.status.code().unwrap(), report)
+    }
+
     fn path(&self) -> PathBuf {
         self.0.path().join("a.rec.zst")
     }

@@ -116,7 +116,7 @@ pub struct EvictionReport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct EventReport {
-    /// When it was observed, in RFC 3339 format.
+    /// When it happened, in RFC 3339 format.
     pub time: String,
     /// The start of the gap in which it happened. The gap ends at `time`.
     #[serde(skip_serializing_if = "Option::is_none")]

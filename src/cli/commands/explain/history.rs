@@ -58,7 +58,7 @@ pub(super) fn find(
         && let Some(pod) = FoundPod::find(&query_for(namespace, name), &history).with_context(in_recording)?
     {
         let query_time = at.unwrap_or(history.time_span().1);
-        let is_observed = |decision: &PodEvent| recording.index.is_observed_at(decision.at);
+        let is_observed = |decision: &PodEvent| recording.index.is_observed_at(decision.received);
         if recording.index.has_only_observed() || pod.history.decision_at(query_time).is_some_and(is_observed)
         {
             return pod.explain(&mut history, None).with_context(in_recording);
@@ -139,7 +139,8 @@ fn replay_while_pending(
     program: &Program,
 ) -> anyhow::Result<Debugger> {
     let segments = recording.index.segments();
-    let last = settled.map_or(segments.len().saturating_sub(1), |event| recording.index.segment_at(event.at));
+    let last =
+        settled.map_or(segments.len().saturating_sub(1), |event| recording.index.segment_at(event.received));
     let first = pod.events.first().and_then(|event| segments.iter().position(|it| it.end >= event.at));
     // The cycle of a pod that was already pending can precede its first event.
     let first = first.unwrap_or(0).min(last).saturating_sub(1);

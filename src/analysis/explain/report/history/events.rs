@@ -35,7 +35,7 @@ pub(super) fn event_report(event: &PodEvent) -> EventReport {
         PodEventKind::Deleted => ("deleted", "Deleted".to_owned()),
     };
 
-    let message = if event.gap_start.is_some() { message + " (in a gap)" } else { message };
+    let message = if event.gap_start.is_some() { message + " (or earlier, in a gap)" } else { message };
     let time = event.at.to_rfc3339_nanos();
     let gap_start = event.gap_start.map(Time::to_rfc3339_nanos);
     EventReport { time, gap_start, pod: event.pod.key().to_string(), kind, message }
@@ -43,8 +43,12 @@ pub(super) fn event_report(event: &PodEvent) -> EventReport {
 
 /// Words the time of an event: `at TIME`, or `in a gap from TIME to TIME`.
 pub(super) fn when(event: &PodEvent) -> String {
-    let end = event.at.to_rfc3339();
-    match event.gap_start {
+    time_clause(event.gap_start, event.at)
+}
+
+pub(super) fn time_clause(gap_start: Option<Time>, at: Time) -> String {
+    let end = at.to_rfc3339();
+    match gap_start {
         Some(start) => format!("in a gap from {} to {end}", start.to_rfc3339()),
         None => format!("at {end}"),
     }

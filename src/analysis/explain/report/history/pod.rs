@@ -11,11 +11,12 @@ use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::CycleTrace;
 
-use super::events::{certainty_report, event_report, has_finished, when};
+use super::events::{certainty_report, event_report, has_finished, time_clause, when};
 use super::eviction::explain_eviction;
 use super::finished::{add_last_status, is_eviction_by_kubelet};
 use super::query::{
-    CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport, gap_remark, selector,
+    CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport, ends_before, outage_remark,
+    selector,
 };
 use crate::causes::{ClusterState, as_clause};
 use crate::explain::report::build::{EXTENDERS_NOTE, empty_report, explain_with_trace};
@@ -113,7 +114,14 @@ impl FoundPod {
 
         let first = pod.events.first().filter(|first| first.kind == PodEventKind::Created);
         let last = pod.end().map_or(history.time_span().1, |end| end.at);
-        explanation.diagnosis.remarks.extend(gap_remark(history, first.map_or(Time::ZERO, |it| it.at), last));
+        explanation.diagnosis.remarks.extend(outage_remark(
+            history,
+            first.map_or(Time::ZERO, |it| it.at),
+            last,
+            &events,
+        ));
+        report.is_inconclusive |= pod.end().is_none() && ends_before(history, at);
+
         if let Some(namesake) = &self.namesake
             && let Some(event) = notable_end(namesake)
         {
@@ -344,7 +352,9 @@ impl FoundPod {
                 PodEventKind::Deleted => {
                     let or_finished = if has_finished(event) { ", or finished then" } else { "" };
                     summary.remarks.push(format!("It was deleted {when}{or_finished}."));
-                    if let Some(decision) = decision {
+                    if let Some(decision) = decision
+                        && event.gap_start.is_none()
+                    {
                         decision.deleted_at = Some(event.at.to_rfc3339_nanos());
                     }
                 }
@@ -378,7 +388,7 @@ pub fn explain_cycle(
 /// Returns the pod's preemption or eviction, or else its deletion in a gap, which may have been a preemption.
 fn notable_end(pod: &PodHistory) -> Option<&PodEvent> {
     pod.find(&PodEventKind::Preempted)
-        .or_else(|| pod.end().filter(|end| end.gap_start.is_some() || is_eviction_by_kubelet(end)))
+        .or_else(|| pod.end().filter(|end| end.is_derived || is_eviction_by_kubelet(end)))
 }
 
 fn sandbox_before(reconstruction: &Reconstruction, history: &ClusterHistory<'_>) -> Sandbox {
@@ -413,7 +423,7 @@ fn explain_reconstruction(
     against: Option<&Str>,
 ) -> Result<Explanation, HistoryError> {
     let key = event.pod.key();
-    let time = event.at.to_rfc3339();
+    let when = when(event);
     let trace = &reconstruction.trace;
     let node = Some(&event.pod.spec.node_name).filter(|node| !node.is_empty());
     // Without a selection, the comparison shows how far the real node is from the best one.
@@ -428,12 +438,12 @@ fn explain_reconstruction(
             Some(cause) if summary.feasible == 0 => as_clause(&cause.message),
             _ => "it fit on no node".to_owned(),
         };
-        summary.headline = sentence(format!("Pod {key} was rejected at {time}: {cause}"));
+        summary.headline = sentence(format!("Pod {key} was rejected {when}: {cause}"));
         summary.message = Some(message.to_string());
         summary.is_placed = false;
         ("unschedulable", PodStatus::Pending)
     } else {
-        let headline = format!("Pod {key} was bound to {} at {time}.", event.pod.spec.node_name);
+        let headline = format!("Pod {key} was bound to {} {when}.", event.pod.spec.node_name);
         let feasible = summary.feasible;
         let funnel = std::mem::take(&mut summary.funnel);
         *summary = Summary { headline, feasible, funnel, is_placed: true, ..Summary::default() };
@@ -482,12 +492,12 @@ fn explain_reconstruction(
 /// Words a preemption with its victims. The certainty of `decision` is reported elsewhere.
 fn preemption_remark(node: &Str, preemption: &Reconstruction, decision: &PodEvent) -> String {
     let pod = preemption.pod();
-    let time = preemption.at.to_rfc3339();
-    let is_own = preemption.at == decision.at;
+    let when = time_clause(preemption.gap_start, preemption.at);
+    let is_own = preemption.received == decision.received;
     let start = if pod.status.nominated_node_name == *node {
-        format!("It preempted again on {node} at {time}")
+        format!("It preempted again on {node} {when}")
     } else {
-        format!("It was nominated to {node} at {time}")
+        format!("It was nominated to {node} {when}")
     };
 
     let victims: Vec<String> = preemption.victims.iter().map(|it| it.pod.key().to_string()).collect();

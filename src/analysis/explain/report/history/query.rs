@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
-use schedscope_reconstruction::{Certainty, ClusterHistory, LogError, PodHistory, Reconstruction};
+use schedscope_reconstruction::{Certainty, ClusterHistory, LogError, PodEvent, PodHistory, Reconstruction};
 use schedscope_scheduler::trace::CycleTrace;
 
 use crate::analysis::AnalysisError;
@@ -148,17 +148,36 @@ impl HistoryQuery {
     }
 }
 
-/// Returns a remark on the gaps between two times, if there are any.
-pub(super) fn gap_remark(history: &ClusterHistory<'_>, from: Time, to: Time) -> Option<String> {
-    let gaps: Vec<(Time, Time)> =
-        history.gaps().filter(|(start, end)| *start <= to && *end >= from).collect();
-    let (start, end) = gaps.last()?;
-    let others = if gaps.len() > 1 {
-        format!(", and in {}", counted(gaps.len() - 1, "earlier gap"))
-    } else {
-        String::new()
-    };
-    Some(format!("Events are missing from {} to {}{others}.", start.to_rfc3339(), end.to_rfc3339()))
+/// Returns a remark on the outages between two times that have lost events, or else on one that has delayed any of `events`.
+pub(super) fn outage_remark<'e>(
+    history: &ClusterHistory<'_>,
+    from: Time,
+    to: Time,
+    events: impl IntoIterator<Item = &'e PodEvent>,
+) -> Option<String> {
+    let mut outages = history.outages();
+    outages.retain(|outage| outage.start <= to && outage.end.is_none_or(|end| end >= from));
+
+    let gaps: Vec<_> =
+        outages.iter().filter(|outage| outage.has_lost_events || outage.end.is_none()).collect();
+    match gaps.as_slice() {
+        [only] => Some(format!("Events are missing {only}.")),
+        [earlier @ .., last] => {
+            Some(format!("Events are missing {last}, and in {}.", counted(earlier.len(), "earlier gap")))
+        }
+        [] => {
+            let delayed = events.into_iter().filter(|event| event.is_delayed()).last()?;
+            let outage = outages.iter().rfind(|outage| outage.start < delayed.received)?;
+            Some(format!(
+                "The watch was interrupted {outage}. Times within that are the pods' own timestamps."
+            ))
+        }
+    }
+}
+
+/// Returns whether the history ends in an outage that began before `at`, so that it lacks the latest events up to then.
+pub(super) fn ends_before(history: &ClusterHistory<'_>, at: Time) -> bool {
+    history.outages().last().is_some_and(|outage| outage.end.is_none() && outage.start < at)
 }
 
 /// Returns a pod's name with a time at which a query selects that pod and its last decision up to `until`.

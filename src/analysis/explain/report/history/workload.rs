@@ -9,7 +9,7 @@ use schedscope_reconstruction::{ClusterHistory, PodEvent, PodEventKind, PodHisto
 
 use super::events::{event_report, has_finished};
 use super::eviction::preemptor_clause;
-use super::query::{HistoryError, HistoryQuery, HistoryReport, gap_remark, selector};
+use super::query::{HistoryError, HistoryQuery, HistoryReport, ends_before, outage_remark, selector};
 use crate::causes::WorkloadName;
 use crate::explain::counted;
 use crate::explain::report::document::N_EVENTS;
@@ -65,7 +65,11 @@ pub fn explain_workload(
     let pending: Vec<&PodHistory> = pods.iter().filter(|pod| is_pending_at(pod, to)).collect();
     let still_pending =
         (!pending.is_empty()).then(|| format!("{} had no node at the end.", counted(pending.len(), "pod")));
-    let remarks = still_pending.into_iter().chain(unnamed).chain(gap_remark(history, from, to)).collect();
+    let remarks = still_pending
+        .into_iter()
+        .chain(unnamed)
+        .chain(outage_remark(history, from, to, events.iter().copied()))
+        .collect();
 
     // The pod that most needs an explanation: one that is Pending, the last victim, or the last one that was bound.
     let last_with = |kind: PodEventKind| {
@@ -96,6 +100,7 @@ pub fn explain_workload(
         bound: bound.map(|it| Arc::clone(&it.pod)),
         explanation,
         warnings,
+        is_inconclusive: ends_before(history, to),
         related: related.and_then(|pod| selector(pod, to)),
         ..HistoryReport::default()
     }))

@@ -1,0 +1,161 @@
+//! Finds the periods in which a log was behind its cluster, and when the events of those periods happened.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use schedscope_api::fact::{Fact, HEARTBEAT_TIMEOUT, Outage};
+use schedscope_api::{Duration, Object, Time};
+use schedscope_scheduler::input::Input;
+
+use crate::pod_event::{PodEvent, PodEventKind};
+
+/// The age from which a watch event is late. Timestamps are truncated to seconds.
+pub(crate) const MAX_DELAY: Duration = Duration::from_secs(3);
+/// How long after the end of an outage a resumed watch may still deliver what it has missed.
+const CATCH_UP_TIME: Duration = Duration::from_secs(2);
+/// The longest range of times that counts as one time.
+const PRECISION: Duration = Duration::from_secs(1);
+
+/// Returns the outage that a watch event proves by being late. `watched_since` is the time of the initial lists.
+///
+/// Only the creation and the binding of a pod count. The API server sets their timestamps, so no tenant can forge them.
+pub fn delay_of(input: &Input, received: Time, watched_since: Time) -> Option<Outage> {
+    let happened = match input {
+        Input::Added(Object::Pod(pod)) => pod.metadata.creation_timestamp?,
+        Input::Updated { old: Object::Pod(old), new: Object::Pod(new) }
+            if new.is_assigned() && !old.is_assigned() =>
+        {
+            new.condition("PodScheduled")
+                .filter(|condition| condition.status == "True")?
+                .last_transition_time?
+        }
+        _ => return None,
+    };
+
+    let is_late =
+        happened >= watched_since.truncate_to_second() && received.saturating_since(happened) > MAX_DELAY;
+    is_late.then_some(Outage::delay(happened.max(watched_since), received))
+}
+
+/// An outage, with the time until which it is known to last.
+#[derive(Clone, Copy, Debug)]
+struct Span {
+    outage: Outage,
+    until: Time,
+}
+
+/// The outages that the parts of a log have shown so far, in any order and with overlaps.
+#[derive(Debug, Default)]
+pub(crate) struct OutageReports {
+    by_start: BTreeMap<Time, Span>,
+}
+
+impl OutageReports {
+    pub fn add_gap(&mut self, start: Time, end: Time) {
+        self.add(Outage { start, end: Some(end), has_lost_events: true }, end);
+    }
+
+    /// Adds what inputs of a watched cluster state or prove. `watched` is the time between the gaps around them.
+    pub fn add_inputs(&mut self, inputs: &[(Time, Input)], watched: &RangeInclusive<Time>) {
+        for (at, input) in inputs {
+            if let Input::Fact(fact) = input
+                && let Fact::Outage(outage) = **fact
+            {
+                let next_report = at.saturating_add(HEARTBEAT_TIMEOUT).min(*watched.end());
+                self.add(outage, outage.end.unwrap_or(next_report));
+            } else if let Some(delay) = delay_of(input, *at, *watched.start()) {
+                self.add(delay, *at);
+            }
+        }
+    }
+
+    fn add(&mut self, outage: Outage, until: Time) {
+        let span = self.by_start.entry(outage.start).or_insert(Span { outage, until });
+        span.outage.has_lost_events |= outage.has_lost_events;
+        span.outage.end = span.outage.end.max(outage.end);
+        span.until = span.outage.end.unwrap_or(span.until.max(until));
+    }
+
+    pub fn merged(&self) -> Outages {
+        let mut spans: Vec<Span> = Vec::new();
+        for span in self.by_start.values() {
+            match spans.last_mut() {
+                Some(last) if span.outage.start <= last.until => {
+                    last.outage.has_lost_events |= span.outage.has_lost_events;
+                    if span.until > last.until {
+                        last.outage.end = span.outage.end;
+                        last.until = span.until;
+                    }
+                }
+                _ => spans.push(*span),
+            }
+        }
+        Outages(spans)
+    }
+}
+
+/// Disjoint outages, oldest first.
+#[derive(Debug)]
+pub(crate) struct Outages(Vec<Span>);
+
+impl Outages {
+    pub fn iter(&self) -> impl Iterator<Item = Outage> {
+        self.0.iter().map(|span| span.outage)
+    }
+
+    fn last_before(&self, at: Time) -> Option<&Span> {
+        self.0.get(self.0.partition_point(|span| span.outage.start < at).checked_sub(1)?)
+    }
+
+    /// Returns the outage because of which the state at a time is unknown.
+    pub fn at(&self, at: Time) -> Option<Outage> {
+        let Span { outage, until } = *self.last_before(at)?;
+        (at < until || at == until && outage.end.is_none()).then_some(outage)
+    }
+
+    /// Returns the outage that may have delayed an event.
+    pub fn delaying(&self, event: &PodEvent) -> Option<Outage> {
+        let Span { outage, until } = *self.last_before(event.received)?;
+        let margin = if outage.has_lost_events { Duration::ZERO } else { CATCH_UP_TIME };
+        (event.received.saturating_since(until) <= margin).then_some(outage)
+    }
+
+    /// Replaces the time of receipt in the delayed events of one pod, which must be in their order.
+    pub fn set_times(&self, mut events: Vec<&mut PodEvent>) {
+        let mut earliest = Time::ZERO;
+        for event in &mut events {
+            if let Some(outage) = self.delaying(event) {
+                set_time(event, outage, earliest);
+            }
+            earliest = event.gap_start.unwrap_or(event.at);
+        }
+
+        let mut latest = None;
+        for event in events.into_iter().rev() {
+            if let Some(start) = event.gap_start {
+                event.at = latest.map_or(event.at, |next| event.at.min(next));
+                event.gap_start = (event.at.saturating_since(start) > PRECISION).then_some(start);
+            }
+            latest = Some(event.at);
+        }
+    }
+}
+
+/// Gives an event its own timestamp, or else a range. `previous` is the earliest time of the pod's previous event.
+fn set_time(event: &mut PodEvent, outage: Outage, previous: Time) {
+    event.is_derived |= outage.has_lost_events;
+    let earliest = outage.start.max(previous).min(event.received);
+
+    let possible = earliest.truncate_to_second()..=event.received;
+    if let Some(timestamp) = event.timestamp.filter(|timestamp| possible.contains(timestamp)) {
+        event.at = timestamp.max(earliest);
+        return;
+    }
+
+    event.gap_start = Some(earliest);
+    if event.kind == PodEventKind::Terminating
+        && let Some(grace_end) = event.pod.metadata.deletion_timestamp.filter(|end| possible.contains(end))
+    {
+        event.at = grace_end.max(earliest);
+    }
+}
