@@ -7,8 +7,9 @@
 use std::collections::VecDeque;
 
 use schedscope_api::{Duration, Time};
-use schedscope_scheduler::config::v1::{DEFAULT_SCHEDULER_NAME, KubeSchedulerProfile};
-use schedscope_scheduler::config::{Preset, Release, SchedulerConfig};
+pub use schedscope_reconstruction::ProfileChoice;
+use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
+use schedscope_scheduler::config::{Release, SchedulerConfig};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 
@@ -33,15 +34,6 @@ const WAIT_PER_NODE: Duration = Duration::from_micros(4);
 /// The unused time that a trial may spend at once, on a burst of bindings.
 const MAX_BURST: Duration = Duration::from_secs(2);
 
-/// The profile of default-scheduler in an alternative.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ProfileChoice {
-    /// kube-scheduler's default profile.
-    Default,
-    /// A preset.
-    Preset(Preset),
-}
-
 /// Settings that the cluster's scheduler may have instead of the current ones.
 #[derive(Clone, Debug)]
 pub struct Alternative {
@@ -60,26 +52,13 @@ impl Alternative {
         other_releases: &[SchedulerConfig],
         registry: &Registry,
     ) -> Vec<Self> {
-        let mut presets = Preset::ALL;
-        // Of the presets that pack pods, this one changes nothing but the strategy.
-        presets.sort_by_key(|preset| *preset != Preset::EksMostAllocated);
-        let choices = [ProfileChoice::Default].into_iter().chain(presets.map(ProfileChoice::Preset));
         let others = other_releases.iter().map(|config| (Some(config.gates.release()), config));
 
         let mut all = Vec::new();
         for (release, config) in [(None, current)].into_iter().chain(others) {
-            let mut variants = vec![(None, config.clone())];
-            if config.profile(DEFAULT_SCHEDULER_NAME).is_some() {
-                for choice in choices.clone() {
-                    if let Some(variant) = with_profile(config, choice, registry)
-                        && variants.iter().all(|(_, other)| other.profiles != variant.profiles)
-                    {
-                        variants.push((Some(choice), variant));
-                    }
-                }
-            }
-
-            for (choice, config) in variants {
+            let variants =
+                ProfileChoice::variants(config, registry).into_iter().map(|(choice, it)| (Some(choice), it));
+            for (choice, config) in [(None, config.clone())].into_iter().chain(variants) {
                 if let Ok(profiles) = build_profiles(&config.profiles, registry, &config.gates) {
                     all.push(Self { release, choice, profiles: profiles.into_values().collect() });
                 }
@@ -97,22 +76,6 @@ impl Alternative {
     pub(crate) fn profile(&self, scheduler_name: &str) -> Option<&Framework> {
         self.profiles.iter().find(|profile| &*profile.profile_name == scheduler_name)
     }
-}
-
-/// Returns `config` with another profile for default-scheduler, unless the other profiles rule that out.
-fn with_profile(
-    config: &SchedulerConfig,
-    choice: ProfileChoice,
-    registry: &Registry,
-) -> Option<SchedulerConfig> {
-    let profile = match choice {
-        ProfileChoice::Default => KubeSchedulerProfile::default(),
-        ProfileChoice::Preset(preset) => preset.profile(),
-    };
-    let mut config = config.clone();
-    config.set_profile(DEFAULT_SCHEDULER_NAME, profile, &registry.catalog(&config.gates)).ok()?;
-    config.drop_unavailable_plugins(&|name| registry.contains(name));
-    Some(config)
 }
 
 /// Settings that match the cluster's decisions clearly better than the current ones.
@@ -139,12 +102,7 @@ impl BestMatch {
             [] => format!("Kubernetes {last}"),
             _ => format!("Kubernetes {} or {last}", others.join(", ")),
         });
-        let profile = self.profile.map(|choice| match choice {
-            ProfileChoice::Default => "the default profile".to_owned(),
-            ProfileChoice::Preset(preset) => {
-                preset.scoring_strategy().map_or_else(|| preset.to_string(), |it| format!("{it} scoring"))
-            }
-        });
+        let profile = self.profile.map(|choice| choice.to_string());
         profile.into_iter().chain(release).collect::<Vec<_>>().join(" on ")
     }
 

@@ -203,7 +203,7 @@ impl<'a> Evaluation<'a> {
 
         let agreement = match (&verdict, &case.ours) {
             (DecisionVerdict::Impossible(_), _) => Agreement::Different,
-            (DecisionVerdict::Sampled { .. }, _) => Agreement::Sampling,
+            (DecisionVerdict::Sampled(_) | DecisionVerdict::FirstFeasible, _) => Agreement::Sampling,
             (_, None) => Agreement::Untried,
             (DecisionVerdict::Best(nodes), Some(Decision::Node(ours))) if nodes.contains(ours) => {
                 Agreement::Tie

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use schedscope_api::fact::{PodReference, PreemptedEvent};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Str};
+use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::reconstruction::Reconstruction;
@@ -70,6 +71,18 @@ impl Entry {
             }
             _ => None,
         }
+    }
+
+    /// Returns whether the event is a binding for which default-scheduler had a choice of nodes.
+    pub fn is_scored_binding(&self) -> bool {
+        let PodEvent { pod, kind, is_derived, .. } = &self.event;
+        let is_pinned = pod.metadata.controller().is_some_and(|owner| owner.kind == "DaemonSet")
+            || self.attempt.as_ref().is_some_and(|attempt| !attempt.nominated_node.is_empty());
+
+        *kind == PodEventKind::Bound
+            && *pod.spec.scheduler_name == *DEFAULT_SCHEDULER_NAME
+            && !is_derived
+            && !is_pinned
     }
 
     fn is_write_of_scheduler(&self) -> bool {

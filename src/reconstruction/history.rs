@@ -11,16 +11,21 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Object, Str, Time, Uid};
 use schedscope_scheduler::Scheduler;
-use schedscope_scheduler::input::Input;
+use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
+use schedscope_scheduler::input::{Command, Input};
 
 use crate::attribution::{MAX_WRITE_DELAY, Preemptor};
 use crate::outages::{MAX_DELAY, OutageReports, Outages};
 use crate::period::Period;
 use crate::pod_event::{PodEvent, PodEventKind};
+use crate::profiles::{ProfileMatch, ProfileTrial};
 use crate::reconstruction::{MissingInput, Reconstruction};
 
 /// How long after its start an outage is first reported at the latest, unless the process is suspended.
 const MAX_REPORT_DELAY: Duration = Duration::from_secs(75);
+
+/// Maximum number of further segments that are read to compare profiles.
+const MAX_TRIAL_SEGMENTS: usize = 6;
 
 /// A part of a [`WatchLog`] that can be read alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -214,12 +219,33 @@ fn has_late_event(inputs: &[(Time, Input)]) -> bool {
     })
 }
 
+/// The configuration with which decisions are reconstructed.
+enum Configuration {
+    /// The recorded one, until it is compared with the bindings.
+    Untested,
+    /// The recorded one, unless another profile is convincing.
+    Tested(Option<ProfileMatch>),
+    Given(String),
+}
+
+impl Configuration {
+    /// Returns the JSON text that replaces the recorded configuration.
+    fn replacement(&self) -> Option<&str> {
+        match self {
+            Self::Given(text) => Some(text),
+            Self::Tested(Some(best)) if best.is_convincing() => Some(&best.configuration),
+            Self::Untested | Self::Tested(_) => None,
+        }
+    }
+}
+
 /// Answers queries about a log. Queries about the same time share the decoded events.
 pub struct ClusterHistory<'a> {
     log: &'a dyn WatchLog,
     segments: Vec<Segment>,
     loaded: Option<(RangeInclusive<usize>, Period)>,
     outages: RefCell<OutageReports>,
+    configuration: Configuration,
 }
 
 impl<'a> ClusterHistory<'a> {
@@ -233,7 +259,21 @@ impl<'a> ClusterHistory<'a> {
                 outages.add_gap(before.end, after.start);
             }
         }
-        Self { log, segments, loaded: None, outages: outages.into() }
+        Self { log, segments, loaded: None, outages: outages.into(), configuration: Configuration::Untested }
+    }
+
+    /// Uses a `KubeSchedulerConfiguration` without extenders, as JSON, instead of the one that matches best.
+    #[must_use]
+    pub fn with_configuration(self, configuration: String) -> Self {
+        Self { configuration: Configuration::Given(configuration), loaded: None, ..self }
+    }
+
+    /// Returns the profile that has matched better than the recorded one, around the first binding that was reconstructed.
+    pub const fn profile_match(&self) -> Option<&ProfileMatch> {
+        match &self.configuration {
+            Configuration::Tested(best) => best.as_ref(),
+            Configuration::Untested | Configuration::Given(_) => None,
+        }
     }
 
     /// Returns the times of the first and the last event.
@@ -346,6 +386,19 @@ impl<'a> ClusterHistory<'a> {
         if event.is_derived {
             return Ok(Err(MissingInput::State));
         }
+
+        // The presets differ only in how default-scheduler scores.
+        if matches!(self.configuration, Configuration::Untested)
+            && event.kind == PodEventKind::Bound
+            && *event.pod.spec.scheduler_name == *DEFAULT_SCHEDULER_NAME
+            && self.segments.iter().all(|segment| segment.is_watched)
+        {
+            self.configuration = Configuration::Tested(self.match_profile(event.received)?);
+            if self.configuration.replacement().is_some() {
+                self.loaded = None;
+            }
+        }
+
         Ok(self
             .period_around(event.received)?
             .ok_or(MissingInput::State)
@@ -381,6 +434,39 @@ impl<'a> ClusterHistory<'a> {
         Ok(period.map(|period| period.preemptor(event)).unwrap_or_default())
     }
 
+    fn match_profile(&mut self, at: Time) -> Result<Option<ProfileMatch>, LogError> {
+        let Some(period) = self.period_around(at)? else { return Ok(None) };
+        let Some(mut trial) = period.scheduler().and_then(ProfileTrial::new) else { return Ok(None) };
+        period.test_profiles(&mut trial, at);
+
+        // A quiet cluster has few bindings in one segment.
+        let own = self.loaded.as_ref().map_or(0..=0, |(range, _)| range.clone());
+        let mut others: Vec<usize> = (0..self.segments.len()).filter(|index| !own.contains(index)).collect();
+        others.sort_by_key(|index| index.abs_diff(*own.start()));
+        for index in others.into_iter().take(MAX_TRIAL_SEGMENTS) {
+            if trial.has_differences() && trial.needs_more() {
+                self.load(index..=index)?.test_profiles(&mut trial, at);
+            }
+        }
+        Ok(trial.finish())
+    }
+
+    fn load(&mut self, range: RangeInclusive<usize>) -> Result<&mut Period, LogError> {
+        // The previous period must not add to the memory that this one may use.
+        self.loaded = None;
+        let inputs = self.read(range.clone(), None)?;
+
+        let start = self.segments[*range.start()].start;
+        let mut initial = self.log.initial_state(*range.start())?;
+        if let Some(text) = self.configuration.replacement() {
+            initial.read_configuration(text).map_err(|error| LogError(Box::new(error)))?;
+            initial.handle(start, Input::Command(Command::Configure { configuration: text.to_owned() }));
+        }
+
+        let period = Period::new(initial, start, inputs, &self.outages.borrow().merged());
+        Ok(&mut self.loaded.insert((range, period)).1)
+    }
+
     /// Loads the segments around a time, as far as no gap separates them.
     fn period_around(&mut self, at: Time) -> Result<Option<&mut Period>, LogError> {
         let segments = &self.segments;
@@ -395,12 +481,7 @@ impl<'a> ClusterHistory<'a> {
         let last = (own..segments.len()).find(|index| !is_continuous(index + 1)).unwrap_or(own);
 
         if !self.loaded.as_ref().is_some_and(|(range, _)| range.contains(&first) && range.contains(&last)) {
-            // The previous period must not add to the memory that this one may use.
-            self.loaded = None;
-            let inputs = self.read(first..=last, None)?;
-            let outages = self.outages.borrow().merged();
-            let period = Period::new(self.log.initial_state(first)?, segments[first].start, inputs, &outages);
-            self.loaded = Some((first..=last, period));
+            self.load(first..=last)?;
         }
         Ok(self.loaded.as_mut().map(|(_, period)| period))
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::fact::Fact;
+use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Str, Time, Uid};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
@@ -12,9 +13,14 @@ use crate::attribution::{Attribution, Entry, MAX_WRITE_DELAY, Preemptor, attribu
 use crate::outages::Outages;
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::preemption::Evictions;
+use crate::profiles::{MAX_TESTED, ProfileTrial};
 use crate::reconstruction::{MissingInput, Observed, Reconstruction};
 use crate::states::Window;
 use crate::timeline::{Attempt, Delivery, EventTimeline};
+use crate::verdict::DecisionVerdict;
+
+/// Number of states on which a binding is tested against each profile.
+const N_TRIAL_STATES: usize = 3;
 
 /// A nomination and an eviction that may belong to the same preemption, as positions in a period's entries.
 #[derive(Clone, Copy)]
@@ -97,6 +103,50 @@ impl Period {
         }
         let position = self.position(event).ok_or(MissingInput::State)?;
         self.reconstruct_entry(position).ok_or(MissingInput::PendingPod)
+    }
+
+    /// Returns a scheduler with the configuration of the period.
+    pub fn scheduler(&self) -> Option<&Scheduler> {
+        self.states.values().next()
+    }
+
+    /// Tests profiles on the bindings whose nodes default-scheduler has scored, those nearest to a time first.
+    pub fn test_profiles(&mut self, trial: &mut ProfileTrial, at: Time) {
+        let mut bindings: Vec<usize> =
+            (0..self.entries.len()).filter(|position| self.entries[*position].is_scored_binding()).collect();
+        bindings.sort_by_key(|position| {
+            self.entries[*position].event.received.as_nanos().abs_diff(at.as_nanos())
+        });
+
+        // Each state is computed from an earlier one.
+        if let Some(first) = bindings.iter().take(MAX_TESTED).min() {
+            self.state_before(self.entries[*first].number);
+        }
+        for position in bindings {
+            if !trial.needs_more() {
+                break;
+            }
+            self.test_binding(trial, position);
+        }
+    }
+
+    fn test_binding(&mut self, trial: &mut ProfileTrial, position: usize) -> Option<()> {
+        let latest = self.state_before(self.entries[position].number)?;
+        let Entry { number, event, attempt } = &self.entries[position];
+        let attempt = attempt.as_ref()?;
+        let pod = evaluated_pod(&latest, &event.pod, attempt)?;
+        let decision = event.decision()?;
+
+        let window = Window::new(&self.timeline, &pod, &decision, attempt, *number, latest.objects());
+        let states: Vec<Scheduler> = window
+            .states(N_TRIAL_STATES)
+            .into_iter()
+            .map(|state| window.scheduler_in(state, &latest, event.at))
+            .collect();
+        trial.add(|profile| {
+            states.iter().any(|state| DecisionVerdict::new(state, profile, &pod, &decision).is_possible())
+        });
+        Some(())
     }
 
     /// Reconstructs the nominations of a pod, and its later preemptions that only their victims reveal.
@@ -236,9 +286,7 @@ impl Period {
         }
         let state = self.state_before(number)?;
 
-        let subject = &self.entries[subject].event.pod;
-        let pending = state.objects().pods.unassigned().get(&subject.key());
-        let pod = attempt.evaluated_pod(pending.filter(|pod| pod.uid() == subject.uid())?);
+        let pod = evaluated_pod(&state, &self.entries[subject].event.pod, attempt)?;
 
         let window = match observed {
             Observed::Decision(decision) => {
@@ -308,4 +356,10 @@ impl Period {
 
         (!evictions.possible.is_empty()).then_some(evictions)
     }
+}
+
+/// Returns a pod as an attempt evaluated it, if it is pending in `state`.
+fn evaluated_pod(state: &Scheduler, pod: &Pod, attempt: &Attempt) -> Option<Arc<Pod>> {
+    let pending = state.objects().pods.unassigned().get(&pod.key())?;
+    (pending.uid() == pod.uid()).then(|| attempt.evaluated_pod(pending))
 }

@@ -11,6 +11,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, EvaluatedState, Prio
 
 use crate::pod_event::{Decision, PodEvent};
 use crate::preemption::{Evictions, n_spared_equals};
+use crate::sample::SampleExtent;
 use crate::states::{Deviations, State, Window};
 use crate::verdict::DecisionVerdict;
 
@@ -136,6 +137,10 @@ fn closeness_of(observed: &Observed, trace: &CycleTrace, verdict: &DecisionVerdi
         {
             0
         }
+        // Another state may have a run of nodes that leads to the decision.
+        _ if matches!(verdict, DecisionVerdict::Sampled(sample) if sample.extent == SampleExtent::Unknown) => {
+            0
+        }
         _ if verdict.is_possible() => usize::MAX,
         // A state in which the pod fits nowhere shows at least why it preempted.
         (Observed::Preemption(_), CycleOutcome::Unschedulable { .. }) => 1,
@@ -154,9 +159,9 @@ impl Reconstruction {
         match &self.verdict {
             DecisionVerdict::Best(nodes) if nodes.len() > 1 => Certainty::Tied(nodes.len()),
             DecisionVerdict::Best(_) | DecisionVerdict::Unschedulable => Certainty::Reproduced,
-            DecisionVerdict::Sampled { size, .. } | DecisionVerdict::SampledCandidates(size) => {
-                Certainty::Sampled(*size)
-            }
+            DecisionVerdict::Sampled(sample) => Certainty::Sampled(sample.size),
+            DecisionVerdict::FirstFeasible => Certainty::Sampled(1),
+            DecisionVerdict::SampledCandidates(size) => Certainty::Sampled(*size),
             DecisionVerdict::Impossible(_) => Certainty::NotReproduced,
         }
     }
@@ -202,6 +207,9 @@ impl Reconstruction {
 
     fn with_real_outcome(trial: Trial, deviations: Deviations, observed: &Observed, at: Time) -> Self {
         let Trial { scheduler: mut before, mut trace, verdict, closeness, .. } = trial;
+        if let DecisionVerdict::Sampled(sample) = &verdict {
+            trace.clone_from(&sample.trace);
+        }
         trace.number = RECONSTRUCTED_CYCLE;
         trace.started = at;
         let selection = trace.selection.take();
@@ -220,8 +228,12 @@ impl Reconstruction {
                 }
                 trace.outcome = CycleOutcome::Bound { node: node.clone() };
                 let uid = trace.uid().clone();
-                trace.prior_binding =
-                    Some(PriorBinding { uid, node: node.clone(), state: EvaluatedState::Reconstructed });
+                trace.prior_binding.get_or_insert(PriorBinding {
+                    uid,
+                    node: node.clone(),
+                    state: EvaluatedState::Reconstructed,
+                    sample: Vec::new(),
+                });
             }
             Observed::Decision(Decision::Unschedulable(message)) => {
                 // The counts of Filter are in the first sentence.

@@ -10,6 +10,7 @@ use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 
 use crate::pod_event::Decision;
+use crate::sample::Sample;
 
 /// Maximum number of plugins that a margin names.
 const MAX_PLUGINS: usize = 3;
@@ -21,13 +22,10 @@ pub enum DecisionVerdict {
     Unschedulable,
     /// The cluster's node is one of these, which have the highest score or are the best candidates for preemption.
     Best(Vec<Str>),
-    /// The cluster's node can be the best of a sample of the feasible nodes.
-    Sampled {
-        /// The size of the sample.
-        size: usize,
-        /// The lead of the best of all nodes, if nodes are scored.
-        margin: Option<Margin>,
-    },
+    /// The cluster's node is the best of a sample of the feasible nodes.
+    Sampled(Box<Sample>),
+    /// The cluster's node is feasible, and the profile selects the first such node that it finds.
+    FirstFeasible,
     /// The cluster's node has the observed victims, and only this many candidates for preemption are compared.
     SampledCandidates(usize),
     /// The profile cannot make the decision.
@@ -120,10 +118,9 @@ impl DecisionVerdict {
             let verdicts = trace.filter.iter().flat_map(|filter| &filter.verdicts);
             let n_candidates = verdicts.filter(|verdict| !matches!(verdict, NodeVerdict::Excluded)).count();
             let size = scheduler.node_sampling(profile, n_candidates).n_to_find();
-            return if margin.n_not_better >= size {
-                Self::Sampled { size, margin: Some(margin) }
-            } else {
-                Self::Impossible(Contradiction::Outscored(margin))
+            return match Sample::find(scheduler, profile, trace, node, size) {
+                Some(sample) => Self::Sampled(Box::new(sample)),
+                None => Self::Impossible(Contradiction::Outscored(margin)),
             };
         }
 
@@ -136,7 +133,7 @@ impl DecisionVerdict {
         nominated.status.nominated_node_name = node.clone();
         match scheduler.evaluate_with(profile, &Arc::new(nominated)).and_then(|it| rejection(&it, node)) {
             Some(message) => Self::Impossible(Contradiction::Rejected { node: node.clone(), message }),
-            None => Self::Sampled { size: 1, margin: None },
+            None => Self::FirstFeasible,
         }
     }
 
@@ -154,10 +151,8 @@ impl fmt::Display for DecisionVerdict {
                 [node] => write!(f, "{node} is the best node"),
                 _ => write!(f, "{} nodes share the highest score", nodes.len()),
             },
-            Self::Sampled { size, margin: Some(margin) } => {
-                write!(f, "only {size} feasible nodes are scored; among all, {margin}")
-            }
-            Self::Sampled { margin: None, .. } => f.write_str("the first feasible node is selected"),
+            Self::Sampled(sample) => sample.fmt(f),
+            Self::FirstFeasible => f.write_str("the first feasible node is selected"),
             Self::Impossible(Contradiction::Feasible(node)) => write!(f, "{node} is feasible"),
             Self::Impossible(Contradiction::Rejected { node, message }) => {
                 write!(f, "{node} is rejected: {message}")
@@ -199,8 +194,6 @@ pub struct Margin {
     total: i64,
     /// Each plugin's contribution to the margin, largest magnitude first.
     by_plugin: Vec<(&'static str, i64)>,
-    /// Number of feasible nodes whose total is at most that of `other`, including itself.
-    n_not_better: usize,
 }
 
 impl Margin {
@@ -217,8 +210,7 @@ impl Margin {
         });
         let mut by_plugin: Vec<_> = differences.filter(|(_, difference)| *difference != 0).collect();
         by_plugin.sort_by_key(|(plugin, difference)| (-difference.abs(), *plugin));
-        let n_not_better = score.scores.totals.iter().filter(|total| **total <= other_total).count();
-        Some(Self { leader: leader.clone(), other: other.clone(), total, by_plugin, n_not_better })
+        Some(Self { leader: leader.clone(), other: other.clone(), total, by_plugin })
     }
 }
 

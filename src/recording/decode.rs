@@ -67,6 +67,7 @@ struct Fields<'a> {
     uid: Option<String>,
     node: Option<String>,
     reconstructed: Option<bool>,
+    sample: Option<Vec<Str>>,
     plugin: Option<String>,
     weight: Option<i64>,
     configuration: Option<String>,
@@ -393,6 +394,7 @@ impl Fields<'_> {
             "reevaluate" => {
                 let is_reconstructed = required(self.reconstructed, "reconstructed")?;
                 Command::Reevaluate(PriorBinding {
+                    sample: self.sample.unwrap_or_default(),
                     uid: uid(self.uid)?,
                     node: Str::from(required(self.node, "node")?),
                     state: if is_reconstructed {

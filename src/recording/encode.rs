@@ -171,9 +171,12 @@ impl Line {
             Command::Pop(uid) => {
                 self.value("pop").field("uid", &**uid);
             }
-            Command::Reevaluate(PriorBinding { uid, node, state }) => {
+            Command::Reevaluate(PriorBinding { uid, node, state, sample }) => {
                 self.value("reevaluate").field("uid", &**uid).field("node", &**node);
                 self.field("reconstructed", &(*state == EvaluatedState::Reconstructed));
+                if !sample.is_empty() {
+                    self.field("sample", sample);
+                }
             }
             Command::ResumeTask(task) => {
                 let (name, uid) = match task {

@@ -1,6 +1,6 @@
 //! Groups related inputs. A replay applies one input group per operation.
 
-use schedscope_api::{Kind, NamespacedName, Time};
+use schedscope_api::{Duration, Kind, NamespacedName, Time};
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::Input;
 
@@ -8,6 +8,9 @@ use crate::lazy::LazyRecord;
 pub use crate::record::InputGroupKind;
 use crate::record::Record;
 use crate::snapshot::RecordedSnapshot;
+
+/// The pause after which a new object is a change of the cluster, and no longer part of its initial state.
+const MAX_LOAD_PAUSE: Duration = Duration::from_millis(100);
 
 /// Related inputs, and the digests and snapshots that were recorded between them.
 #[derive(Clone, Debug)]
@@ -46,7 +49,9 @@ impl InputGroup {
     /// Like `continues_with`, for an input of which only the [kind](crate::lazy::LazyInput::kind) is decoded.
     pub fn continues_with_kind(&self, at: Time, kind: InputGroupKind) -> bool {
         match self.kind {
-            InputGroupKind::Load => kind == InputGroupKind::Load,
+            InputGroupKind::Load => {
+                kind == InputGroupKind::Load && at.saturating_since(self.at) < MAX_LOAD_PAUSE
+            }
             InputGroupKind::Restore => false,
             _ => kind.after_start() == InputGroupKind::Other && self.at == at,
         }

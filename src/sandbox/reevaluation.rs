@@ -15,9 +15,11 @@ use crate::store::SandboxApi;
 pub struct Reevaluation {
     /// The pod without its node.
     pod: Arc<Pod>,
-    node: Str,
+    binding: PriorBinding,
     /// The objects before the binding, if they are known.
     past: Option<ObjectStore>,
+    /// The configuration of the scheduler that bound the pod, as JSON, unless it is the sandbox's.
+    configuration: Option<String>,
 }
 
 // No object has a floating-point field.
@@ -26,12 +28,24 @@ impl Eq for Reevaluation {}
 impl Reevaluation {
     /// Evaluates a bound pod on the cluster as it is.
     pub fn in_present(bound: &Pod) -> Self {
-        Self { pod: Arc::new(unbound(bound)), node: bound.spec.node_name.clone(), past: None }
+        let binding = PriorBinding {
+            uid: bound.uid().clone(),
+            node: bound.spec.node_name.clone(),
+            state: EvaluatedState::Present,
+            sample: Vec::new(),
+        };
+        Self { pod: Arc::new(unbound(bound)), binding, past: None, configuration: None }
     }
 
-    /// Evaluates a pod on the `objects` that the cluster had just before it bound `pending` to `node`.
-    pub const fn in_past(pending: Arc<Pod>, node: Str, objects: ObjectStore) -> Self {
-        Self { pod: pending, node, past: Some(objects) }
+    /// Evaluates a pod on the `objects` that the cluster had just before it bound `pending`.
+    pub const fn in_past(pending: Arc<Pod>, binding: PriorBinding, objects: ObjectStore) -> Self {
+        Self { pod: pending, binding, past: Some(objects), configuration: None }
+    }
+
+    /// Restarts the scheduler first with this `KubeSchedulerConfiguration`, as JSON, if there is one.
+    #[must_use]
+    pub fn with_configuration(self, configuration: Option<String>) -> Self {
+        Self { configuration, ..self }
     }
 
     /// Returns the pod as it enters the queue.
@@ -49,10 +63,12 @@ impl Reevaluation {
             overwrite(api, Object::Pod(Arc::clone(&self.pod)));
         });
 
-        let state = if self.past.is_some() { EvaluatedState::Reconstructed } else { EvaluatedState::Present };
-        let binding = PriorBinding { uid: self.pod.uid().clone(), node: self.node.clone(), state };
+        if let Some(configuration) = self.configuration.clone() {
+            sandbox.input(Input::Command(Command::Configure { configuration }));
+        }
+
         let n_cycles = sandbox.scheduler().counts().cycles;
-        sandbox.input(Input::Command(Command::Reevaluate(binding)));
+        sandbox.input(Input::Command(Command::Reevaluate(self.binding.clone())));
         sandbox.scheduler().counts().cycles > n_cycles
     }
 }

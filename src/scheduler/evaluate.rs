@@ -8,7 +8,7 @@ use schedscope_api::objects::Pod;
 use super::Scheduler;
 use super::cycle::{Next, framework_of};
 
-use super::trace::{CycleOutcome, CycleTrace, Phase, PoppedFrom};
+use super::trace::{CycleOutcome, CycleTrace, Phase, PoppedFrom, PriorBinding};
 
 impl Scheduler {
     /// Dry-runs a scheduling cycle for the pod on the current cluster state, up to node selection.
@@ -31,6 +31,18 @@ impl Scheduler {
     /// The requests of pods and the plugins' shared states remain those of this scheduler.
     pub fn evaluate_with(&self, framework: &Framework, pod: &Arc<Pod>) -> Option<CycleTrace> {
         self.clone().dry_run_with(framework, pod, false)
+    }
+
+    /// Like `evaluate_with`, for a pod that a scheduler has bound. Scores are normalized among the nodes of its sample.
+    pub fn evaluate_binding(
+        &self,
+        framework: &Framework,
+        pod: &Arc<Pod>,
+        binding: PriorBinding,
+    ) -> Option<CycleTrace> {
+        let mut scheduler = self.clone();
+        scheduler.prior_binding = Some(binding);
+        scheduler.dry_run_with(framework, pod, false)
     }
 
     /// Updates the snapshot as the start of a cycle does, so that dry runs and clones do not each repeat it.

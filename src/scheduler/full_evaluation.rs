@@ -172,7 +172,8 @@ impl Scheduler {
         if pod.is_assigned() {
             let uid = pod.uid().clone();
             let node = pod.spec.node_name.clone();
-            scheduler.prior_binding = Some(PriorBinding { uid, node, state: EvaluatedState::Present });
+            scheduler.prior_binding =
+                Some(PriorBinding { uid, node, state: EvaluatedState::Present, sample: Vec::new() });
         }
 
         let pod = match scheduler.cache.get_pod(pod).map(|info| Arc::clone(&info.pod)) {

@@ -357,7 +357,10 @@ impl Scheduler {
                 Some(result.node_names.iter().filter_map(position).filter(is_in_placement).collect())
             }
         };
-        let positions = positions.as_deref();
+        let sample = self
+            .prior_binding_of(cycle)
+            .and_then(|binding| binding.sample_positions(&self.shared.snapshot, positions.as_deref()));
+        let positions = sample.as_deref().or(positions.as_deref());
         let sampling = self.node_sampling(framework, positions.map_or(n_nodes, <[usize]>::len));
         let n_to_find = sampling.n_to_find();
         evidence.n_to_find = n_to_find;
@@ -367,6 +370,10 @@ impl Scheduler {
         // Upstream counts the processed nodes even if a plugin failed, so that the start index keeps
         // rotating.
         let n_processed = n_feasible + cycle.diagnosis.node_to_status.len();
+        if let Some([first, ..]) = sample.as_deref() {
+            evidence.start_index = *first;
+            evidence.n_to_find = n_feasible;
+        }
         evidence.search = Some(SearchExtent { sampling, n_feasible, n_processed });
         self.counts.evaluated += u64::try_from(n_processed).unwrap_or(u64::MAX);
         self.next_start_node_index = (self.next_start_node_index + n_processed) % n_nodes.max(1);

@@ -15,6 +15,7 @@ use schedscope_debugger::marks::Mark;
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_debugger::{CannotStep, Operation};
+use schedscope_reconstruction::ProfileChoice;
 use schedscope_recording::input_group::InputGroupKind;
 use schedscope_recording::{Divergence, MarkKind};
 use schedscope_sandbox::edit::EditOutcome;
@@ -57,7 +58,7 @@ pub enum Reply {
     Branched { branch: usize },
     ForkedReplay { branch: usize },
     ForkedLive { branch: usize },
-    Reevaluating { state: EvaluatedState, from: usize },
+    Reevaluating { state: EvaluatedState, profile: Option<ProfileChoice>, from: usize },
     RewoundToDecision { cycle: u64 },
 
     Compared { a: usize, b: usize, n_differences: usize },
@@ -204,10 +205,13 @@ impl fmt::Display for Reply {
             Self::ForkedReplay { branch } => {
                 write!(f, "forked into a sandbox as branch {branch}; the recording is unchanged (:branch 0)")
             }
-            Self::Reevaluating { state: EvaluatedState::Present, from } => {
+            Self::Reevaluating { profile: Some(profile), from, .. } => {
+                write!(f, "forked before the binding, with {profile} (:branch {from} returns)")
+            }
+            Self::Reevaluating { state: EvaluatedState::Present, from, .. } => {
                 write!(f, "forked: the pod is scheduled again on the present state (:branch {from} returns)")
             }
-            Self::Reevaluating { state: EvaluatedState::Reconstructed, from } => {
+            Self::Reevaluating { state: EvaluatedState::Reconstructed, from, .. } => {
                 write!(f, "forked from the reconstructed state before the binding (:branch {from} returns)")
             }
             Self::RewoundToDecision { cycle } => {

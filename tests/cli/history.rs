@@ -3,6 +3,7 @@
 //! The recorded scheduler runs its own cycles in between, so an answer that used them would be wrong.
 
 mod facts;
+mod managed;
 mod outages;
 
 use std::collections::BTreeMap;

@@ -141,6 +141,7 @@ fn every_kind_of_input_round_trips() {
         Input::Command(Command::NextPhase),
         Input::Command(Command::Pop("uid-1".into())),
         Input::Command(Command::Reevaluate(PriorBinding {
+            sample: vec!["a".into(), "b".into()],
             uid: "uid-1".into(),
             node: "node-1".into(),
             state: EvaluatedState::Reconstructed,

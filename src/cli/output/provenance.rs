@@ -3,6 +3,7 @@
 use std::fmt;
 
 use schedscope_api::SelectedVersion;
+use schedscope_reconstruction::ProfileChoice;
 use serde::{Serialize, Serializer};
 
 /// The three facts that every report names. In JSON, they are keys of the report.
@@ -121,6 +122,15 @@ impl fmt::Display for ConfigurationSource {
             Self::Cluster(name) => write!(f, "the cluster's scheduler configuration ({name})"),
             Self::Recording => f.write_str("recorded scheduler configuration"),
             Self::Compared(names) => write!(f, "scheduler configurations {}", names.join(", ")),
+        }
+    }
+}
+
+impl From<ProfileChoice> for ConfigurationSource {
+    fn from(choice: ProfileChoice) -> Self {
+        match choice {
+            ProfileChoice::Default => Self::Default,
+            ProfileChoice::Preset(preset) => Self::Preset(preset.as_str()),
         }
     }
 }

@@ -17,6 +17,7 @@ use schedscope_sandbox::run::run_until_idle;
 use schedscope_scheduler::config::Release;
 
 use crate::cli::configuration::config_request::ConfigRequest;
+use crate::cli::configuration::observed_config::ObservedConfig;
 use crate::cli::configuration::recorded_release;
 use crate::cli::flags::controllers::Sample;
 use crate::cli::flags::{ConnectionArgs, GateArgs, InputArgs, RecordArgs};
@@ -63,15 +64,26 @@ impl AnalysisArgs {
     }
 
     /// Resolves the value of `--rec`, if there is one.
-    pub(crate) fn recording(&self) -> anyhow::Result<Option<RecordedPosition>> {
+    pub(crate) fn recording(&self, program: &Program) -> anyhow::Result<Option<RecordedPosition>> {
         let Some(location) = &self.rec else { return Ok(None) };
-        self.check_recording_flags()?;
-        RecordedPosition::find(location).map(Some)
+        let mut recording = RecordedPosition::find(location)?;
+
+        if !recording.index.has_only_observed() {
+            self.check_recording_flags()?;
+        } else if self.selects_configuration() {
+            let header = recording.index.segments()[recording.segment()].header();
+            recording.configuration = Some(ObservedConfig::read(&self.input, header, program)?);
+        }
+        Ok(Some(recording))
+    }
+
+    const fn selects_configuration(&self) -> bool {
+        self.input.config.is_some() || self.input.profiles.is_set()
     }
 
     /// Fails if a flag selects a configuration, which a recording already has.
     pub(crate) fn check_recording_flags(&self) -> anyhow::Result<()> {
-        if self.input.config.is_some() || self.input.profiles.is_set() {
+        if self.selects_configuration() {
             bail!(
                 "--rec: a recording has its own configuration; try another one with `schedscope compare --configs FILE`"
             );
@@ -207,7 +219,7 @@ impl AnalysisTarget {
     ///
     /// It is never freed: the process exits after the command, and freeing 100,000 pods takes longer than most analyses.
     pub fn load(args: &AnalysisArgs, program: &Program) -> anyhow::Result<&'static mut Self> {
-        Self::load_with(args, args.recording()?.as_mut(), program)
+        Self::load_with(args, args.recording(program)?.as_mut(), program)
     }
 
     /// Like [`Self::load`], if the caller has already resolved `--rec`.
@@ -224,11 +236,7 @@ impl AnalysisTarget {
             let version = Release::select(cluster.inventory().version.map(|version| version.cluster));
             Self {
                 cluster,
-                provenance: Provenance::recorded(
-                    location.clone(),
-                    recording.index.has_only_observed(),
-                    version,
-                ),
+                provenance: Provenance { kubernetes: version, ..recording.provenance(location) },
                 kubectl: ConnectionFlags::default(),
                 configuration_source: None,
                 schedulers: Vec::new(),

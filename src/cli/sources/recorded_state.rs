@@ -16,7 +16,9 @@ use schedscope_debugger::{Debugger, PositionSpec, Target};
 use schedscope_reconstruction::{ClusterHistory, LogError};
 use schedscope_recording::{Divergence, ReadError, RecordingIndex};
 use schedscope_scheduler::config::Release;
+use schedscope_scheduler::input::{Command, Input};
 
+use crate::cli::configuration::observed_config::ObservedConfig;
 use crate::cli::output::print_notice;
 use crate::cli::output::provenance::Provenance;
 use crate::cli::program::Program;
@@ -31,6 +33,8 @@ pub(crate) struct RecordedPosition {
     pub position: PositionSpec,
     /// The time of the position. `None` if finding it requires a replay, as for a cycle, or if there are rewinds.
     pub time: Option<Time>,
+    /// Set if flags replace the recorded configuration.
+    pub configuration: Option<ObservedConfig>,
 }
 
 impl RecordedPosition {
@@ -45,7 +49,8 @@ impl RecordedPosition {
         };
 
         let source = RecordingSource::find(Path::new(file))?;
-        let mut found = Self { name: source.name(), index: source.index()?, position, time: None };
+        let mut found =
+            Self { name: source.name(), index: source.index()?, position, time: None, configuration: None };
         for damage in found.index.damage() {
             match damage.error {
                 ReadError::Truncated { .. } => print_notice(&damage.to_string()),
@@ -108,6 +113,13 @@ impl RecordedPosition {
         let replay = Box::leak(Box::new(self.replay(program)?));
         let mut state = replay.target().as_reported();
 
+        if let Some(ObservedConfig { text, .. }) = &self.configuration {
+            let scheduler = state.scheduler_mut();
+            scheduler.read_configuration(text)?;
+            scheduler
+                .handle(scheduler.now(), Input::Command(Command::Configure { configuration: text.clone() }));
+        }
+
         let outage = self.outage(self.time.unwrap_or(state.now()), program)?;
         if let Target::Replay(replay) = &mut state {
             replay.set_outage(outage);
@@ -143,11 +155,17 @@ impl RecordedPosition {
         self.index.is_observed_at(self.time.unwrap_or(self.index.span().1))
     }
 
-    /// Returns what a report about the recording as it was recorded is based on.
+    /// Returns what a report about the recording is based on.
     pub fn provenance(&self, location: &str) -> Provenance {
         let version = self.index.segments().get(self.segment()).and_then(|it| it.header().version());
         let version = Release::select(version.map(|version| version.cluster));
-        Provenance::recorded(location.to_owned(), self.index.has_only_observed(), version)
+
+        let mut provenance =
+            Provenance::recorded(location.to_owned(), self.index.has_only_observed(), version);
+        if let Some(configuration) = &self.configuration {
+            provenance.scheduler_configuration = configuration.origin.clone();
+        }
+        provenance
     }
 
     /// Replays the recording up to the position. Reads only one segment if the position has a time.

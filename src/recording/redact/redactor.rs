@@ -234,6 +234,7 @@ impl Redactor {
                 uid: uid(&binding.uid),
                 node: self.names.name(&binding.node).into(),
                 state: binding.state,
+                sample: binding.sample.iter().map(|node| self.names.name(node).into()).collect(),
             }),
             Command::ResumeTask(task) => Command::ResumeTask(match task {
                 BackgroundTask::Preemption(pod) => BackgroundTask::Preemption(uid(pod)),

@@ -12,4 +12,5 @@ mod scheduler_cache;
 #[cfg(test)]
 mod tests;
 
+pub use node_tree::search_order;
 pub use scheduler_cache::{Cache, CacheError, SnapshotUpdate};

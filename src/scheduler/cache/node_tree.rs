@@ -29,6 +29,15 @@ fn zone_key(node: &Node) -> String {
     if region.is_empty() && zone.is_empty() { String::new() } else { format!("{region}{SEPARATOR}{zone}") }
 }
 
+/// Returns the names of nodes in the order of the search of a scheduler that has received them in the given order.
+pub fn search_order<'n>(arrivals: impl IntoIterator<Item = &'n Node>) -> Vec<Str> {
+    let mut tree = NodeTree::default();
+    for node in arrivals {
+        tree.append(node);
+    }
+    tree.list().into_iter().cloned().collect()
+}
+
 impl NodeTree {
     /// Returns the number of nodes.
     pub(super) fn len(&self) -> usize {

@@ -18,7 +18,7 @@ use crate::reply::Reply;
 /// binding if that can be reconstructed, and otherwise on the present.
 pub(super) fn open(debugger: &mut Debugger, key: &NamespacedName) -> Result<Reply, CommandError> {
     let Explained { result, cycle, .. } = Explained::new(debugger, HistorySubject::Pod(key.clone(), None));
-    result?;
+    let profile = result?.and_then(|report| report.profile);
     let from = debugger.position().branch;
 
     // The report on a victim can have the cycle of its preemptor.
@@ -27,7 +27,11 @@ pub(super) fn open(debugger: &mut Debugger, key: &NamespacedName) -> Result<Repl
             return rewind(debugger, key, trace.number);
         }
         Some(ExplainedCycle { trace, source: CycleSource::Reconstruction(_, objects) }) => {
-            debugger.reevaluate(in_past(&trace, objects)?, Some(trace.started))?;
+            let configuration = profile.as_ref().map(|best| best.configuration.clone());
+            debugger.reevaluate(
+                in_past(&trace, objects)?.with_configuration(configuration),
+                Some(trace.started),
+            )?;
             EvaluatedState::Reconstructed
         }
         Some(ExplainedCycle { trace, source: CycleSource::Events(_, objects) }) => {
@@ -41,12 +45,12 @@ pub(super) fn open(debugger: &mut Debugger, key: &NamespacedName) -> Result<Repl
         }
     };
 
-    Ok(Reply::Reevaluating { state, from })
+    Ok(Reply::Reevaluating { state, profile: profile.map(|best| best.choice), from })
 }
 
 fn in_past(trace: &CycleTrace, objects: Arc<ObjectStore>) -> Result<Reevaluation, CannotStep> {
-    let node = trace.real_node().ok_or_else(|| CannotStep::NotFound(trace.pod_key()))?;
-    Ok(Reevaluation::in_past(Arc::clone(&trace.pod_info.pod), node.clone(), Arc::unwrap_or_clone(objects)))
+    let binding = trace.prior_binding.clone().ok_or_else(|| CannotStep::NotFound(trace.pod_key()))?;
+    Ok(Reevaluation::in_past(Arc::clone(&trace.pod_info.pod), binding, Arc::unwrap_or_clone(objects)))
 }
 
 fn rewind(debugger: &mut Debugger, key: &NamespacedName, cycle: u64) -> Result<Reply, CommandError> {

@@ -1,5 +1,6 @@
 //! Compares what a history states with the audit log and the Events of a real control plane.
 
+mod managed;
 mod outage;
 mod preemptors;
 

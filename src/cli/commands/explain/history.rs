@@ -40,6 +40,9 @@ pub(super) fn find(
         Some(branch) if recording.index.has_rewinds() => ClusterHistory::new(branch),
         _ => ClusterHistory::new(&indexed),
     };
+    if let Some(configuration) = &recording.configuration {
+        history = history.with_configuration(configuration.text.clone());
+    }
 
     let flag = query.namespace.as_deref();
     let query_for = |namespace: Option<&str>, name: &str| HistoryQuery {

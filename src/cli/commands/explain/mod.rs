@@ -75,7 +75,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         ..HistoryQuery::default()
     };
 
-    let mut recording = args.target.recording()?;
+    let mut recording = args.target.recording(program)?;
     let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
     if let Some(location) = &args.target.rec
         && let Some(recording) = &mut recording
@@ -91,7 +91,12 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
                 report.explanation.diagnosis.placement =
                     placement.filter(|placement| placement.cause.is_some());
             }
-            return print_history(report, &recording.provenance(location), &ConnectionFlags::default(), args);
+
+            let mut provenance = recording.provenance(location);
+            if let Some(best) = &report.profile {
+                provenance.scheduler_configuration = best.choice.into();
+            }
+            return print_history(report, &provenance, &ConnectionFlags::default(), args);
         }
         if args.target.whole_recording().is_some() {
             print_notice(&format!("the recording has no decision for {name}: using the state at its end"));

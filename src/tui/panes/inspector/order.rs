@@ -129,6 +129,9 @@ fn calculation(sampling: NodeSampling, cx: &Cx<'_>) -> Vec<Line<'static>> {
         SamplingRule::FirstFeasible => {
             return vec![to_find("1, because nothing scores the nodes".to_owned())];
         }
+        SamplingRule::All if n_nodes >= min => {
+            return vec![to_find(format!("all {n_nodes} that are evaluated again"))];
+        }
         SamplingRule::All => return vec![to_find(format!("all {n_nodes}: sampling starts at {min} nodes"))],
         SamplingRule::Configured(percentage) => {
             (percentage, format!("percentageOfNodesToScore = {percentage}"))

@@ -2,8 +2,12 @@
 
 use schedscope_api::Time;
 use schedscope_api::finished_pod::{KubeletEviction, PodEnd};
-use schedscope_reconstruction::{Certainty, PodEvent, PodEventKind, Reconstruction};
+use schedscope_reconstruction::{
+    Certainty, DecisionVerdict, PodEvent, PodEventKind, ProfileChoice, ProfileMatch, Reconstruction,
+    SampleExtent,
+};
 
+use crate::explain::counted;
 use crate::explain::report::model::{CertaintyReport, EventReport};
 
 pub(super) fn event_report(event: &PodEvent) -> EventReport {
@@ -66,12 +70,41 @@ pub(super) fn certainty_report(reconstruction: &Reconstruction) -> CertaintyRepo
     let (level, nodes, message) = match reconstruction.certainty() {
         Certainty::Reproduced => ("reproduced", None, format!("reproduced {STATE}")),
         tied @ Certainty::Tied(n) => ("tied", Some(n), format!("reproduced as {tied} {STATE}")),
-        Certainty::Sampled(size) => {
-            ("sampled", Some(size), format!("possible, but not verifiable: {verdict}"))
-        }
+        Certainty::Sampled(size) => ("sampled", Some(size), sampled_message(verdict)),
         Certainty::NotReproduced => {
             ("not-reproduced", None, format!("not reproduced. On the most likely state, {verdict}"))
         }
     };
     CertaintyReport { level, nodes, message }
+}
+
+fn sampled_message(verdict: &DecisionVerdict) -> String {
+    let DecisionVerdict::Sampled(sample) = verdict else {
+        return format!("possible, but not verifiable: {verdict}");
+    };
+
+    match sample.extent {
+        SampleExtent::Run { is_order_known: true, .. } => format!("reproduced in a sample: {sample}"),
+        SampleExtent::Run { is_order_known: false, .. } => format!(
+            "reproduced in a sample: {sample}. The order of nodes cannot be known, because it depends on when the scheduler started"
+        ),
+        SampleExtent::Unknown => format!(
+            "possible: {sample}. The order of nodes cannot be known, so it is compared with all that are no better"
+        ),
+    }
+}
+
+/// Words how much better a profile matches than the recorded one.
+pub(super) fn profile_remark(best: &ProfileMatch) -> String {
+    let ProfileMatch { choice, n_tested, n_reproduced, n_as_recorded, .. } = best;
+    let flag = match choice {
+        ProfileChoice::Preset(preset) => format!(" (--preset {preset})"),
+        ProfileChoice::Default => String::new(),
+    };
+    let start = if best.is_convincing() { "It is explained with" } else { "The scheduler may have" };
+
+    format!(
+        "{start} {choice}{flag}, which reproduces {n_reproduced} of {}. The recorded configuration reproduces {n_as_recorded}.",
+        counted(*n_tested, "nearby binding")
+    )
 }

@@ -11,7 +11,7 @@ use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::CycleTrace;
 
-use super::events::{certainty_report, event_report, has_finished, time_clause, when};
+use super::events::{certainty_report, event_report, has_finished, profile_remark, time_clause, when};
 use super::eviction::explain_eviction;
 use super::finished::{add_last_status, is_eviction_by_kubelet};
 use super::query::{
@@ -188,14 +188,21 @@ impl FoundPod {
         };
 
         let sandbox = sandbox_before(&reconstruction, history);
-        let explanation =
+        let mut explanation =
             explain_reconstruction(event, &reconstruction, &sandbox, self.query.against.as_ref())?;
 
         let certainty = reconstruction.certainty();
+        let best = history.profile_match();
+        if let Some(best) = best.filter(|best| best.is_convincing() || certainty == Certainty::NotReproduced)
+        {
+            explanation.diagnosis.remarks.insert(1, profile_remark(best));
+        }
+
         Ok(HistoryReport {
             explanation,
             warnings: warnings(&sandbox, &reconstruction.trace),
             cycle: Some(ExplainedCycle::from(&reconstruction)),
+            profile: best.filter(|best| best.is_convincing()).cloned(),
             is_inconclusive: certainty == Certainty::NotReproduced,
             ..HistoryReport::default()
         })

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
-use schedscope_reconstruction::{Certainty, ClusterHistory, LogError, PodEvent, PodHistory, Reconstruction};
+use schedscope_reconstruction::{
+    Certainty, ClusterHistory, LogError, PodEvent, PodHistory, ProfileMatch, Reconstruction,
+};
 use schedscope_scheduler::trace::CycleTrace;
 
 use crate::analysis::AnalysisError;
@@ -59,6 +61,8 @@ pub struct HistoryReport {
     pub warnings: Warnings,
     /// The cycle that the report is about, if there is one.
     pub cycle: Option<ExplainedCycle>,
+    /// The profile that has replaced the recorded one, because it matches the cluster better.
+    pub profile: Option<ProfileMatch>,
     /// Whether the reasons for a decision or an eviction are unknown.
     pub is_inconclusive: bool,
     /// The pod, if it is still Pending at the end or has finished, so that a fix can be searched for it.
