@@ -48,6 +48,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
     ("dump", &[
         ("Save the cluster of the current kubeconfig context", "dump -o today.tar.gz"),
         ("Replace names with pseudonyms, to share the dump", "dump --redact -o shared.tar.gz"),
+        ("Write one moment of a recording as manifests", "dump --rec preemption-pdb@start -o moment.yaml"),
     ]),
     ("whatif", &[
         ("Check whether a node can be drained", "whatif drain node-1"),

@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use schedscope_api::fact::{Fact, LastStatus, Outage};
 use schedscope_api::inventory::Inventory;
-use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, Object, Str, Time, Uid};
+use schedscope_api::objects::{Node, Pod};
+use schedscope_api::{Duration, Object, ObjectStore, Str, Time, Uid};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::input::{Command, Input};
 
 use crate::attribution::{MAX_WRITE_DELAY, Preemptor};
+use crate::node_event::NodeEvent;
 use crate::outages::{MAX_DELAY, OutageReports, Outages};
 use crate::period::Period;
 use crate::pod_event::{PodEvent, PodEventKind};
@@ -51,7 +52,7 @@ pub trait WatchLog {
     fn segments(&self) -> Vec<Segment>;
 
     /// Returns the inputs of some segments. Those other than watch events and facts may be omitted. With `name`, so may those
-    /// that concern neither a pod of that name nor a pod of a workload of that name.
+    /// that concern neither an object of that name nor a pod of a workload or a node of that name.
     ///
     /// # Errors
     /// Returns an error if a segment cannot be read, or the inputs together exceed the log's limit on memory.
@@ -195,7 +196,7 @@ impl Histories {
             // A pod that was created in an outage is old by the time it is received.
             if let Some(first) = history.events.first().filter(|first| first.kind == PodEventKind::Listed)
                 && outages
-                    .delaying(first)
+                    .delaying(first.received)
                     .is_some_and(|outage| first.timestamp >= Some(outage.start.truncate_to_second()))
             {
                 history.events.splice(..1, PodEvent::of_gap(first.received, None, Some(&first.pod)));
@@ -206,8 +207,8 @@ impl Histories {
     }
 }
 
-fn selected_pods(state: &Scheduler, is_selected: impl Fn(&Pod) -> bool) -> PodsByUid {
-    let pods = state.objects().pods.values().filter(|pod| is_selected(pod));
+fn selected_pods(objects: &ObjectStore, is_selected: impl Fn(&Pod) -> bool) -> PodsByUid {
+    let pods = objects.pods.values().filter(|pod| is_selected(pod));
     pods.map(|pod| (pod.uid().clone(), Arc::clone(pod))).collect()
 }
 
@@ -327,7 +328,7 @@ impl<'a> ClusterHistory<'a> {
     }
 
     /// Returns the history of each selected pod that has an event, in the order of their first events. `name` is the
-    /// name of the pods or of their workload, and only limits what is read. So does `since`, approximately.
+    /// name of the pods, their workload or their node, and only limits what is read. So does `since`, approximately.
     ///
     /// # Errors
     /// Returns an error if the log cannot be read.
@@ -342,7 +343,7 @@ impl<'a> ClusterHistory<'a> {
 
         // A pod without any event can change in a gap.
         if self.segments.iter().skip(first + 1).any(|segment| segment.follows_gap) {
-            histories.existing = selected_pods(&self.log.initial_state(first)?, &is_selected);
+            histories.existing = selected_pods(self.log.initial_state(first)?.objects(), &is_selected);
         }
 
         for (index, segment) in self.segments.iter().enumerate().skip(first) {
@@ -353,18 +354,8 @@ impl<'a> ClusterHistory<'a> {
             }
 
             if index > first && segment.follows_gap {
-                let state = self.log.initial_state(index)?;
-                let mut after = selected_pods(&state, &is_selected);
-                // A session starts without objects, and receives those of its lists at one time.
-                let is_new_session = state.objects().is_empty();
-                for (_, input) in inputs.iter().take_while(|(at, _)| is_new_session && *at == segment.start) {
-                    if let Input::Added(Object::Pod(pod)) = input
-                        && is_selected(pod)
-                    {
-                        after.insert(pod.uid().clone(), Arc::clone(pod));
-                    }
-                }
-                histories.record_gap(segment.start, after);
+                let (objects, _) = self.initial_objects(index, &inputs)?;
+                histories.record_gap(segment.start, selected_pods(&objects, &is_selected));
             }
 
             for (at, input) in &inputs {
@@ -373,6 +364,68 @@ impl<'a> ClusterHistory<'a> {
         }
 
         Ok(histories.finish(&self.outages.borrow().merged()))
+    }
+
+    /// Returns the changes of a node from about `since` on, oldest first. `None` if no node had that name since then.
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read.
+    pub fn node_events(&self, name: &str, since: Time) -> Result<Option<Vec<NodeEvent>>, LogError> {
+        let first = self.segments.iter().rposition(|segment| segment.start < since).unwrap_or(0);
+        let mut node: Option<Arc<Node>> = None;
+        let mut events = Vec::new();
+
+        for (index, segment) in self.segments.iter().enumerate().skip(first) {
+            let mut inputs = self.read(index..=index, Some(name))?;
+            if index == first || segment.follows_gap {
+                let (objects, n_listed) = self.initial_objects(index, &inputs)?;
+                inputs.drain(..n_listed);
+
+                let before = std::mem::replace(&mut node, objects.node(&name.into()).cloned());
+                if index > first {
+                    events.extend(NodeEvent::between(segment.start, before.as_deref(), node.as_deref()));
+                }
+            }
+
+            for (at, input) in inputs {
+                let next = match input {
+                    Input::Added(Object::Node(new)) | Input::Updated { new: Object::Node(new), .. }
+                        if **new.name() == *name =>
+                    {
+                        Some(new)
+                    }
+                    Input::Deleted(Object::Node(old)) if **old.name() == *name => None,
+                    _ => continue,
+                };
+                events.extend(NodeEvent::between(at, node.as_deref(), next.as_deref()));
+                node = next;
+            }
+        }
+
+        let outages = self.outages.borrow().merged();
+        events.iter_mut().for_each(|event| outages.set_node_time(event));
+        Ok((node.is_some() || !events.is_empty()).then_some(events))
+    }
+
+    /// Returns the objects at the start of a segment, and how many of its `inputs` they include.
+    fn initial_objects(
+        &self,
+        segment: usize,
+        inputs: &[(Time, Input)],
+    ) -> Result<(ObjectStore, usize), LogError> {
+        let mut objects = self.log.initial_state(segment)?.objects().clone();
+
+        // A session starts without objects, and receives those of its lists at one time.
+        let is_listed = |(at, input): &&(Time, Input)| {
+            *at == self.segments[segment].start && matches!(input, Input::Added(_) | Input::Timeout)
+        };
+        let n_listed = if objects.is_empty() { inputs.iter().take_while(is_listed).count() } else { 0 };
+        for (_, input) in &inputs[..n_listed] {
+            if let Input::Added(object) = input {
+                objects.insert(object.clone());
+            }
+        }
+        Ok((objects, n_listed))
     }
 
     /// Reconstructs the decision of an event that has [one](PodEvent::decision), or returns what the log lacks for that.

@@ -31,6 +31,7 @@
 
 mod attribution;
 mod history;
+mod node_event;
 mod outages;
 mod period;
 mod pod_event;
@@ -44,6 +45,7 @@ mod verdict;
 
 pub use attribution::Preemptor;
 pub use history::{ClusterHistory, LogError, PodHistory, Segment, WatchLog};
+pub use node_event::{NodeEvent, NodeEventKind};
 pub use outages::delay_of;
 pub use pod_event::{Decision, PodEvent, PodEventKind};
 pub use profiles::{ProfileChoice, ProfileMatch};

@@ -7,6 +7,7 @@ use schedscope_api::fact::{Fact, HEARTBEAT_TIMEOUT, Outage};
 use schedscope_api::{Duration, Object, Time};
 use schedscope_scheduler::input::Input;
 
+use crate::node_event::NodeEvent;
 use crate::pod_event::{PodEvent, PodEventKind};
 
 /// The age from which a watch event is late. Timestamps are truncated to seconds.
@@ -113,18 +114,28 @@ impl Outages {
         (at < until || at == until && outage.end.is_none()).then_some(outage)
     }
 
-    /// Returns the outage that may have delayed an event.
-    pub fn delaying(&self, event: &PodEvent) -> Option<Outage> {
-        let Span { outage, until } = *self.last_before(event.received)?;
+    /// Returns the outage that may have delayed an event that was received at this time.
+    pub fn delaying(&self, received: Time) -> Option<Outage> {
+        let Span { outage, until } = *self.last_before(received)?;
         let margin = if outage.has_lost_events { Duration::ZERO } else { CATCH_UP_TIME };
-        (event.received.saturating_since(until) <= margin).then_some(outage)
+        (received.saturating_since(until) <= margin).then_some(outage)
+    }
+
+    /// Replaces the time of receipt in the event of a node, if it was delayed.
+    pub fn set_node_time(&self, event: &mut NodeEvent) {
+        let Some(outage) = self.delaying(event.at) else { return };
+
+        match event.timestamp.filter(|timestamp| (outage.start..=event.at).contains(timestamp)) {
+            Some(timestamp) => event.at = timestamp,
+            None => event.gap_start = Some(outage.start),
+        }
     }
 
     /// Replaces the time of receipt in the delayed events of one pod, which must be in their order.
     pub fn set_times(&self, mut events: Vec<&mut PodEvent>) {
         let mut earliest = Time::ZERO;
         for event in &mut events {
-            if let Some(outage) = self.delaying(event) {
+            if let Some(outage) = self.delaying(event.received) {
                 set_time(event, outage, earliest);
             }
             earliest = event.gap_start.unwrap_or(event.at);

@@ -5,13 +5,16 @@
 //! earlier, whether or not their bindings were visible yet.
 
 use std::fmt;
+use std::sync::Arc;
 
 use schedscope_api::objects::{ObjectReference, Pod};
 use schedscope_api::summary::counted;
-use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time};
+use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time, Uid};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
+use schedscope_scheduler::plugins::helper::volumes::claim_keys;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
+use schedscope_scheduler::trace::CycleOutcome;
 
 use crate::pod_event::Decision;
 use crate::timeline::{Attempt, Event, EventTimeline, Order};
@@ -27,6 +30,8 @@ const MAX_NAMED: usize = 3;
 
 /// The events around a decision that the cluster's scheduler may or may not have accounted for.
 pub struct Window<'a> {
+    /// The UID of the decision's pod.
+    pod: Uid,
     attempt: &'a Attempt,
     outcome: Outcome,
     /// The number of the event that revealed the decision.
@@ -141,7 +146,7 @@ impl<'a> Window<'a> {
 
         let dropped = changes.drain(..changes.len().saturating_sub(MAX_CHANGES)).next_back();
         let start = dropped.map_or(attempt.after, |event| event.number.max(attempt.after));
-        Self { attempt, outcome, observed, end, start, changes, bindings }
+        Self { pod: pod.uid().clone(), attempt, outcome, observed, end, start, changes, bindings }
     }
 
     /// Returns at most `limit` states, most likely first.
@@ -249,8 +254,36 @@ impl<'a> Window<'a> {
             replace(&mut scheduler, current, Some(event.object.clone()), now);
         }
 
+        self.assume_provisioning(&mut scheduler, now);
         scheduler.update_snapshot();
         scheduler
+    }
+
+    /// Puts the pods that wait for a volume on its node. They are assumed there, although no binding may ever show it.
+    fn assume_provisioning(&self, scheduler: &mut Scheduler, now: Time) {
+        let objects = scheduler.objects();
+        let has_own_order = |pod: &Pod| {
+            *pod.uid() == self.pod
+                || self.bindings.iter().any(|binding| {
+                    binding.order == Order::Later && binding.event.object.metadata().uid == *pod.uid()
+                })
+        };
+        let waiting: Vec<Arc<Pod>> = objects
+            .pods
+            .unassigned()
+            .values()
+            .filter(|pod| awaits_provisioning(pod, objects) && !has_own_order(pod))
+            .cloned()
+            .collect();
+
+        for pod in waiting {
+            // Only the claim's node is feasible. A pod that no longer fits there is unschedulable instead.
+            if let Some(CycleOutcome::Tried { node }) = scheduler.evaluate(&pod).map(|trace| trace.outcome) {
+                let mut assumed = Pod::clone(&pod);
+                assumed.spec.node_name = node;
+                replace(scheduler, Some(Object::Pod(pod)), Some(assumed.into()), now);
+            }
+        }
     }
 
     /// Returns how `state` differs from the state in which the decision was observed.
@@ -269,6 +302,13 @@ impl<'a> Window<'a> {
             n_changes: changes.len(),
         }
     }
+}
+
+/// Returns whether a scheduler has selected a node for an unbound claim of the pod.
+fn awaits_provisioning(pod: &Pod, objects: &ObjectStore) -> bool {
+    claim_keys(pod).filter_map(|key| objects.persistent_volume_claims.get(&key)).any(|claim| {
+        claim.spec.volume_name.is_empty() && claim.metadata.annotations.contains_key(SELECTED_NODE)
+    })
 }
 
 /// Returns whether the scheduler may have attempted the pod without having received this earlier event.

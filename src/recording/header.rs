@@ -55,6 +55,9 @@ pub enum HeaderError {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Header {
+    /// The format version of the file that was read. A header is always written with [`FORMAT_VERSION`].
+    #[serde(skip_serializing)]
+    pub format: u64,
     /// The version of the program that wrote the recording.
     pub app: String,
     /// The Kubernetes release that the scheduler follows, such as `v1.35.12`. See [`Header::release`].
@@ -129,6 +132,7 @@ impl Header {
         let queue = &options.queue;
         let nanos = |duration: Duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);
         let header = Self {
+            format: FORMAT_VERSION,
             app: env!("CARGO_PKG_VERSION").to_owned(),
             kubernetes: config.gates.release().to_string(),
             cluster_version: None,

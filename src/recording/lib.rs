@@ -69,7 +69,7 @@ pub use header::{
 pub use index::{IndexedSegment, RecordingIndex, Segment, read_segments};
 pub use inventory::RecordedInventory;
 pub use join::{Damage, JoinError, JoinReport, Part, join};
-pub use mask::{Masking, READ_ANNOTATIONS};
+pub use mask::{Masking, READ_ANNOTATIONS, is_masked};
 pub use reader::{Location, Open, ReadError, RecordLine, RecordingReader};
 pub use record::Record;
 pub use redact::{DUMP_REDACTION_NOTICE, REDACTION_NOTICE, RedactError, RedactReport, redact, redact_dump};

@@ -109,7 +109,8 @@ impl Masking {
     }
 }
 
-fn is_masked(text: &str) -> bool {
+/// Returns whether a recorded value is only the digest of the real one.
+pub fn is_masked(text: &str) -> bool {
     text.strip_prefix(MASK_PREFIX)
         .is_some_and(|digits| digits.len() == 16 && digits.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }

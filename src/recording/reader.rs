@@ -50,6 +50,9 @@ pub enum ReadError {
         /// File offset of the truncation, in bytes.
         at: u64,
     },
+    /// The file has no content.
+    #[error("it is not a recording: it is empty")]
+    Empty,
     /// The file is corrupt.
     #[error("line {line} is damaged {location}: {reason}")]
     Corrupt {
@@ -519,7 +522,7 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
             let has_magic_prefix =
                 text.iter().zip(MAGIC.as_bytes()).all(|(actual, expected)| actual == expected);
             return Err(match (text.is_empty(), has_magic_prefix) {
-                (true, _) => ReadError::NotARecording("it is empty".to_owned()),
+                (true, _) => ReadError::Empty,
                 (false, true) => lines.truncated(text.len()),
                 (false, false) => unknown_format_error(text),
             });

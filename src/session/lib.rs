@@ -67,7 +67,7 @@ pub use sandbox::SandboxBackend;
 pub use sandbox::explained::{Explained, HistorySubject, explain_in_replay};
 pub use scan::{Scan, SpawnError};
 pub use schedscope_reconstruction::RECONSTRUCTED_CYCLE;
-pub use spawn::{spawn_replay, spawn_sandbox, spawn_served};
+pub use spawn::{spawn_replay, spawn_replay_at, spawn_sandbox, spawn_served};
 pub use view::{
     AnalysisResult, ForkView, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView,
     WhatIfStatus, WhatIfView,

@@ -80,9 +80,27 @@ pub fn spawn_replay(
     source: Str,
 ) -> Result<SessionHandle, SpawnError> {
     let debugger = Debugger::of_recording(recorded, registry, HistoryLimits::default())?;
+    spawn_replay_at(recorded, debugger, registry, source, None)
+}
+
+/// Like [`spawn_replay`], at the position of a debugger of that recording. The console starts by showing `warning`.
+///
+/// # Errors
+/// See [`spawn_replay`].
+pub fn spawn_replay_at(
+    recorded: &RecordedSession,
+    debugger: Debugger,
+    registry: &Registry,
+    source: Str,
+    warning: Option<String>,
+) -> Result<SessionHandle, SpawnError> {
     let scan = Scan::start(recorded, registry)?;
     let mut backend = SandboxBackend::with_debugger(debugger);
     backend.set_scan(scan);
+    if let Some(warning) = warning {
+        backend.warn(warning);
+    }
+
     let recording = RecordingControl::new(recorded.header.clone(), Masking::default(), None);
     Ok(spawn(backend, source, Some(recording))?.0)
 }

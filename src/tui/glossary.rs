@@ -49,6 +49,7 @@ pub(crate) fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String,
             Subject::Object(..)
             | Subject::Workload(..)
             | Subject::WorkloadHistory(..)
+            | Subject::NodeHistory(_)
             | Subject::Node(_)
             | Subject::Event(_)
             | Subject::Evaluation(..),

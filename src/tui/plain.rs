@@ -17,7 +17,9 @@ use schedscope_cluster::absence::Absence;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_sandbox::edit::EditTarget;
 use schedscope_sandbox::job::JobProgress;
-use schedscope_session::{LiveCommand, RunState, SessionCommand, SessionHandle, SessionView, WhatIfStatus};
+use schedscope_session::{
+    LiveCommand, NoticeLevel, RunState, SessionCommand, SessionHandle, SessionView, WhatIfStatus,
+};
 
 use crate::action::{Action, Context};
 use crate::commands::command_names;
@@ -126,6 +128,13 @@ impl Plain {
         }
 
         print(&status_summary(self.shell.view()))?;
+        let view = self.shell.view();
+        if view.replay.is_some()
+            && view.notice.as_ref().is_some_and(|notice| notice.level != NoticeLevel::Info)
+            && let Some(warning) = self.shell.take_notice()
+        {
+            print(&warning)?;
+        }
         if self.is_interactive {
             print("Type help for the commands, quit to end.")?;
         }

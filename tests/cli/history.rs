@@ -4,6 +4,7 @@
 
 mod facts;
 mod managed;
+mod moments;
 mod outages;
 
 use std::collections::BTreeMap;

@@ -14,6 +14,7 @@ mod leaks;
 mod live_cluster;
 mod live_history;
 mod observed_console;
+mod outages;
 mod player;
 mod privacy;
 mod recorder;

@@ -6,7 +6,8 @@ use schedscope_api::objects::{
 use schedscope_api::{Kind, NamespacedName, ObjectStore, Selector};
 use schedscope_scheduler::config::{FeatureGates, Gate};
 use schedscope_scheduler::framework::ReasonCode;
-use schedscope_scheduler::plugins::helper::{ephemeral, volumes};
+use schedscope_scheduler::plugins::helper::volumes;
+pub(crate) use schedscope_scheduler::plugins::helper::volumes::claim_keys;
 use schedscope_scheduler::plugins::names;
 
 const VOLUME_PLUGINS: &[Lift] = &[
@@ -386,20 +387,6 @@ fn selects_namespaces(term: &PodAffinityTerm) -> bool {
 /// Whether a pod has a volume that is attached to its node without a claim.
 pub(super) fn has_inline_disk(pod: &Pod) -> bool {
     pod.spec.volumes.iter().any(|volume| INLINE_DISKS.iter().any(|source| volumes::has(volume, source)))
-}
-
-/// Returns the keys of a pod's PersistentVolumeClaims, including those of its generic ephemeral volumes.
-pub(crate) fn claim_keys(pod: &Pod) -> impl Iterator<Item = NamespacedName> {
-    pod.spec.volumes.iter().filter_map(move |volume| {
-        let name = match volumes::claim_name(volume) {
-            Some(name) => name.to_owned(),
-            None if volumes::has(volume, volumes::EPHEMERAL) => {
-                ephemeral::claim_name(pod, volumes::name(volume))
-            }
-            None => return None,
-        };
-        Some(NamespacedName::new(pod.metadata.namespace.clone(), name))
-    })
 }
 
 /// Returns the keys of the ResourceClaims that a pod names, or that were generated for it.

@@ -4,6 +4,8 @@
 //! manifests, reduced by [`retain_allowed_fields`].
 
 mod allow_list;
+mod creatable;
+mod recorded;
 mod scheduler_flags;
 #[cfg(test)]
 mod tests;
@@ -13,16 +15,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::conversion::api_group;
+use crate::fact::Outage;
 use crate::inventory::{Coverage, Inventory};
 use crate::{Str, Time, control_plane};
 pub(crate) use allow_list::retain_allowed_template;
 pub use allow_list::{Additions, retain_allowed_configuration, retain_allowed_fields};
+pub(crate) use creatable::PLACEHOLDER_ANNOTATION;
+pub use creatable::make_creatable;
+pub use recorded::dump_of_state;
 pub use scheduler_flags::scheduler_flags;
 
 /// The `apiVersion` of the object that describes a dump.
 pub const DUMP_API_VERSION: &str = "schedscope.dev/v1";
 /// The `kind` of the object that describes a dump.
 pub const DUMP_KIND: &str = "ClusterDump";
+/// The field in which a `List` has that object. kubectl ignores it there, but fails on an item of an unknown kind.
+pub const DUMP_FIELD: &str = "clusterDump";
 
 /// The objects of a cluster at one point in time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -91,6 +99,12 @@ pub struct DumpMetadata {
     pub captured_at: Option<Time>,
     /// Whether names are replaced by pseudonyms.
     pub redacted: bool,
+    /// Whether the objects are from a recording of a scheduler's watches, so that all other kinds are unknown.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_watches: bool,
+    /// Set if the objects are from before a gap of that recording.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: Option<Outage>,
     /// The outcome for each resource. Built-in kinds precede custom kinds.
     pub resources: Vec<ResourceOutcome>,
     /// The kube-scheduler instances that run as pods, without replicas that have the same settings.
@@ -169,6 +183,8 @@ impl DumpMetadata {
     /// Records the facts in the inventory of an input that contains this dump.
     pub fn apply_to(&self, inventory: &mut Inventory) {
         inventory.is_snapshot = true;
+        inventory.has_only_watches |= self.only_watches;
+        inventory.outage = self.outage.or(inventory.outage);
         inventory.set_captured_at(self.captured_at.or(inventory.captured_at));
         if let Some(version) = &self.server_version {
             inventory.set_server_version(version.clone(), self.emulated_version.clone());

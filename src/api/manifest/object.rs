@@ -12,7 +12,7 @@ use super::tree::{
 use super::{autoscalers, facts, observations, schema};
 use crate::conversion::{Conversion, ConversionError, api_group};
 use crate::custom_workloads::{Classified, classify};
-use crate::dump::{DUMP_API_VERSION, DUMP_KIND, DumpMetadata};
+use crate::dump::{DUMP_API_VERSION, DUMP_FIELD, DUMP_KIND, DumpMetadata, PLACEHOLDER_ANNOTATION};
 use crate::objects::ObjectMeta;
 use crate::template_digest::{RECORDED_FIELD, TemplateDigest};
 use crate::workloads::{ControllerObject, ControllerObjectKind, WorkloadKind};
@@ -349,6 +349,10 @@ impl<'t> ObjectReader<'t, '_> {
             return;
         }
 
+        if let Some(metadata) = get(self.nodes, root, DUMP_FIELD) {
+            self.read_other(metadata, DUMP_API_VERSION, DUMP_KIND, into);
+        }
+
         let is_last_page = self.text(root, &["metadata", "continue"]).is_none();
         if !is_last_page {
             let declared = item_type.as_ref().map(|item_type| item_type.kind.as_str());
@@ -367,6 +371,13 @@ impl<'t> ObjectReader<'t, '_> {
             }
             _ => into.items.push(Item::PlainList),
         }
+    }
+
+    fn has_real_template(&self, root: usize) -> bool {
+        // In a cluster, a controller uses its template whatever its annotations are.
+        let is_placeholder = self.text(root, &["metadata", "annotations", PLACEHOLDER_ANNOTATION]).is_some()
+            && self.text(root, &["metadata", "resourceVersion"]).is_none();
+        get_path(self.nodes, root, &["spec", "template"]).is_some() && !is_placeholder
     }
 
     /// Decodes an object whose type is known.
@@ -396,9 +407,7 @@ impl<'t> ObjectReader<'t, '_> {
         // The scheduler reads only the selector of a ReplicaSet or StatefulSet, so a dump may omit the template.
         let mut controller_object = None;
         if let Some(controller_kind) = controller_kind
-            && (object.is_none()
-                || self.is_verbatim()
-                || get_path(self.nodes, root, &["spec", "template"]).is_some())
+            && (object.is_none() || self.is_verbatim() || self.has_real_template(root))
         {
             match self.decode_controller_object(root, controller_kind) {
                 Ok(decoded) => controller_object = Some(decoded),
@@ -408,6 +417,7 @@ impl<'t> ObjectReader<'t, '_> {
             }
         }
         if scheduler_kind == Some(Kind::ReplicationController)
+            && self.has_real_template(root)
             && let Classified::Workload(workload) = self.classify(root, version, kind)
         {
             controller_object = Some(ControllerObject::Workload(workload));

@@ -1,4 +1,4 @@
-//! `schedscope dump`: saves the objects of a live cluster to a file.
+//! `schedscope dump`: saves the objects of a live cluster, or of one moment of a recording, to a file.
 
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -6,26 +6,33 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_api::KubernetesVersion;
-use schedscope_api::dump::ClusterDump;
+use schedscope_api::dump::{ClusterDump, DUMP_FIELD, dump_of_state, make_creatable};
 use schedscope_api::manifest::Source;
 use schedscope_api::summary::counted;
 use schedscope_recording::recorder::{new_file, remove_partial_file};
-use schedscope_recording::{DUMP_REDACTION_NOTICE, REDACTION_NOTICE, redact_dump};
+use schedscope_recording::{DUMP_REDACTION_NOTICE, REDACTION_NOTICE, is_masked, redact_dump};
 use schedscope_scheduler::config::view::yaml_documents;
+use serde_json::json;
 
 use crate::cli::exit_code;
 use crate::cli::flags::ConnectionArgs;
 use crate::cli::output::{print_notice, visible_json};
 use crate::cli::program::Program;
 use crate::cli::sources::dump::{failure_notes, files, permission_notes, read, unread_configuration_notes};
+use crate::cli::sources::recorded_state::RecordedPosition;
 
 /// Arguments of `schedscope dump`.
 #[derive(Clone, Debug, Args)]
+#[command(mut_group("ConnectionArgs", |group| group.conflicts_with("rec")))]
 pub struct DumpArgs {
     /// Write the dump to this .tar.gz, .tar.zst, .tar, .yaml or .json file, readable only by you, or as JSON to
     /// standard output with -
     #[arg(short = 'o', long, value_name = "FILE|-")]
     pub output: PathBuf,
+    /// Write the state of a recording or a --history-dir at its end or at a position T, as manifests that an API server
+    /// accepts
+    #[arg(long, value_name = "FILE[@T]", conflicts_with_all = ["all_messages", "namespace"])]
+    pub rec: Option<String>,
     /// Overwrite the file if it exists
     #[arg(long)]
     pub force: bool,
@@ -50,26 +57,35 @@ pub struct DumpArgs {
 /// The file format of a dump.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Format {
-    Json,
-    Yaml,
+    Json(MetadataPlace),
+    Yaml(MetadataPlace),
     Tar,
     TarGzip,
     TarZstd,
 }
 
+/// Where a single file has the `ClusterDump` object.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum MetadataPlace {
+    /// Among the other objects.
+    Item,
+    /// In a field of a `List`, so that kubectl can apply the file.
+    ListField,
+}
+
 impl Format {
-    fn of(path: &Path) -> anyhow::Result<Self> {
-        const SUFFIXES: &[(&str, Format)] = &[
-            (".json", Format::Json),
-            (".yaml", Format::Yaml),
-            (".yml", Format::Yaml),
-            (".tar", Format::Tar),
-            (".tar.gz", Format::TarGzip),
-            (".tgz", Format::TarGzip),
-            (".tar.zst", Format::TarZstd),
+    fn of(path: &Path, place: MetadataPlace) -> anyhow::Result<Self> {
+        let suffixes = [
+            (".json", Self::Json(place)),
+            (".yaml", Self::Yaml(place)),
+            (".yml", Self::Yaml(place)),
+            (".tar", Self::Tar),
+            (".tar.gz", Self::TarGzip),
+            (".tgz", Self::TarGzip),
+            (".tar.zst", Self::TarZstd),
         ];
         let name = path.to_string_lossy().to_lowercase();
-        let format = SUFFIXES.iter().find(|(suffix, _)| name.ends_with(suffix)).map(|(_, format)| *format);
+        let format = suffixes.iter().find(|(suffix, _)| name.ends_with(suffix)).map(|(_, format)| *format);
         format.with_context(|| {
             format!("{}: unknown format: use .tar.gz, .tar.zst, .tar, .yaml or .json, or -", path.display())
         })
@@ -80,18 +96,27 @@ impl Format {
         let items = dump.lists.iter().flat_map(|list| &list.items);
 
         match self {
-            Self::Json => {
-                write!(
-                    out,
-                    "{{\"apiVersion\":\"v1\",\"kind\":\"List\",\"items\":[\n{}",
-                    visible_json(&metadata.to_string())
-                )?;
-                for item in items {
-                    write!(out, ",\n{}", visible_json(item))?;
+            Self::Json(place) => {
+                let metadata = metadata.to_string();
+                write!(out, r#"{{"apiVersion":"v1","kind":"List","#)?;
+                if place == MetadataPlace::ListField {
+                    write!(out, r#""{DUMP_FIELD}":{},"#, visible_json(&metadata))?;
+                }
+
+                write!(out, r#""items":["#)?;
+                let first = (place == MetadataPlace::Item).then_some(&metadata);
+                for (position, item) in first.into_iter().chain(items).enumerate() {
+                    write!(out, "{}\n{}", if position == 0 { "" } else { "," }, visible_json(item))?;
                 }
                 writeln!(out, "\n]}}")?;
             }
-            Self::Yaml => {
+            Self::Yaml(place) => {
+                let metadata = match place {
+                    MetadataPlace::Item => metadata,
+                    MetadataPlace::ListField => {
+                        json!({"apiVersion": "v1", "kind": "List", DUMP_FIELD: metadata, "items": []})
+                    }
+                };
                 for object in
                     std::iter::once(Ok(metadata)).chain(items.map(|item| serde_json::from_str(item)))
                 {
@@ -131,13 +156,16 @@ impl Format {
 pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
     let path = &args.output;
     let is_stdout = path.as_os_str() == "-";
-    let format = if is_stdout { Format::Json } else { Format::of(path)? };
+    let place = if args.rec.is_some() { MetadataPlace::ListField } else { MetadataPlace::Item };
+    let format = if is_stdout { Format::Json(place) } else { Format::of(path, place)? };
     if !is_stdout && !args.force && path.symlink_metadata().is_ok() {
         bail!("{} already exists (use --force to overwrite)", path.display());
     }
 
-    let (mut dump, ..) =
-        read(&args.connection, args.namespace.as_deref(), false, args.all_messages, program)?;
+    let mut dump = match &args.rec {
+        Some(location) => read_recording(location, program)?,
+        None => read(&args.connection, args.namespace.as_deref(), false, args.all_messages, program)?.0,
+    };
     if let Some(version) = args.kubernetes_version {
         dump.metadata.server_version = Some(version.to_string());
     }
@@ -149,6 +177,9 @@ pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
     if args.redact {
         let annotations: Vec<&str> = program.registry.annotations().collect();
         dump = redact_dump(&dump, &annotations).context("redacting the dump")?;
+    }
+    if args.rec.is_some() {
+        make_creatable(&mut dump, is_masked).context("completing the objects")?;
     }
 
     let destination = if is_stdout { "standard output".to_owned() } else { path.display().to_string() };
@@ -171,7 +202,22 @@ pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
             notices.join("\n- ")
         ));
     }
+
+    if let Some(outage) = dump.metadata.outage {
+        print_notice(&format!("the watch has a gap {outage}, and the objects are from before it"));
+        return Ok(exit_code::INCONCLUSIVE);
+    }
     Ok(exit_code::OK)
+}
+
+fn read_recording(location: &str, program: &Program) -> anyhow::Result<ClusterDump> {
+    let mut recording = RecordedPosition::find(location)?;
+    let state = recording.skipping_damage(|it| it.state(program))?;
+
+    let at = recording.time.unwrap_or(state.now());
+    let mut dump = dump_of_state(state.scheduler().objects(), state.inventory(), at)?;
+    dump.metadata.redacted = recording.header().redacted;
+    Ok(dump)
 }
 
 /// Writes a new file. An existing file is replaced only by a complete dump.

@@ -3,7 +3,7 @@
 use std::io::Cursor;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use schedscope_analysis::explain::counted;
 use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
@@ -11,7 +11,7 @@ use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::recorded::bundled::BUNDLED;
 use schedscope_recording::{CheckReport, Compression, Divergence, Gap, ReplayError, check};
-use schedscope_session::spawn_replay;
+use schedscope_session::{SessionHandle, spawn_replay, spawn_replay_at};
 use schedscope_tui::TuiError;
 use serde::Serialize;
 
@@ -20,6 +20,7 @@ use crate::cli::flags::{ConsoleArgs, GateArgs, OutputFormat};
 use crate::cli::output::provenance::Provenance;
 use crate::cli::output::{json_text, print, print_notice, visible};
 use crate::cli::program::Program;
+use crate::cli::sources::recorded_state::RecordedPosition;
 use crate::cli::sources::recording_source::RecordingSource;
 use crate::cli::{console, exit_code};
 
@@ -36,8 +37,8 @@ pub struct ReplayArgs {
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = OutputFormat::Table, requires = "check")]
     pub output: OutputFormat,
-    /// Recording file, or the name of a built-in recording; omit to list the built-in recordings
-    #[arg(value_name = "FILE|NAME")]
+    /// Recording file, --history-dir or built-in recording, optionally at a position T such as 03:10; omit to list the built-in recordings
+    #[arg(value_name = "FILE[@T]")]
     pub file: Option<PathBuf>,
     /// Open a rerun of the session with the scheduler of this Kubernetes version, instead of the recorded decisions
     #[arg(long, value_name = "VERSION", requires = "file")]
@@ -55,6 +56,15 @@ pub(super) fn run(args: &ReplayArgs, program: &Program) -> anyhow::Result<u8> {
         print(&list())?;
         return Ok(exit_code::OK);
     };
+
+    let location = file.to_string_lossy();
+    let has_position = !file.exists() && location.contains('@');
+    if args.check || args.kubernetes_version.is_some() {
+        ensure!(!has_position, "--check and --kubernetes-version use the whole recording: omit the position");
+    } else if has_position || file.is_dir() {
+        return open_console(&args.console, || start_at(&location, program));
+    }
+
     let recorded = RecordingSource::find(file)?;
     match (args.check, other_version(args, &recorded)?) {
         (true, None) => verify(args, &recorded, program),
@@ -63,7 +73,7 @@ pub(super) fn run(args: &ReplayArgs, program: &Program) -> anyhow::Result<u8> {
              decisions with {0}, run: schedscope whatif version {0} --rec FILE",
             version.cluster.version
         ),
-        (false, version) => open_console(&args.console, &recorded, version, program),
+        (false, version) => open_console(&args.console, || start(&recorded, version, program)),
     }
 }
 
@@ -106,27 +116,53 @@ fn list() -> String {
     text
 }
 
-/// Opens the console on the recording, or on its rerun for another `version`, and returns the exit code.
-fn open_console(
-    args: &ConsoleArgs,
+/// Starts a session at the beginning of the recording, or of its rerun for another `version`.
+fn start(
     recorded: &RecordingSource,
     version: Option<SelectedVersion>,
     program: &Program,
-) -> anyhow::Result<u8> {
-    // Validate everything before the terminal is initialized.
-    let options = console::options(args)?;
-    schedscope_tui::check(options.is_plain).map_err(|error| with_hint(&error))?;
-
+) -> anyhow::Result<SessionHandle> {
     let (session, source) = match version {
         None => (recorded.open().and_then(RecordedSession::read).map_err(Into::into), recorded.name()),
         Some(version) => (rerun(recorded, version, program), format!("{} (rerun)", recorded.name())),
     };
     let session = session.with_context(|| recorded.name())?;
 
+    spawn_replay(&session, &program.registry, Str::from(source)).with_context(|| recorded.name())
+}
+
+/// Starts a session at `FILE@POSITION`, or at the end of a history directory.
+fn start_at(location: &str, program: &Program) -> anyhow::Result<SessionHandle> {
+    let mut recording = RecordedPosition::find(location)?;
+    let (session, debugger) = recording.skipping_damage(|it| it.open_around(program))?;
+    let at = recording.time.unwrap_or(debugger.target().now());
+    let outage = recording.skipping_damage(|it| Ok(it.outage(at, program)?))?;
+
+    let (first, last) = debugger.time_span();
+    let is_excerpt =
+        recording.index.segments().iter().any(|segment| segment.end < first || segment.start > last);
+    let warning = match outage {
+        Some(outage) => Some(format!("this is the state before a gap {outage}")),
+        None if is_excerpt && !recording.index.has_rewinds() => {
+            Some(format!("only {} to {} is open", first.to_rfc3339(), last.to_rfc3339()))
+        }
+        None => None,
+    };
+
+    let source = Str::from(recording.name.as_str());
+    spawn_replay_at(&session, debugger, &program.registry, source, warning).context(recording.name)
+}
+
+/// Opens the console on the session that `start` returns, and returns the exit code.
+fn open_console(
+    args: &ConsoleArgs,
+    start: impl FnOnce() -> anyhow::Result<SessionHandle>,
+) -> anyhow::Result<u8> {
+    // Validate everything before the terminal is initialized.
+    let options = console::options(args)?;
+    schedscope_tui::check(options.is_plain).map_err(|error| with_hint(&error))?;
     console::start_log(args, &options.log)?;
-    let handle =
-        spawn_replay(&session, &program.registry, Str::from(source)).with_context(|| recorded.name())?;
-    drop(session);
+    let handle = start()?;
 
     let reason = schedscope_tui::run(handle, options).map_err(|error| with_hint(&error))?;
     Ok(exit_code::from_console(reason))

@@ -71,8 +71,7 @@ impl AnalysisArgs {
         if !recording.index.has_only_observed() {
             self.check_recording_flags()?;
         } else if self.selects_configuration() {
-            let header = recording.index.segments()[recording.segment()].header();
-            recording.configuration = Some(ObservedConfig::read(&self.input, header, program)?);
+            recording.configuration = Some(ObservedConfig::read(&self.input, recording.header(), program)?);
         }
         Ok(Some(recording))
     }

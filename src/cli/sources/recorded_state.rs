@@ -1,5 +1,6 @@
 //! Opens the value of `--rec`: a recording or a history directory, at a position.
 
+use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
@@ -14,7 +15,7 @@ use schedscope_debugger::search::{SeekResult, SeekTo};
 use schedscope_debugger::watch_log::{DamagedSegment, RecordingLog};
 use schedscope_debugger::{Debugger, PositionSpec, Target};
 use schedscope_reconstruction::{ClusterHistory, LogError};
-use schedscope_recording::{Divergence, ReadError, RecordingIndex};
+use schedscope_recording::{Divergence, Header, ReadError, RecordingIndex};
 use schedscope_scheduler::config::Release;
 use schedscope_scheduler::input::{Command, Input};
 
@@ -43,7 +44,7 @@ impl RecordedPosition {
         // The file name itself may contain an `@`.
         let (file, position) = match location.rsplit_once('@') {
             Some((file, at)) if !Path::new(location).exists() => {
-                (file, at.parse::<PositionSpec>().context("--rec")?)
+                (file, at.parse::<PositionSpec>().with_context(|| location.to_owned())?)
             }
             _ => (location, PositionSpec::End),
         };
@@ -98,7 +99,7 @@ impl RecordedPosition {
     }
 
     /// Returns the gap or the outage that contains the position.
-    fn outage(&self, at: Time, program: &Program) -> Result<Option<Outage>, HistoryError> {
+    pub fn outage(&self, at: Time, program: &Program) -> Result<Option<Outage>, HistoryError> {
         if self.index.has_rewinds() {
             return Ok(None);
         }
@@ -150,6 +151,11 @@ impl RecordedPosition {
         }
     }
 
+    /// Returns the header of the file that has the position.
+    pub fn header(&self) -> &Header {
+        self.index.segments()[self.segment()].header()
+    }
+
     /// Returns whether the cycles at the position are predictions. A position without a time counts as the end.
     pub fn is_observed(&self) -> bool {
         self.index.is_observed_at(self.time.unwrap_or(self.index.span().1))
@@ -157,7 +163,7 @@ impl RecordedPosition {
 
     /// Returns what a report about the recording is based on.
     pub fn provenance(&self, location: &str) -> Provenance {
-        let version = self.index.segments().get(self.segment()).and_then(|it| it.header().version());
+        let version = self.header().version();
         let version = Release::select(version.map(|version| version.cluster));
 
         let mut provenance =
@@ -171,19 +177,43 @@ impl RecordedPosition {
     /// Replays the recording up to the position. Reads only one segment if the position has a time.
     pub fn replay(&self, program: &Program) -> anyhow::Result<Debugger> {
         let first = if self.time.is_some() { self.segment() } else { 0 };
-        let last = self.segment();
-        let position = match (self.time, self.index.segments().get(first)) {
+        let (_, debugger) =
+            self.replay_segments(first..=self.segment(), self.position_from(first), program)?;
+        if let Some(divergence) = debugger.divergence() {
+            print_notice(&format!("{}: the replay differs and ends at {divergence}", self.name));
+        }
+        Ok(debugger)
+    }
+
+    /// Returns the position within a replay that starts with the segment `first`.
+    fn position_from(&self, first: usize) -> PositionSpec {
+        match (self.time, self.index.segments().get(first)) {
             // The time may be after the last input of its segment, which an offset allows.
             (Some(time), Some(segment)) if self.position != PositionSpec::End => {
                 PositionSpec::Elapsed(time.saturating_since(segment.header().start))
             }
             _ => self.position.clone(),
-        };
-        let debugger = self.replay_segments(first..=last, position, program)?;
-        if let Some(divergence) = debugger.divergence() {
-            print_notice(&format!("{}: the replay differs and ends at {divergence}", self.name));
         }
-        Ok(debugger)
+    }
+
+    /// Opens the segments of the process that recorded the position. If they exceed `--max-input-size`, opens fewer.
+    pub fn open_around(&self, program: &Program) -> anyhow::Result<(RecordedSession, Debugger)> {
+        let segments = self.index.segments();
+        let own = self.segment();
+        let mut first = (0..=own).rfind(|index| segments[*index].is_restart).unwrap_or(0);
+        let mut last = (own..segments.len() - 1)
+            .find(|index| segments[index + 1].is_restart)
+            .unwrap_or(segments.len() - 1);
+
+        loop {
+            match self.replay_segments(first..=last, self.position_from(first), program) {
+                Err(error) if first < last && self.time.is_some() && is_too_large(&error) => {
+                    first = own - (own - first) / 4;
+                    last = own + (last - own) / 4;
+                }
+                result => return result,
+            }
+        }
     }
 
     /// Replays some segments, or those after their last restart, up to a position in them. A divergence is left to the
@@ -193,7 +223,7 @@ impl RecordedPosition {
         segments: RangeInclusive<usize>,
         position: PositionSpec,
         program: &Program,
-    ) -> anyhow::Result<Debugger> {
+    ) -> anyhow::Result<(RecordedSession, Debugger)> {
         let name = &self.name;
         let session =
             RecordedSession::of_segments(self.index.segments().get(segments.clone()).unwrap_or_default());
@@ -229,7 +259,7 @@ impl RecordedPosition {
             bail!("{name}: the readable part of the recording has no Nodes");
         }
 
-        Ok(debugger)
+        Ok((session, debugger))
     }
 
     /// Describes a position that a recording from `first` to `last` does not have.
@@ -243,4 +273,8 @@ impl RecordedPosition {
             _ => anyhow!("{name} has no {position}. A position is {}", PositionSpec::FORMS),
         }
     }
+}
+
+fn is_too_large(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(ReadError::Io(error)) if error.kind() == io::ErrorKind::FileTooLarge)
 }

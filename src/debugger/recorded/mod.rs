@@ -86,7 +86,7 @@ impl RecordedSession {
     /// Returns an error if there is no segment, or the segments cannot be read or exceed `--max-input-size`.
     pub fn of_segments(segments: &[IndexedSegment]) -> Result<Self, ReadError> {
         let last_process = segments.chunk_by(|_, next| !next.is_restart).next_back().unwrap_or_default();
-        let first = last_process.first().ok_or_else(|| ReadError::NotARecording("it is empty".to_owned()))?;
+        let first = last_process.first().ok_or(ReadError::Empty)?;
         let mut records = Vec::new();
         let result = read_segments(last_process, &mut records);
         Self::of_records(first.header(), records, result)

@@ -26,6 +26,9 @@ use crate::reader::{Entry, ReadError, RecordingReader, SeekPoint};
 use crate::record::Record;
 use crate::snapshot::Gap;
 
+/// The summaries of older formats lack the nodes of pods.
+const FIRST_FORMAT_WITH_NODE_NAMES: u64 = 6;
+
 trait Stream: Read + Seek {}
 
 impl<T: Read + Seek> Stream for T {}
@@ -97,11 +100,11 @@ impl IndexedSegment {
         &self.file.header
     }
 
-    /// Returns false if no watch event in the segment is about an object that has this name, or whose owner has it.
+    /// Returns false if no watch event in the segment is about an object that has this name, or whose owner or node has it.
     /// A name also matches the longer ones that continue with a `-`, so `web` finds the pods of `deploy/web`. An outage
     /// mentions every name.
     pub fn may_mention(&self, name: &str) -> bool {
-        self.summary.may_mention(name)
+        self.file.header.format < FIRST_FORMAT_WITH_NODE_NAMES || self.summary.may_mention(name)
     }
 
     /// Reads the segment without decoding its objects.
@@ -192,6 +195,8 @@ impl RecordingIndex {
         let mut segments = Vec::new();
         let mut damage = Vec::new();
         let mut is_unfinished = false;
+        // A file without a readable segment is damaged unless it is the last one, which may just have been created.
+        let mut unreadable = Vec::new();
 
         for paths in processes {
             let n_earlier = segments.len();
@@ -207,8 +212,19 @@ impl RecordingIndex {
                 }
                 is_cut = file.segments.is_empty() || !file.damage.is_empty();
                 is_unfinished = file.damage.iter().any(|it| matches!(it.error, ReadError::Truncated { .. }));
+
+                damage.append(&mut unreadable);
+                for found in file.damage {
+                    match &found.error {
+                        ReadError::Io(error) if error.kind() == io::ErrorKind::NotFound => {}
+                        ReadError::Empty | ReadError::Truncated { .. } if file.segments.is_empty() => {
+                            unreadable.push(found)
+                        }
+                        ReadError::Truncated { .. } => {}
+                        _ => damage.push(found),
+                    }
+                }
                 segments.append(&mut file.segments);
-                damage.extend(file.damage.into_iter().filter(|it| !is_expected_in_history(&it.error)));
             }
         }
 
@@ -307,13 +323,6 @@ impl RecordingIndex {
     /// Returns the position of the last segment that starts at or before `time`, or else 0.
     pub fn segment_at(&self, time: Time) -> usize {
         self.segments.iter().rposition(|segment| segment.start <= time).unwrap_or(0)
-    }
-}
-
-fn is_expected_in_history(error: &ReadError) -> bool {
-    match error {
-        ReadError::Io(error) => error.kind() == io::ErrorKind::NotFound,
-        other => matches!(other, ReadError::Truncated { .. }),
     }
 }
 

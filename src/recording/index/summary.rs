@@ -84,7 +84,7 @@ impl Summary {
         if !decode::may_be_watch_event(line) {
             return;
         }
-        for name in metadata_names(line) {
+        for name in metadata_names(line).chain(values_of(line, br#""nodeName":""#).take(1)) {
             for end in memchr::memchr_iter(b'-', name).chain([name.len()]) {
                 if self.names.len() >= NAMES_MAX {
                     self.has_more_names = true;
@@ -105,10 +105,14 @@ impl Summary {
 
 /// Returns the name of the object in the line of a watch event, followed by those of its owners.
 pub(super) fn metadata_names(line: &[u8]) -> impl Iterator<Item = &[u8]> {
-    const KEY: &[u8] = br#""name":""#;
     let metadata = memmem::find(line, br#""spec":{"#).and_then(|end| line.get(..end)).unwrap_or(line);
-    memmem::find_iter(metadata, KEY).filter_map(move |at| {
-        let value = metadata.get(at + KEY.len()..)?;
+    values_of(metadata, br#""name":""#)
+}
+
+/// Returns the JSON strings that follow `key`, which ends with their opening quote.
+fn values_of<'t>(text: &'t [u8], key: &'static [u8]) -> impl Iterator<Item = &'t [u8]> {
+    memmem::find_iter(text, key).filter_map(move |at| {
+        let value = text.get(at + key.len()..)?;
         value.get(..memchr::memchr(b'"', value)?)
     })
 }

@@ -214,6 +214,10 @@ pub fn open_segments(
     since: Duration,
 ) -> Result<impl Iterator<Item = Part<Box<dyn BufRead>>> + use<>, DirectoryError> {
     let mut processes = files_by_process(directory)?;
+    // A process that was killed before its first write has no history.
+    processes.iter_mut().for_each(|files| files.retain(|file| file.bytes > 0));
+    processes.retain(|files| !files.is_empty());
+
     let n_processes = processes.len();
     processes.truncate(n_processes.saturating_sub(n_previous));
     let files = processes.pop().ok_or(DirectoryError::NoSuchProcess(n_processes))?;
@@ -232,11 +236,14 @@ pub fn history_paths(directory: &Path) -> Result<Vec<Vec<Option<PathBuf>>>, Dire
 
 fn files_by_process(directory: &Path) -> Result<Vec<Vec<SegmentFile>>, DirectoryError> {
     let mut processes = BTreeMap::<u64, Vec<SegmentFile>>::new();
-    // A process that was killed before its first write has no history.
-    for file in segment_files(directory)?.into_iter().filter(|file| file.bytes > 0) {
+    for file in segment_files(directory)? {
         processes.entry(file.process).or_default().push(file);
     }
-    if processes.is_empty() { Err(DirectoryError::Empty) } else { Ok(processes.into_values().collect()) }
+    if processes.values().flatten().all(|file| file.bytes == 0) {
+        Err(DirectoryError::Empty)
+    } else {
+        Ok(processes.into_values().collect())
+    }
 }
 
 /// Returns the files of a process that cover the `since` before `end`.

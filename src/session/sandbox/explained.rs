@@ -1,10 +1,10 @@
-//! Explains what happened to a pod or a workload in the history of a session.
+//! Explains what happened to a pod, a workload or a node in the history of a session.
 
 use std::sync::Arc;
 
 use schedscope_analysis::explain::report::{
     CycleSource, ExplainedCycle, FoundPod, HistoryError, HistoryQuery, HistoryReport, NotRebuilt,
-    RecordedCycle, explain_cycle, explain_from_events, explain_workload,
+    RecordedCycle, explain_cycle, explain_from_events, explain_node, explain_workload,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::workloads::WorkloadKind;
@@ -23,6 +23,8 @@ pub enum HistorySubject {
     Pod(NamespacedName, Option<Str>),
     /// The pods of a workload.
     Workload(WorkloadKind, NamespacedName),
+    /// A node and its pods.
+    Node(Str),
 }
 
 impl HistorySubject {
@@ -30,6 +32,7 @@ impl HistorySubject {
         let (key, against) = match self {
             Self::Pod(key, node) => (key, node.clone()),
             Self::Workload(_, key) => (key, None),
+            Self::Node(name) => (&NamespacedName::cluster(name.clone()), None),
         };
 
         HistoryQuery {
@@ -77,7 +80,7 @@ impl Explained {
         let cycle = match (&result, &subject) {
             (Ok(Some(HistoryReport { cycle: Some(cycle), .. })), _) => Some(cycle.clone()),
             (_, HistorySubject::Pod(key, _)) => dry_run(debugger, key),
-            (_, HistorySubject::Workload(..)) => None,
+            (_, HistorySubject::Workload(..) | HistorySubject::Node(_)) => None,
         };
         Self { subject, at, result, cycle, not_rebuilt }
     }
@@ -106,6 +109,7 @@ fn report(
     let query = subject.query(at);
 
     match subject {
+        HistorySubject::Node(_) => explain_node(&query, history).map(Some),
         HistorySubject::Workload(kind, _) => explain_workload(kind.as_str(), &query, history),
         HistorySubject::Pod(key, node) => {
             let bound = bound_pod(debugger, key);
@@ -115,7 +119,13 @@ fn report(
                 return with_cycle(&decision, |cycle| explain_cycle(pod, cycle, node.as_ref())).map(Some);
             }
 
-            let found = FoundPod::find(&query, history)?;
+            let mut found = FoundPod::find(&query, history)?;
+            if found.is_none()
+                && !debugger.target().scheduler().objects().pods.contains_key(key)
+                && let Some(whole) = query.complete_pod_name(history)?
+            {
+                found = FoundPod::find(&HistorySubject::Pod(whole, node.clone()).query(at), history)?;
+            }
             let Some(pod) = found else { return Ok(None) };
             // A fork can have placed the pod differently.
             if bound.is_some_and(|bound| bound.spec.node_name != pod.history.pod.spec.node_name) {

@@ -43,7 +43,8 @@ use crate::recording::RecordingControl;
 use crate::reply::Reply;
 use crate::scan::Scan;
 use crate::view::{
-    AnalysisResult, Notice, Numbered, RecorderView, ReplayView, RunState, SessionView, WhatIfView,
+    AnalysisResult, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView,
+    WhatIfView,
 };
 
 /// Minimum interval between views while the session runs, and the length of a time slice.
@@ -147,6 +148,10 @@ impl SandboxBackend {
     /// Enables starting and saving recordings.
     pub fn set_recording_control(&mut self, recording: RecordingControl) {
         self.recording = recording;
+    }
+
+    pub(crate) fn warn(&mut self, text: String) {
+        self.notices.push(NoticeLevel::Warning, text);
     }
 
     pub(crate) fn set_scan(&mut self, scan: Scan) {

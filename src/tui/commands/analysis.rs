@@ -79,6 +79,14 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
         return Ok(ParsedCommand::Open(node.clone()));
     }
     let has_history = predicted::has_real_history(call.view);
+    if let Some((kind, name)) = kind_and_name(call.args)
+        && kind_named(kind) == Some(Kind::Node)
+        && !call.view.scheduler.pods.contains_key(&NamespacedName::new(kind, name))
+    {
+        let subject = if has_history { Subject::NodeHistory } else { Subject::Node };
+        return Ok(ParsedCommand::Open(subject(name.into())));
+    }
+
     match workload(call) {
         Some((kind, key)) if has_history => {
             return Ok(ParsedCommand::Open(Subject::WorkloadHistory(kind, key)));

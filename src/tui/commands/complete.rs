@@ -62,7 +62,7 @@ fn first_commands(selected: Option<&Subject>) -> Vec<CompletionItem> {
             &["describe", "fix", "edit", "scale", "rollout"]
         }
         Some(Subject::Attempt(_)) => &["goto", "back", "mark"],
-        Some(Subject::Object(..) | Subject::Profile(_)) | None => &[],
+        Some(Subject::Object(..) | Subject::Profile(_) | Subject::NodeHistory(_)) | None => &[],
     };
 
     let first = relevant.iter().filter_map(|name| CommandInfo::find(name)).map(command_candidate);

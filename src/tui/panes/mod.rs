@@ -199,6 +199,8 @@ pub enum Subject {
     Workload(WorkloadKind, NamespacedName),
     /// What happened to the pods of a workload in an observed history.
     WorkloadHistory(WorkloadKind, NamespacedName),
+    /// What came to a node and left it in an observed history.
+    NodeHistory(Str),
     /// A profile with its plugins.
     Profile(Str),
 }
@@ -232,6 +234,7 @@ impl Subject {
             Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_label(*kind)),
             Self::Workload(kind, key) => format!("{} {key}", kind.as_str().to_lowercase()),
             Self::WorkloadHistory(kind, key) => format!("explain {} {key}", kind.as_str().to_lowercase()),
+            Self::NodeHistory(name) => format!("explain node {name}"),
             Self::Profile(name) => format!("profile {name}"),
         }
     }
@@ -280,6 +283,7 @@ impl Subject {
             }
             Self::Evaluation(pod, _) if !predicted::observes_in(view) && is_pending(pod) => None,
             Self::Evaluation(pod, node) => Some(HistorySubject::Pod(pod.clone(), node.clone())),
+            Self::NodeHistory(name) => Some(HistorySubject::Node(name.clone())),
             Self::WorkloadHistory(kind, key) => Some(HistorySubject::Workload(*kind, key.clone())),
             _ => None,
         }

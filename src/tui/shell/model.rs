@@ -101,10 +101,17 @@ impl Model {
         }
     }
 
-    /// Shows the marker and the note with which a recording starts, since no step arrives at them.
+    /// Shows the warning, or else the marker and the note, with which a recording starts, since no step arrives at them.
     pub(super) fn introduce_recording(&mut self) {
+        if self.view.replay.is_none() {
+            return;
+        }
+        if let Some(warning) = self.view.notice.clone().filter(|notice| notice.level != NoticeLevel::Info) {
+            return self.notify(warning.level, warning.text);
+        }
+
         // The first operation loads the cluster.
-        if self.view.replay.is_none() || self.view.position.index > 1 || self.notice.is_some() {
+        if self.view.position.index > 1 || self.notice.is_some() {
             return;
         }
 

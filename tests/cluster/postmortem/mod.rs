@@ -1,6 +1,7 @@
 //! Compares what a history states with the audit log and the Events of a real control plane.
 
 mod managed;
+mod moment;
 mod outage;
 mod preemptors;
 

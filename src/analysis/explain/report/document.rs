@@ -227,7 +227,7 @@ fn write_events(out: &mut Document, explanation: &Explanation, max_events: usize
     // A long list keeps the evictions, then the decisions and deletions, and of each the latest.
     let limit = if out.includes(Detail::Full) { events.len() } else { max_events.min(events.len()) };
     let importance = |event: &EventReport| match event.kind {
-        "preempted" | "disrupted" => 2,
+        "preempted" | "disrupted" | "evicted" | "node" => 2,
         "created" | "listed" | "terminating" => 0,
         _ => 1,
     };
@@ -240,10 +240,12 @@ fn write_events(out: &mut Document, explanation: &Explanation, max_events: usize
     }
     shown.sort_by_key(|(position, _)| *position);
 
+    let own_namespace = explanation.pod.trim_end_matches(|c| c != '/');
     let has_other_pods = events.iter().any(|event| event.pod != explanation.pod);
     let row = |(_, event): &(usize, &EventReport)| {
         let time = Time::parse_rfc3339(&event.time).map_or_else(|| event.time.clone(), Time::to_rfc3339);
-        let pod = has_other_pods.then(|| event.pod.rsplit('/').next().unwrap_or_default().to_owned());
+        let pod =
+            has_other_pods.then(|| event.pod.strip_prefix(own_namespace).unwrap_or(&event.pod).to_owned());
         [Some(time), pod, Some(event.message.clone())].into_iter().flatten()
     };
     let columns = [

@@ -22,7 +22,7 @@ pub use document::{
 pub(crate) use document::{write_cluster_reports, write_pools};
 pub use history::{
     CycleSource, ExplainedCycle, FoundPod, HistoryError, HistoryQuery, HistoryReport, NotRebuilt,
-    explain_cycle, explain_finished, explain_from_events, explain_workload,
+    explain_cycle, explain_finished, explain_from_events, explain_node, explain_workload,
 };
 pub use model::*;
 pub use summary::{CauseReport, FunnelReport, Summary};

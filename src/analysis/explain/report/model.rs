@@ -121,7 +121,7 @@ pub struct EventReport {
     /// The start of the gap in which it happened. The gap ends at `time`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gap_start: Option<String>,
-    /// Namespace and name.
+    /// Namespace and name. Empty for a change of a node.
     pub pod: String,
     /// One of the kinds in the schema, such as `bound` or `preempted`.
     pub kind: &'static str,

@@ -1,8 +1,9 @@
-//! Reports what happened to a pod or a workload, according to a recording or to Events.
+//! Reports what happened to a pod, a workload or a node, according to a recording or to Events.
 
 use anyhow::Context as _;
 use schedscope_analysis::explain::report::{
-    Explanation, FoundPod, HistoryQuery, HistoryReport, NotRebuilt, explain_from_events, explain_workload,
+    Explanation, FoundPod, HistoryQuery, HistoryReport, NotRebuilt, explain_from_events, explain_node,
+    explain_workload,
 };
 use schedscope_api::NamespacedName;
 use schedscope_api::objects::Pod;
@@ -10,7 +11,7 @@ use schedscope_debugger::watch_log::{HistoryLog, RecordingLog};
 use schedscope_debugger::{Debugger, PositionSpec, Target};
 use schedscope_reconstruction::{ClusterHistory, PodEvent, PodHistory};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::edit::parse::workload_kind;
+use schedscope_sandbox::edit::parse::{node_name, workload_kind};
 use schedscope_session::explain_in_replay;
 
 use crate::cli::program::Program;
@@ -25,9 +26,10 @@ pub(super) fn find(
     query: &HistoryQuery,
     program: &Program,
 ) -> anyhow::Result<Option<HistoryReport>> {
+    let is_node = node_name(text) != text && !node_name(text).contains('/');
     let is_end = recording.position == PositionSpec::End;
     // In a simulation, many steps have one time. A position among them selects a state.
-    if recording.time.is_none() && !is_end && !recording.is_observed() {
+    if recording.time.is_none() && !is_end && !recording.is_observed() && !is_node {
         return Ok(None);
     }
 
@@ -52,6 +54,12 @@ pub(super) fn find(
         ..query.clone()
     };
     let in_recording = || recording.name.clone();
+
+    if is_node {
+        return explain_node(&query_for(flag, node_name(text)), &mut history)
+            .map(Some)
+            .with_context(in_recording);
+    }
 
     let workload = workload_name(text, flag);
     // `A/B` can be a pod with its namespace, or a workload of a custom kind.
@@ -86,6 +94,29 @@ pub(super) fn find(
     let Some((namespace, kind, name)) = workload else { return Ok(None) };
     let kind = workload_kind(kind).map_or(kind, |known| known.as_str());
     explain_workload(kind, &query_for(namespace, name), &mut history).with_context(in_recording)
+}
+
+/// Like [`find`], if `text` is the start of the name of one recorded pod.
+pub(super) fn find_by_prefix(
+    recording: &RecordedPosition,
+    text: &str,
+    query: &HistoryQuery,
+    program: &Program,
+) -> anyhow::Result<Option<HistoryReport>> {
+    let Some((namespace, name)) = subject::pod_name(text, query.namespace.as_deref()) else {
+        return Ok(None);
+    };
+    let prefix = HistoryQuery {
+        namespace: namespace.map(str::to_owned),
+        name: name.to_owned(),
+        ..HistoryQuery::default()
+    };
+
+    let log = RecordingLog::new(&recording.index, &program.registry);
+    match prefix.complete_pod_name(&ClusterHistory::new(&log))? {
+        Some(key) => find(recording, &format!("{}/pod/{}", key.namespace, key.name), query, program),
+        None => Ok(None),
+    }
 }
 
 /// Reports on the pod `text` if only Events remain of it. `query` has the values of the flags.
@@ -147,7 +178,8 @@ fn replay_while_pending(
     let first = pod.events.first().and_then(|event| segments.iter().position(|it| it.end >= event.at));
     // The cycle of a pod that was already pending can precede its first event.
     let first = first.unwrap_or(0).min(last).saturating_sub(1);
-    recording.replay_segments(first..=last, PositionSpec::End, program)
+    let (_, replay) = recording.replay_segments(first..=last, PositionSpec::End, program)?;
+    Ok(replay)
 }
 
 /// Returns the namespace, kind and name if `text` can be `[NAMESPACE/]KIND/NAME`. `flag` is the value of `--namespace`.

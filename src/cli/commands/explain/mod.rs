@@ -31,6 +31,7 @@ use crate::cli::output::provenance::Provenance;
 use crate::cli::output::report::{self, Printer};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::sources::recorded_state::RecordedPosition;
 use crate::cli::sources::subject::{ResolvedPod, Subject};
 
 const NOTHING_TO_COMPARE: &str =
@@ -41,7 +42,7 @@ const ALONE_NOTE: &str =
 /// Arguments of `schedscope explain`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. \
-                  With --rec FILE, the pod's real decision and eviction are explained, even if it was deleted later, and a workload's events are listed. \
+                  With --rec FILE, the pod's real decision and eviction are explained, even if it was deleted later, and the events of a workload or of node/NAME are listed. \
                   -v adds the scheduler's message, the queue, every plugin's results and the scores. \
                   See docs/reference/explain.md for the causes and the JSON format.\n\n\
                   Exit codes: 0 the pod is scheduled or schedulable; 1 it is not; 2 invalid input; 3 inconclusive: the input is incomplete, something relevant is not simulated, or a decision is not reproduced.")]
@@ -77,30 +78,18 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
 
     let mut recording = args.target.recording(program)?;
     let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
-    if let Some(location) = &args.target.rec
-        && let Some(recording) = &mut recording
+    if let Some(recording) = &mut recording
         && let Some(name) = &name
         && is_as_recorded
+        && let Some(mut report) = recording.skipping_damage(|it| history::find(it, name, &query, program))?
     {
-        if let Some(mut report) = recording.skipping_damage(|it| history::find(it, name, &query, program))? {
-            // The decision for one pod is found without replaying the recording.
-            if let Some(pod) = report.bound.as_ref().filter(|pod| !is_name_of(name, pod)) {
-                let state =
-                    recording.skipping_damage(|it| it.replay(program))?.target().clone().into_reported();
-                let placement = PlacementReport::of(ClusterState::of(&state), pod, &JobHandle::default())?;
-                report.explanation.diagnosis.placement =
-                    placement.filter(|placement| placement.cause.is_some());
-            }
-
-            let mut provenance = recording.provenance(location);
-            if let Some(best) = &report.profile {
-                provenance.scheduler_configuration = best.choice.into();
-            }
-            return print_history(report, &provenance, &ConnectionFlags::default(), args);
+        // The decision for one pod is found without replaying the recording.
+        if let Some(pod) = report.bound.as_ref().filter(|pod| !is_name_of(name, pod)) {
+            let state = recording.skipping_damage(|it| it.replay(program))?.target().clone().into_reported();
+            let placement = PlacementReport::of(ClusterState::of(&state), pod, &JobHandle::default())?;
+            report.explanation.diagnosis.placement = placement.filter(|placement| placement.cause.is_some());
         }
-        if args.target.whole_recording().is_some() {
-            print_notice(&format!("the recording has no decision for {name}: using the state at its end"));
-        }
+        return print_recorded(report, recording, args);
     }
 
     ensure!(
@@ -118,19 +107,34 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
 
     // Resolving a workload may create a pod for it.
     let loaded = target.cluster.sandbox().cloned();
-    let ResolvedPod { key, is_hypothetical, .. } =
-        match target.resolve_subject(name.as_deref(), args.subject.pod_file.as_deref(), &args.target)? {
-            Subject::Pod(resolved) => resolved,
-            Subject::Finished(key) => {
-                let report = explain_finished(&target.cluster.to_sandbox_without_controllers(), &key);
-                let report = report.with_context(|| format!("pod {key} not found"))?;
-                return print_history(report, &target.provenance, &target.kubectl, args);
-            }
-            Subject::Missing(missing) => {
-                ensure!(against.is_none(), NOTHING_TO_COMPARE);
-                return print_missing_pods(*missing, target, args);
-            }
-        };
+    let subject = target.resolve_subject(name.as_deref(), args.subject.pod_file.as_deref(), &args.target);
+    if let Some(recording) = &mut recording
+        && let Some(name) = &name
+        && is_as_recorded
+    {
+        if subject.is_err()
+            && let Some(report) =
+                recording.skipping_damage(|it| history::find_by_prefix(it, name, &query, program))?
+        {
+            return print_recorded(report, recording, args);
+        }
+        if args.target.whole_recording().is_some() {
+            print_notice(&format!("the recording has no decision for {name}: using the state at its end"));
+        }
+    }
+
+    let ResolvedPod { key, is_hypothetical, .. } = match subject? {
+        Subject::Pod(resolved) => resolved,
+        Subject::Finished(key) => {
+            let report = explain_finished(&target.cluster.to_sandbox_without_controllers(), &key);
+            let report = report.with_context(|| format!("pod {key} not found"))?;
+            return print_history(report, &target.provenance, &target.kubectl, args);
+        }
+        Subject::Missing(missing) => {
+            ensure!(against.is_none(), NOTHING_TO_COMPARE);
+            return print_missing_pods(*missing, target, args);
+        }
+    };
     let against = against.map(|node| target.node(node)).transpose()?;
 
     let sandbox = target.cluster.to_sandbox_without_controllers();
@@ -246,6 +250,18 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
 
 fn is_name_of(subject: &str, pod: &Pod) -> bool {
     subject.rsplit('/').next() == Some(&*pod.metadata.name)
+}
+
+fn print_recorded(
+    report: HistoryReport,
+    recording: &RecordedPosition,
+    args: &ExplainArgs,
+) -> anyhow::Result<u8> {
+    let mut provenance = recording.provenance(args.target.rec.as_deref().unwrap_or(&recording.name));
+    if let Some(best) = &report.profile {
+        provenance.scheduler_configuration = best.choice.into();
+    }
+    print_history(report, &provenance, &ConnectionFlags::default(), args)
 }
 
 /// Prints the report on what happened, and returns the exit code.

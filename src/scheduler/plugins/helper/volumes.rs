@@ -1,5 +1,8 @@
 //! Accessors for the sources of a pod's volumes.
 
+use schedscope_api::NamespacedName;
+use schedscope_api::objects::Pod;
+
 use serde_json::Value;
 
 pub use schedscope_api::objects::Volume;
@@ -32,4 +35,16 @@ pub fn text<'a>(source: &'a Value, field: &str) -> &'a str {
 /// Returns the name of the PVC that the volume references.
 pub fn claim_name(volume: &Volume) -> Option<&str> {
     source(volume, PERSISTENT_VOLUME_CLAIM).map(|claim| text(claim, "claimName"))
+}
+
+/// Returns the keys of a pod's PersistentVolumeClaims, including those of its generic ephemeral volumes.
+pub fn claim_keys(pod: &Pod) -> impl Iterator<Item = NamespacedName> {
+    pod.spec.volumes.iter().filter_map(move |volume| {
+        let name = match claim_name(volume) {
+            Some(name) => name.to_owned(),
+            None if has(volume, EPHEMERAL) => super::ephemeral::claim_name(pod, name(volume)),
+            None => return None,
+        };
+        Some(NamespacedName::new(pod.metadata.namespace.clone(), name))
+    })
 }

@@ -439,6 +439,7 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
         | Subject::Object(..)
         | Subject::Workload(..)
         | Subject::WorkloadHistory(..)
+        | Subject::NodeHistory(_)
         | Subject::Profile(_) => Some(subject.clone()),
         Subject::Plugin { .. } | Subject::Phase(_) | Subject::Event(_) => None,
     }
@@ -465,6 +466,7 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
                 history::why_not_rebuilt(&mut page, pod, in_history.as_ref(), cx);
             }
         }
+        Subject::NodeHistory(name) => history::history(&mut page, &HistorySubject::Node(name.clone()), cx),
         Subject::WorkloadHistory(kind, key) => {
             history::history(&mut page, &HistorySubject::Workload(*kind, key.clone()), cx);
         }

@@ -39,10 +39,23 @@ pub(super) fn event_report(event: &PodEvent) -> EventReport {
         PodEventKind::Deleted => ("deleted", "Deleted".to_owned()),
     };
 
-    let message = if event.gap_start.is_some() { message + " (or earlier, in a gap)" } else { message };
-    let time = event.at.to_rfc3339_nanos();
-    let gap_start = event.gap_start.map(Time::to_rfc3339_nanos);
-    EventReport { time, gap_start, pod: event.pod.key().to_string(), kind, message }
+    EventReport { pod: event.pod.key().to_string(), ..timed_report(kind, message, event.gap_start, event.at) }
+}
+
+/// Returns the report of an event without a pod.
+pub(super) fn timed_report(
+    kind: &'static str,
+    message: String,
+    gap_start: Option<Time>,
+    at: Time,
+) -> EventReport {
+    EventReport {
+        time: at.to_rfc3339_nanos(),
+        gap_start: gap_start.map(Time::to_rfc3339_nanos),
+        pod: String::new(),
+        kind,
+        message: if gap_start.is_some() { message + " (or earlier, in a gap)" } else { message },
+    }
 }
 
 /// Words the time of an event: `at TIME`, or `in a gap from TIME to TIME`.

@@ -1,14 +1,17 @@
-//! Reports what happened to a pod or a workload in a recording or in Events: the real decisions, not the recorded predictions.
+//! Reports what happened to a pod, a workload or a node in a recording or in Events: the real decisions, not the recorded predictions.
 
 mod events;
 mod eviction;
 mod finished;
+mod listing;
+mod node;
 mod pod;
 mod query;
 mod rebuilt;
 mod workload;
 
 pub use finished::{explain_finished, explain_from_events};
+pub use node::explain_node;
 pub use pod::{FoundPod, explain_cycle};
 pub use query::{CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport};
 pub use rebuilt::NotRebuilt;

@@ -27,6 +27,14 @@ pub enum HistoryError {
     /// The node to compare with did not exist.
     #[error(transparent)]
     Analysis(#[from] AnalysisError),
+    /// The query's name is the start of these names.
+    #[error("{} start with {prefix}; specify one of {}", counted(.names.len(), "pod"), listed(.names, MAX_LISTED))]
+    AmbiguousPrefix {
+        /// The query's name.
+        prefix: String,
+        /// The namespaces and names of the pods.
+        names: Vec<String>,
+    },
     /// The query has no namespace, and several have the name.
     #[error("{name} is in several namespaces; select one of these with -n: {}", listed(.namespaces, MAX_LISTED))]
     Ambiguous {
@@ -37,12 +45,12 @@ pub enum HistoryError {
     },
 }
 
-/// What to report about the pod or the workload with a name.
+/// What to report about the pod, the workload or the node with a name.
 #[derive(Clone, Debug, Default)]
 pub struct HistoryQuery {
     /// Without a namespace, the name is looked up in `default`, and then in the only namespace that has it.
     pub namespace: Option<String>,
-    /// The name of the pod or the workload.
+    /// The name of the pod, the workload or the node.
     pub name: String,
     /// The time that selects among the decisions and among the pods with one name. The default is the end.
     pub at: Option<Time>,
@@ -106,6 +114,30 @@ impl From<&Reconstruction> for ExplainedCycle {
 }
 
 impl HistoryQuery {
+    /// Returns the only pod with an event whose name starts with the query's, if there is one.
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read, or there are several.
+    pub fn complete_pod_name(
+        &self,
+        history: &ClusterHistory<'_>,
+    ) -> Result<Option<NamespacedName>, HistoryError> {
+        let is_match = |pod: &Pod| {
+            pod.metadata.name.starts_with(&self.name)
+                && self.namespace.as_deref().is_none_or(|it| *pod.metadata.namespace == *it)
+        };
+        // An index has only whole words.
+        let words = self.name.rsplit_once('-').map(|(words, _)| words);
+        let pods = history.pods(words, Time::ZERO, is_match)?;
+
+        let mut keys: BTreeSet<NamespacedName> = pods.iter().map(|it| it.pod.key()).collect();
+        if keys.len() > 1 {
+            let names = keys.iter().map(ToString::to_string).collect();
+            return Err(HistoryError::AmbiguousPrefix { prefix: self.name.clone(), names });
+        }
+        Ok(keys.pop_first())
+    }
+
     /// Returns the times between which events are listed.
     pub(super) fn period(&self, history: &ClusterHistory<'_>) -> (Time, Time) {
         let (first, last) = history.time_span();
