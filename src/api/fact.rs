@@ -15,6 +15,8 @@ use crate::{Duration, Str, Time, Uid};
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 /// The time without an input after which a session is no longer taken to be running.
 pub const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a dead connection can go unnoticed, until its pings or keep-alive probes time out.
+pub const MAX_DETECTION_TIME: Duration = Duration::from_secs(60);
 
 /// A statement for the history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +24,7 @@ pub const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
 pub enum Fact {
     /// An Event names the preemptor of a pod.
     Preempted(PreemptedEvent),
-    /// A pod has reached the phase `Succeeded` or `Failed`. For a scheduler, its deletion follows.
+    /// A pod has reached the phase `Succeeded` or `Failed`. For a scheduler, its deletion follows, unless that was in a gap.
     Finished(LastStatus),
     /// The watch of pods or nodes is or was behind the cluster. It is repeated while it lasts.
     Outage(Outage),
@@ -74,6 +76,9 @@ impl PreemptedEvent {
 pub struct LastStatus {
     /// The pod.
     pub pod: PodReference,
+    /// Its node, under the key by which the index of a recording finds it.
+    #[serde(rename = "nodeName", default)]
+    pub node: Str,
     /// Why it has ended.
     pub end: PodEnd,
     /// The message of a kubelet that has rejected or evicted it, without the credentials in URLs. Otherwise empty.

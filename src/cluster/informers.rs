@@ -7,13 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::fact::{Fact, LastStatus, Outage};
+use schedscope_api::fact::{Fact, LastStatus, MAX_DETECTION_TIME, Outage};
 use schedscope_api::inventory::{Coverage, Inventory, SkippedObject};
-use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time};
+use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::input::Input;
 
-/// How long a dead connection can go unnoticed, until its pings or keep-alive probes time out.
-const MAX_DETECTION_TIME: Duration = Duration::from_secs(60);
+/// Maximum number of pods of the initial list whose end is recorded.
+const MAX_ENDED: usize = 1_000;
 
 /// A report from the reflector of one kind.
 #[derive(Clone, Debug)]
@@ -156,6 +156,8 @@ pub struct Informers {
     outage: Option<Outage>,
     /// When the server last responded for any kind.
     last_report: Time,
+    /// The pods of the initial list that a kubelet has ended, possibly while no session was running.
+    ended: Vec<LastStatus>,
 }
 
 impl Informers {
@@ -178,6 +180,7 @@ impl Informers {
             base_inventory: Inventory::default(),
             outage: None,
             last_report: Time::ZERO,
+            ended: Vec::new(),
         }
     }
 
@@ -321,6 +324,8 @@ impl Informers {
                 if let Some(pod) = self.objects.remove(kind, &key) {
                     informer.n_changes += 1;
                     inputs.extend([Fact::Finished(status).into(), Input::Deleted(pod)]);
+                } else if !self.has_started && status.end.is_by_kubelet() {
+                    self.ended.push(status);
                 }
             }
             Report::Unreadable { key, error } => {
@@ -374,12 +379,17 @@ impl Informers {
     }
 
     /// Returns all cached objects as inputs: referenced kinds first, and pending pods last, oldest first.
-    fn initial_inputs(&self) -> Vec<Input> {
+    fn initial_inputs(&mut self) -> Vec<Input> {
         let is_pending =
             |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
         let (mut pending, settled): (Vec<_>, Vec<_>) = self.objects.iter().partition(is_pending);
         pending.sort_by_key(|object| object.metadata().creation_timestamp);
-        settled.into_iter().chain(pending).map(Input::Added).collect()
+
+        let mut ended = std::mem::take(&mut self.ended);
+        ended.sort_by_key(|status| status.at);
+        let facts = ended.into_iter().rev().take(MAX_ENDED).map(|status| Fact::Finished(status).into());
+
+        settled.into_iter().chain(pending).map(Input::Added).chain(facts).collect()
     }
 }
 

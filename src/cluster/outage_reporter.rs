@@ -2,7 +2,7 @@
 
 use schedscope_api::fact::{HEARTBEAT_INTERVAL, HEARTBEAT_TIMEOUT, Outage};
 use schedscope_api::{Duration, Time};
-use schedscope_reconstruction::delay_of;
+use schedscope_reconstruction::DelayDetector;
 use schedscope_scheduler::input::Input;
 
 /// Minimum time between two reports of late watch events.
@@ -11,7 +11,7 @@ const DELAY_INTERVAL: Duration = Duration::from_secs(1);
 /// Reports a watch that fails, a watch that is late without failing, and a process that was suspended.
 #[derive(Debug)]
 pub(crate) struct OutageReporter {
-    started: Time,
+    delays: DelayDetector,
     last_input: Time,
     last_delay: Time,
     /// The outage of the informers as it was last reported, and when.
@@ -21,7 +21,7 @@ pub(crate) struct OutageReporter {
 impl OutageReporter {
     /// Creates the reporter of a session that has just received its initial lists.
     pub const fn new(now: Time) -> Self {
-        Self { started: now, last_input: now, last_delay: now, reported: None }
+        Self { delays: DelayDetector::new(now), last_input: now, last_delay: now, reported: None }
     }
 
     /// Returns when the history needs the next input. Time passes in it only with inputs.
@@ -43,8 +43,8 @@ impl OutageReporter {
             self.reported = current.map(|outage| (outage, now));
         }
 
-        if now.saturating_since(self.last_delay) >= DELAY_INTERVAL
-            && let Some(delay) = delay_of(input, now, self.started)
+        if let Some(delay) = self.delays.observe(input, now)
+            && now.saturating_since(self.last_delay) >= DELAY_INTERVAL
         {
             outages.push(delay);
             self.last_delay = now;

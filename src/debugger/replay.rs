@@ -128,6 +128,11 @@ impl Replay {
         self.set_outage(None);
     }
 
+    /// Lets the objects age until a time before the next input, for an analysis.
+    pub fn advance_to(&mut self, at: Time) {
+        self.now = self.now.max(at);
+    }
+
     fn follow_outage(&mut self, reported: Outage) {
         if reported.end.is_none() {
             self.set_outage(Some(reported));

@@ -15,8 +15,9 @@ use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::input::{Command, Input};
 
 use crate::attribution::{MAX_WRITE_DELAY, Preemptor};
+use crate::delays::is_late;
 use crate::node_event::NodeEvent;
-use crate::outages::{MAX_DELAY, OutageReports, Outages};
+use crate::outages::{OutageReports, Outages};
 use crate::period::Period;
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::profiles::{ProfileMatch, ProfileTrial};
@@ -138,7 +139,11 @@ impl Histories {
         if let Input::Fact(fact) = input
             && let Fact::Finished(status) = &**fact
         {
-            self.last_status = Some(status.clone());
+            let history = self.positions.get(&status.pod.uid).map(|index| &mut self.pods[*index]);
+            match history.and_then(|history| history.events.last_mut()) {
+                Some(end) if end.kind == PodEventKind::Deleted => end.set_last_status(status.clone()),
+                _ => self.last_status = Some(status.clone()),
+            }
         }
 
         if let Input::Updated { old: Object::Pod(pod), .. } | Input::Deleted(Object::Pod(pod)) = input {
@@ -166,13 +171,10 @@ impl Histories {
 
     fn extend(&mut self, events: impl IntoIterator<Item = PodEvent>) {
         for mut event in events {
-            // The containers of a deleted pod exit too, which does not explain its end.
             if let Some(status) =
                 self.last_status.take_if(|status| event.is_end() && status.pod.uid == *event.pod.uid())
-                && (status.end.is_by_kubelet() || !event.pod.is_terminating())
             {
-                event.timestamp = status.at;
-                event.kind = PodEventKind::Finished(Box::new(status));
+                event.set_last_status(status);
             }
 
             let index = *self.positions.entry(event.pod.uid().clone()).or_insert(self.pods.len());
@@ -215,9 +217,7 @@ fn selected_pods(objects: &ObjectStore, is_selected: impl Fn(&Pod) -> bool) -> P
 fn has_late_event(inputs: &[(Time, Input)]) -> bool {
     let events = inputs.iter().flat_map(|(at, input)| PodEvent::of_input(*at, input));
     let mut changes = events.filter(|event| event.kind != PodEventKind::Listed);
-    changes.any(|event| {
-        event.timestamp.is_some_and(|happened| event.received.saturating_since(happened) > MAX_DELAY)
-    })
+    changes.any(|event| event.timestamp.is_some_and(|happened| is_late(happened, event.received)))
 }
 
 /// The configuration with which decisions are reconstructed.
@@ -316,7 +316,12 @@ impl<'a> ClusterHistory<'a> {
             let next = (own + 1..segments.len())
                 .find(|index| segments[*index].follows_gap)
                 .unwrap_or(segments.len());
-            self.outages.borrow_mut().add_inputs(&inputs, &(segments[first].start..=segments[next - 1].end));
+
+            let mut outages = self.outages.borrow_mut();
+            outages.add_facts(&inputs, segments[next - 1].end);
+            if name.is_none() {
+                outages.add_delays(&inputs, segments[first].start);
+            }
         }
         Ok(inputs)
     }

@@ -30,6 +30,7 @@
 //! recording, and returns a [`Reconstruction`]: the state, a trace with the real outcome, and a [`Certainty`].
 
 mod attribution;
+mod delays;
 mod history;
 mod node_event;
 mod outages;
@@ -44,9 +45,9 @@ mod timeline;
 mod verdict;
 
 pub use attribution::Preemptor;
+pub use delays::DelayDetector;
 pub use history::{ClusterHistory, LogError, PodHistory, Segment, WatchLog};
 pub use node_event::{NodeEvent, NodeEventKind};
-pub use outages::delay_of;
 pub use pod_event::{Decision, PodEvent, PodEventKind};
 pub use profiles::{ProfileChoice, ProfileMatch};
 pub use reconstruction::{Certainty, MissingInput, RECONSTRUCTED_CYCLE, Reconstruction};

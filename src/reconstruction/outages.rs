@@ -1,42 +1,19 @@
 //! Finds the periods in which a log was behind its cluster, and when the events of those periods happened.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 
 use schedscope_api::fact::{Fact, HEARTBEAT_TIMEOUT, Outage};
-use schedscope_api::{Duration, Object, Time};
+use schedscope_api::{Duration, Time};
 use schedscope_scheduler::input::Input;
 
+use crate::delays::{DelayDetector, is_late};
 use crate::node_event::NodeEvent;
 use crate::pod_event::{PodEvent, PodEventKind};
 
-/// The age from which a watch event is late. Timestamps are truncated to seconds.
-pub(crate) const MAX_DELAY: Duration = Duration::from_secs(3);
 /// How long after the end of an outage a resumed watch may still deliver what it has missed.
 const CATCH_UP_TIME: Duration = Duration::from_secs(2);
 /// The longest range of times that counts as one time.
 const PRECISION: Duration = Duration::from_secs(1);
-
-/// Returns the outage that a watch event proves by being late. `watched_since` is the time of the initial lists.
-///
-/// Only the creation and the binding of a pod count. The API server sets their timestamps, so no tenant can forge them.
-pub fn delay_of(input: &Input, received: Time, watched_since: Time) -> Option<Outage> {
-    let happened = match input {
-        Input::Added(Object::Pod(pod)) => pod.metadata.creation_timestamp?,
-        Input::Updated { old: Object::Pod(old), new: Object::Pod(new) }
-            if new.is_assigned() && !old.is_assigned() =>
-        {
-            new.condition("PodScheduled")
-                .filter(|condition| condition.status == "True")?
-                .last_transition_time?
-        }
-        _ => return None,
-    };
-
-    let is_late =
-        happened >= watched_since.truncate_to_second() && received.saturating_since(happened) > MAX_DELAY;
-    is_late.then_some(Outage::delay(happened.max(watched_since), received))
-}
 
 /// An outage, with the time until which it is known to last.
 #[derive(Clone, Copy, Debug)]
@@ -56,15 +33,23 @@ impl OutageReports {
         self.add(Outage { start, end: Some(end), has_lost_events: true }, end);
     }
 
-    /// Adds what inputs of a watched cluster state or prove. `watched` is the time between the gaps around them.
-    pub fn add_inputs(&mut self, inputs: &[(Time, Input)], watched: &RangeInclusive<Time>) {
+    /// Adds the outages that inputs state. `watched_until` is the start of the next gap, or the end of the log.
+    pub fn add_facts(&mut self, inputs: &[(Time, Input)], watched_until: Time) {
         for (at, input) in inputs {
             if let Input::Fact(fact) = input
                 && let Fact::Outage(outage) = **fact
             {
-                let next_report = at.saturating_add(HEARTBEAT_TIMEOUT).min(*watched.end());
+                let next_report = at.saturating_add(HEARTBEAT_TIMEOUT).min(watched_until);
                 self.add(outage, outage.end.unwrap_or(next_report));
-            } else if let Some(delay) = delay_of(input, *at, *watched.start()) {
+            }
+        }
+    }
+
+    /// Adds the outages that late events prove. `inputs` must have the events of all pods.
+    pub fn add_delays(&mut self, inputs: &[(Time, Input)], watched_since: Time) {
+        let mut detector = DelayDetector::new(watched_since);
+        for (at, input) in inputs {
+            if let Some(delay) = detector.observe(input, *at) {
                 self.add(delay, *at);
             }
         }
@@ -137,6 +122,13 @@ impl Outages {
         for event in &mut events {
             if let Some(outage) = self.delaying(event.received) {
                 set_time(event, outage, earliest);
+            } else if let PodEventKind::Finished(_) = event.kind
+                && let Some(timestamp) = event
+                    .timestamp
+                    .filter(|timestamp| *timestamp >= earliest && is_late(*timestamp, event.received))
+            {
+                // A kubelet reports an eviction only once the containers have stopped.
+                event.at = timestamp;
             }
             earliest = event.gap_start.unwrap_or(event.at);
         }

@@ -198,6 +198,13 @@ impl Period {
         };
 
         let attribution = self.attributions.get(&victim).cloned().unwrap_or_default();
+        if attribution.is_named_by_events
+            && attribution.pods.len() > 1
+            && let Some(confirmed) = self.confirm_shared(event, &attribution)
+        {
+            return confirmed;
+        }
+
         let preemption = if attribution.is_ambiguous() {
             None
         } else {
@@ -206,10 +213,21 @@ impl Period {
         Preemptor { pods: attribution.pods, is_named_by_events: attribution.is_named_by_events, preemption }
     }
 
+    /// Keeps those of several named preemptors that needed the victim, if any did. A tenant may have named the others.
+    fn confirm_shared(&mut self, eviction: &PodEvent, attribution: &Attribution) -> Option<Preemptor> {
+        let cycles =
+            attribution.nominations.iter().filter_map(|nomination| self.reconstruct_entry(*nomination));
+        let confirmed: Vec<Reconstruction> =
+            cycles.filter(|it| it.verdict.is_possible() && it.has_victim(eviction.pod.uid())).collect();
+
+        let mut pods = attribution.pods.clone();
+        pods.retain(|pod| confirmed.iter().any(|cycle| cycle.pod().uid() == pod.uid()));
+        Some(Preemptor { pods, is_named_by_events: true, preemption: Some(confirmed.into_iter().next()?) })
+    }
+
     /// Returns the cycle of one of these nominated pods that has the victim, preferably one that is reproduced.
     fn preemption_of(&mut self, victim: usize, nominations: &[usize]) -> Option<Reconstruction> {
         let uid = self.entries[victim].event.pod.uid().clone();
-        let has_victim = |it: &Reconstruction| it.victims.iter().any(|victim| *victim.pod.uid() == uid);
 
         let mut unconfirmed = None;
         // A pod that preempts again on its nominated node keeps its status, so that only the victim shows the cycle.
@@ -220,7 +238,7 @@ impl Period {
                 } else {
                     self.reconstruct_entry(nomination)
                 };
-                match found.filter(has_victim) {
+                match found.filter(|it| it.has_victim(&uid)) {
                     Some(found) if found.verdict.is_possible() => return Some(found),
                     found => unconfirmed = unconfirmed.or(found),
                 }
@@ -341,8 +359,8 @@ impl Period {
             if let Some(attribution) = self.attributions.get(&position)
                 && attribution.nominations.contains(&nomination)
             {
-                let is_of_this_cycle = position <= revealed + n_until_repeat
-                    && attribution.nominations.len() == attribution.pods.len();
+                let is_of_this_cycle =
+                    position <= revealed + n_until_repeat && attribution.nominations.len() == 1;
                 if attribution.is_ambiguous() {
                     evictions.ambiguous.insert(event.pod.uid().clone());
                 } else if is_of_this_cycle || first == Some(position) {

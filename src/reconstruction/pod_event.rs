@@ -146,7 +146,16 @@ impl PodEvent {
         events.into_iter().map(|event| Self { is_derived: true, ..event }).collect()
     }
 
-    /// Returns whether the event was received in an outage, so that its time is not that of its receipt.
+    /// Turns a deletion into the end that a status states.
+    pub(crate) fn set_last_status(&mut self, status: LastStatus) {
+        // The containers of a deleted pod exit too, which does not explain its end.
+        if status.end.is_by_kubelet() || !self.pod.is_terminating() {
+            self.timestamp = status.at;
+            self.kind = PodEventKind::Finished(Box::new(status));
+        }
+    }
+
+    /// Returns whether the event was received late, so that its time is not that of its receipt.
     pub fn is_delayed(&self) -> bool {
         self.at != self.received || self.gap_start.is_some()
     }

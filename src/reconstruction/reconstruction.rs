@@ -154,6 +154,10 @@ impl Reconstruction {
         &self.trace.pod_info.pod
     }
 
+    pub(crate) fn has_victim(&self, uid: &str) -> bool {
+        self.victims.iter().any(|victim| **victim.pod.uid() == *uid)
+    }
+
     /// Returns how sure the reconstruction is.
     pub fn certainty(&self) -> Certainty {
         match &self.verdict {

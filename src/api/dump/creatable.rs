@@ -2,7 +2,7 @@
 //!
 //! Nothing that is added or removed here affects a scheduling decision.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
@@ -30,18 +30,16 @@ const VOLUME_SOURCES: [&str; 11] = [
     "vsphereVolume",
 ];
 
-/// Adds the required fields and the classes that pods refer to, and removes what only an API server may set.
-/// `is_masked` returns whether the value of an annotation is not the real one.
+/// Adds the required fields and the objects that admission requires, and removes what only an API server may set.
+/// The lists must be in the order of [`Kind::ALL`]. `is_masked` returns whether the value of an annotation is not the real one.
 ///
 /// # Errors
 /// Returns an error if an item is not JSON.
 pub fn make_creatable(dump: &mut ClusterDump, is_masked: fn(&str) -> bool) -> serde_json::Result<()> {
     let mut referenced = Referenced::default();
 
-    // The other objects depend on what the pods refer to.
-    let (pods, others): (Vec<_>, Vec<_>) =
-        dump.lists.iter_mut().partition(|list| list.resource.kind == "Pod");
-    for list in pods.into_iter().chain(others) {
+    // Objects refer to those of earlier lists.
+    for list in dump.lists.iter_mut().rev() {
         for text in std::mem::take(&mut list.items) {
             let mut object: Value = serde_json::from_str(&text)?;
             clean_metadata(&mut object["metadata"], is_masked);
@@ -51,25 +49,37 @@ pub fn make_creatable(dump: &mut ClusterDump, is_masked: fn(&str) -> bool) -> se
         }
     }
 
-    for ((kind, name), mut class) in referenced.classes {
-        class["apiVersion"] = kind.api_version().into();
-        class["kind"] = kind.as_str().into();
-        class["metadata"] = json!({"name": name});
+    for ((kind, name), mut object) in referenced.missing {
+        object["metadata"] = json!({"name": name});
+        insert(dump, 0, ResourceType::new(kind.api_version(), kind.as_str(), kind.resource()), object);
+    }
 
-        let resource = ResourceType::new(kind.api_version(), kind.as_str(), kind.resource());
-        match dump.lists.iter_mut().find(|list| list.resource == resource) {
-            Some(list) => list.items.push(class.to_string()),
-            None => dump.lists.insert(0, ObjectList { resource, items: vec![class.to_string()] }),
-        }
+    // Admission requires them, and only a controller would create them.
+    let before_pods = dump.lists.iter().position(|list| list.resource.kind == "Pod").unwrap_or(0);
+    for namespace in referenced.namespaces_of_pods {
+        let account = json!({"metadata": {"name": "default", "namespace": namespace}});
+        insert(dump, before_pods, ResourceType::new("v1", "ServiceAccount", "serviceaccounts"), account);
     }
     Ok(())
 }
 
-/// What the pods require of other objects.
+/// Adds an object to the list of its type. A new list gets this position.
+fn insert(dump: &mut ClusterDump, position: usize, resource: ResourceType, mut object: Value) {
+    object["apiVersion"] = resource.api_version.as_str().into();
+    object["kind"] = resource.kind.as_str().into();
+
+    match dump.lists.iter_mut().find(|list| list.resource == resource) {
+        Some(list) => list.items.push(object.to_string()),
+        None => dump.lists.insert(position, ObjectList { resource, items: vec![object.to_string()] }),
+    }
+}
+
+/// What the objects so far require of others.
 #[derive(Default)]
 struct Referenced {
-    /// The fields of each PriorityClass and RuntimeClass that the dump lacks, by name.
-    classes: BTreeMap<(Kind, String), Value>,
+    /// The fields of each Namespace, PriorityClass and RuntimeClass that the dump lacks, by name.
+    missing: BTreeMap<(Kind, String), Value>,
+    namespaces_of_pods: BTreeSet<String>,
     /// The number of pods of each owner, by its UID.
     n_pods: BTreeMap<String, usize>,
 }
@@ -78,11 +88,15 @@ impl Referenced {
     /// Returns false for an object that every API server creates by itself.
     fn complete(&mut self, kind: &str, object: &mut Value) -> bool {
         let name = text(&object["metadata"]["name"]).to_owned();
+        if let Some(namespace) = object["metadata"]["namespace"].as_str() {
+            self.missing.insert((Kind::Namespace, namespace.to_owned()), json!({}));
+        }
 
         match kind {
             "Pod" => {
                 self.add_pod(object);
                 complete_pod(object);
+                object.get_mut("status").into_iter().for_each(complete_pod_status);
             }
             "ReplicaSet" | "StatefulSet" | "ReplicationController" => {
                 let n_pods = self.n_pods.get(text(&object["metadata"]["uid"])).copied().unwrap_or(0);
@@ -90,9 +104,9 @@ impl Referenced {
             }
 
             "PriorityClass" if is_built_in_class(&name) => return false,
-            "PriorityClass" => drop(self.classes.remove(&(Kind::PriorityClass, name))),
+            "PriorityClass" => drop(self.missing.remove(&(Kind::PriorityClass, name))),
             "RuntimeClass" => {
-                self.classes.remove(&(Kind::RuntimeClass, name));
+                self.missing.remove(&(Kind::RuntimeClass, name));
                 set_default(object, "handler", PLACEHOLDER);
             }
 
@@ -101,8 +115,11 @@ impl Referenced {
             }
             // A headless Service needs no ports.
             "Service" => object["spec"]["clusterIP"] = "None".into(),
-            // Some exist already, with other UIDs.
-            "Namespace" => remove(&mut object["metadata"], "uid"),
+            "Namespace" => {
+                self.missing.remove(&(Kind::Namespace, name));
+                // Some exist already, with other UIDs.
+                remove(&mut object["metadata"], "uid");
+            }
             "DeviceClass" | "ResourceClaim" | "ResourceClaimTemplate" => clear_parameters(object),
             "PersistentVolume" => complete_volume(&mut object["spec"]),
             _ => {}
@@ -112,6 +129,7 @@ impl Referenced {
 
     /// Admission derives the priority and the overhead of a pod from its classes, and rejects other values.
     fn add_pod(&mut self, pod: &mut Value) {
+        self.namespaces_of_pods.insert(text(&pod["metadata"]["namespace"]).to_owned());
         for owner in items(&mut pod["metadata"], "ownerReferences") {
             *self.n_pods.entry(text(&owner["uid"]).to_owned()).or_default() += 1;
         }
@@ -125,12 +143,12 @@ impl Referenced {
         let name = text(&spec["priorityClassName"]);
         if !name.is_empty() && !is_built_in_class(name) {
             let class = json!({"value": priority, "preemptionPolicy": spec["preemptionPolicy"]});
-            self.classes.insert((Kind::PriorityClass, name.to_owned()), class);
+            self.missing.insert((Kind::PriorityClass, name.to_owned()), class);
         }
 
         if let Some(name) = spec["runtimeClassName"].as_str() {
             let overhead = spec.get("overhead").map(|resources| json!({"podFixed": resources}));
-            self.classes.insert(
+            self.missing.insert(
                 (Kind::RuntimeClass, name.to_owned()),
                 json!({"handler": PLACEHOLDER, "overhead": overhead}),
             );
@@ -213,6 +231,21 @@ fn complete_pod(pod: &mut Value) {
     }
 }
 
+/// The API server ignores the status of a new pod, but kubectl checks its required fields in a `List`.
+fn complete_pod_status(status: &mut Value) {
+    let is_ready = items(status, "conditions")
+        .any(|condition| condition["type"] == "Ready" && condition["status"] == "True");
+
+    for list in ["initContainerStatuses", "containerStatuses"] {
+        for container in items(status, list) {
+            container["ready"] = is_ready.into();
+            container["restartCount"] = 0.into();
+            container["image"] = PLACEHOLDER.into();
+            container["imageID"] = PLACEHOLDER.into();
+        }
+    }
+}
+
 fn complete_container(container: &mut Value) {
     set_default(container, "image", PLACEHOLDER);
     complete_security_context(container);
@@ -229,6 +262,10 @@ fn complete_container(container: &mut Value) {
 }
 
 fn complete_security_context(owner: &mut Value) {
+    if let Some(context) = owner.get_mut("securityContext") {
+        items(context, "sysctls").for_each(|sysctl| set_default(sysctl, "value", PLACEHOLDER));
+    }
+
     for path in ["/securityContext/seccompProfile", "/securityContext/appArmorProfile"] {
         if let Some(profile) = owner.pointer_mut(path).filter(|profile| profile["type"] == "Localhost") {
             profile["localhostProfile"] = PLACEHOLDER.into();

@@ -183,7 +183,10 @@ impl DumpMetadata {
     /// Records the facts in the inventory of an input that contains this dump.
     pub fn apply_to(&self, inventory: &mut Inventory) {
         inventory.is_snapshot = true;
-        inventory.has_only_watches |= self.only_watches;
+        if self.only_watches {
+            inventory.has_only_watches = true;
+            inventory.pending_pods.values_mut().for_each(|pod| pod.has_kubelet_status = false);
+        }
         inventory.outage = self.outage.or(inventory.outage);
         inventory.set_captured_at(self.captured_at.or(inventory.captured_at));
         if let Some(version) = &self.server_version {

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::{ClusterDump, DumpMetadata, ListOutcome, ObjectList, ResourceOutcome, ResourceType};
-use crate::inventory::{Coverage, Inventory};
+use crate::inventory::{Coverage, Inventory, is_bound_by_sandbox};
 use crate::{Kind, Object, ObjectStore, Time};
 
 /// Returns the objects that a scheduler had at the time `at`, with the coverage that `inventory` states.
@@ -59,6 +59,11 @@ fn manifest(object: &Object) -> serde_json::Result<String> {
     manifest.insert("kind".to_owned(), object.kind().as_str().into());
     if let Value::Object(fields) = object.to_json()? {
         manifest.extend(fields);
+    }
+
+    // In a dump, this phase would mean that a kubelet fails to start the pod.
+    if matches!(object, Object::Pod(pod) if pod.is_assigned() && is_bound_by_sandbox(pod)) {
+        manifest["status"]["phase"] = "Running".into();
     }
     serde_json::to_string(&manifest)
 }

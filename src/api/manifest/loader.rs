@@ -610,8 +610,7 @@ impl Loader {
 
 /// Records the details of a pod or workload that the inventory tracks.
 fn add_to_inventory(decoded: &DecodedObject, inventory: &mut Inventory) {
-    if let Some(mut pod) = decoded.pending_pod() {
-        pod.has_kubelet_status &= !inventory.has_only_watches;
+    if let Some(pod) = decoded.pending_pod() {
         inventory.pending_pods.insert(decoded.key(), pod);
     }
     if let Some(Object::Pod(pod)) = &decoded.object

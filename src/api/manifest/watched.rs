@@ -42,7 +42,13 @@ pub fn read_last_status(pod: Arc<Pod>, object: Value) -> LastStatus {
     let at = disruption
         .filter(|condition| condition.reason == "TerminationByKubelet")
         .and_then(|condition| condition.last_transition_time);
-    LastStatus { pod: PodReference::from(&*pod), end, message: message.into(), at }
+    LastStatus {
+        pod: PodReference::from(&*pod),
+        node: pod.spec.node_name.clone(),
+        end,
+        message: message.into(),
+        at,
+    }
 }
 
 /// Reads an Event of core/v1 or events.k8s.io/v1. Returns `None` unless it identifies a victim and its preemptor.

@@ -124,6 +124,12 @@ impl RecordedPosition {
         let outage = self.outage(self.time.unwrap_or(state.now()), program)?;
         if let Target::Replay(replay) = &mut state {
             replay.set_outage(outage);
+            if let Some(time) = self.time
+                && self.is_observed()
+                && outage.is_none()
+            {
+                replay.advance_to(time);
+            }
         }
         Ok(state)
     }

@@ -16,6 +16,7 @@ pub(super) fn redact(names: &mut Names, fact: &Fact) -> Fact {
         Fact::Outage(outage) => Fact::Outage(*outage),
         Fact::Finished(status) => Fact::Finished(LastStatus {
             pod: pod_reference(names, &status.pod),
+            node: names.name(&status.node).into(),
             end: pod_end(names, status.end.clone()),
             message: Str::default(),
             at: status.at,

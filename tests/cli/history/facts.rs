@@ -47,7 +47,7 @@ fn events_decide_between_overlapping_preemptions_whichever_eviction_came_first()
 }
 
 #[test]
-fn overlapping_preemptions_without_events_are_not_told_apart() {
+fn overlapping_preemptions_without_events_are_not_distinguished() {
     let mut cluster = with_two_nominations();
     cluster.preempt("a");
     cluster.preempt("b");
@@ -62,8 +62,10 @@ fn overlapping_preemptions_without_events_are_not_told_apart() {
 #[test]
 fn a_victim_that_two_preemptions_select_names_both() {
     let mut cluster = with_two_nominations();
+    cluster.mark_as_victim("a");
+    cluster.report_preemption("a", "first");
     cluster.report_preemption("a", "second");
-    cluster.preempt_for("a", "first");
+    cluster.preempt_for("b", "second");
 
     cluster.finish().assert_reports(
         "a",
@@ -101,6 +103,18 @@ fn an_event_counts_only_if_the_changes_of_both_pods_agree() {
     assert_eq!(eviction["preemptors"], json!(["shop/urgent"]));
     assert_eq!(eviction["namedByEvents"], false);
     assert_eq!(recording.json("b")["eviction"], Value::Null);
+}
+
+#[test]
+fn a_second_event_is_ignored_if_its_preemptor_did_not_need_the_victim() {
+    let mut cluster = with_two_nominations();
+    cluster.preempt_for("a", "first");
+    cluster.report_preemption("b", "first");
+    cluster.preempt_for("b", "second");
+    let recording = cluster.finish();
+
+    assert_eq!(recording.json("b")["eviction"]["preemptors"], json!(["shop/second"]));
+    assert_eq!(recording.json("first")["decision"]["victims"], json!([{"pod": "shop/a", "priority": 0}]));
 }
 
 fn end_with(cluster: &mut Cluster, name: &str, status: Value) {

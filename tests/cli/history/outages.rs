@@ -61,6 +61,27 @@ fn late_events_have_their_own_timestamps_or_a_range_even_if_no_watch_failed() {
 }
 
 #[test]
+fn one_late_disruption_reveals_a_stall_that_began_after_the_previous_event() {
+    let (mut cluster, _) = interrupted();
+    cluster.delete("b");
+    let condition = json!({"type": "DisruptionTarget", "status": "True", "reason": "EvictionByEvictionAPI", "lastTransitionTime": timestamp(30)});
+    cluster.update("a", |pod| pod["status"] = json!({"conditions": [condition]}));
+    let recording = cluster.finish();
+
+    recording.assert_reports("a", "", 0, &[&format!("disrupted at {}", timestamp(30))]);
+    recording.assert_reports("node/n0", "@03:10:10", 3, &["1 event may have happened after this period"]);
+    assert!(is_stale(&recording, "pending", "@03:10:10"));
+}
+
+#[test]
+fn a_creation_that_admission_has_delayed_is_no_outage() {
+    let (mut cluster, _) = interrupted();
+    cluster.create_with("slow", 1, 0, |pod| pod["metadata"]["creationTimestamp"] = timestamp(32).into());
+
+    assert!(!is_stale(&cluster.finish(), "pending", "@03:10:35"));
+}
+
+#[test]
 fn a_deletion_without_any_timestamp_is_somewhere_in_the_recorded_outage() {
     let (mut cluster, outage) = interrupted();
     cluster.input(Fact::Outage(Outage { end: Some(cluster.now), ..outage }).into());

@@ -44,9 +44,9 @@ fn another_cluster_accepts_an_extracted_moment_and_schedules_its_pending_pod() {
 
     let (_, report) = history.query("explain web -n team", "end");
     let created = report["events"][0]["time"].as_str().unwrap();
-    let file = history.0.path().join("moment.yaml");
+    let file = history.0.path().join("moment.json");
     extract(&format!("{}@{created}", history.path().display()), &file);
-    assert!(!std::fs::read_to_string(&file).unwrap().contains("nodeName: n1"));
+    assert!(!std::fs::read_to_string(&file).unwrap().contains(r#""nodeName":"n1""#));
 
     let copy = ControlPlane::start(Options { has_scheduler: true, ..Options::default() });
     apply(&copy, &file);
@@ -58,13 +58,15 @@ fn another_cluster_accepts_an_extracted_moment_and_schedules_its_pending_pod() {
     }
     wait_for("the other scheduler binds web", || node_of_web(&copy).is_some());
 
+    // This control plane does not run the admission plugin that requires it.
+    assert_eq!(copy.list("v1", "ServiceAccount", "serviceaccounts", Some("team")).len(), 1);
     let volumes = copy.list("v1", "PersistentVolume", "persistentvolumes", None);
     assert!(
         volumes.len() == 2
             && volumes.iter().all(|it| it["spec"]["persistentVolumeReclaimPolicy"] == "Retain")
     );
 
-    let simulated = history.0.path().join("simulated.json");
+    let simulated = history.0.path().join("simulated.yaml");
     extract("spread-volumes", &simulated);
     apply(&copy, &simulated);
 }

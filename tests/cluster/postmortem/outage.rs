@@ -6,8 +6,8 @@ use schedscope_api::Time;
 use schedscope_cluster::clock::now;
 use serde_json::{Value, json};
 
-use super::{Observer, create_priority_class, set_status};
-use crate::cluster::harness::{ControlPlane, Options, is_bound};
+use super::{History, Observer, create_priority_class, set_status};
+use crate::cluster::harness::{ControlPlane, Live, Options, is_bound};
 use crate::cluster::proxy::Proxy;
 use crate::support::wait::{pause, wait_for};
 
@@ -83,4 +83,21 @@ fn times_across_a_cut_connection_are_those_of_the_audit_log_or_marked_as_unknown
 
     let (code, report) = history.query("pending", &during);
     assert!(code == 3 && report.to_string().contains("watch-outage"), "{report}");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn an_eviction_by_a_kubelet_during_a_restart_is_read_from_the_next_list() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    cluster.create_pod_with("leaky", "default-scheduler", "1", json!({"nodeName": "n0"}));
+    let history = History(tempfile::tempdir().unwrap());
+    let observe =
+        || Live::start(&cluster.kubeconfig(), &["--history-dir", history.path().to_str().unwrap()]).end();
+
+    assert_eq!(observe(), Some(0));
+    set_status(&cluster, "leaky", json!({"phase": "Failed", "reason": "Evicted"}));
+    assert_eq!(observe(), Some(0));
+
+    assert_eq!(history.query("explain leaky", "end").1["status"], "evicted");
 }

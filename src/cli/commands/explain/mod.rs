@@ -20,6 +20,7 @@ use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome};
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{NamespacedName, Str, Time};
+use schedscope_debugger::Target;
 use schedscope_sandbox::edit::parse::node_name;
 use schedscope_sandbox::job::JobHandle;
 
@@ -92,12 +93,6 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         return print_recorded(report, recording, args);
     }
 
-    ensure!(
-        args.since.is_none(),
-        "--since requires a recorded decision or the events of a workload, but this query evaluates one state of the \
-         cluster. Omit it, or see docs/reference/explain.md#recorded-decisions"
-    );
-
     let target = AnalysisTarget::load_with(&args.target, recording.as_mut(), program)?;
     if let Some(name) = &name
         && let Some(report) = history::find_deleted(&target.cluster, name, &query)?
@@ -112,7 +107,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         && let Some(name) = &name
         && is_as_recorded
     {
-        if subject.is_err()
+        if subject.as_ref().ok().is_none_or(|subject| abbreviates_one_pod(name, subject, &target.cluster))
             && let Some(report) =
                 recording.skipping_damage(|it| history::find_by_prefix(it, name, &query, program))?
         {
@@ -122,6 +117,12 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
             print_notice(&format!("the recording has no decision for {name}: using the state at its end"));
         }
     }
+
+    ensure!(
+        args.since.is_none(),
+        "--since requires a recorded decision or the events of a workload, but this query evaluates one state of the \
+         cluster. Omit it, or see docs/reference/explain.md#recorded-decisions"
+    );
 
     let ResolvedPod { key, is_hypothetical, .. } = match subject? {
         Subject::Pod(resolved) => resolved,
@@ -246,6 +247,18 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         .with_next(next)
         .print_on_one_screen(|out| write_explanation(out, &explanation))?;
     Ok(code)
+}
+
+/// Returns whether `text` is the start of the name of a single pod, and more than the name of its controller.
+fn abbreviates_one_pod(text: &str, subject: &Subject, cluster: &Target) -> bool {
+    let Subject::Pod(ResolvedPod { key, .. }) = subject else { return false };
+    let prefix = text.rsplit('/').next().unwrap_or_default();
+
+    let pods = cluster.scheduler().objects().pods_in(&key.namespace);
+    let matching: Vec<_> = pods.filter(|pod| pod.metadata.name.starts_with(prefix)).collect();
+    let [pod] = matching[..] else { return false };
+    *pod.metadata.name != *prefix
+        && pod.metadata.controller().is_none_or(|owner| prefix.len() > owner.name.len() + 1)
 }
 
 fn is_name_of(subject: &str, pod: &Pod) -> bool {

@@ -65,8 +65,14 @@ impl<'p> Listing<'p> {
             events.iter().any(|event| event.kind == PodEventKind::Deleted && has_finished(event)),
         );
         let headline = format!("{subject} from {} to {}: {totals}.", from.to_rfc3339(), to.to_rfc3339());
-        let remarks =
-            unnamed.into_iter().chain(outage_remark(history, *from, *to, events.iter().copied())).collect();
+        let n_uncertain = events.iter().filter(|event| event.at > *to).count();
+        let uncertain = (n_uncertain > 0)
+            .then(|| format!("{} may have happened after this period.", counted(n_uncertain, "event")));
+        let remarks = uncertain
+            .into_iter()
+            .chain(unnamed)
+            .chain(outage_remark(history, *from, *to, events.iter().copied()))
+            .collect();
         let explanation = Explanation {
             schema: SCHEMA,
             pod: key.to_string(),
@@ -84,7 +90,7 @@ impl<'p> Listing<'p> {
         Ok(HistoryReport {
             explanation,
             warnings,
-            is_inconclusive: ends_before(history, *to),
+            is_inconclusive: ends_before(history, *to) || n_uncertain > 0,
             related: self.most_notable().and_then(|pod| selector(pod, *to)),
             ..HistoryReport::default()
         })

@@ -203,7 +203,9 @@ pub(super) fn outage_remark<'e>(
         }
         [] => {
             let delayed = events.into_iter().filter(|event| event.is_delayed()).last()?;
-            let outage = outages.iter().rfind(|outage| outage.start < delayed.received)?;
+            let outage = outages.iter().rfind(|outage| {
+                outage.start < delayed.received && outage.end >= Some(delayed.gap_start.unwrap_or(delayed.at))
+            })?;
             Some(format!(
                 "The watch was interrupted {outage}. Times within that are the pods' own timestamps."
             ))
