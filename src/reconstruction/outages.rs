@@ -120,15 +120,15 @@ impl Outages {
     pub fn set_times(&self, mut events: Vec<&mut PodEvent>) {
         let mut earliest = Time::ZERO;
         for event in &mut events {
-            if let Some(outage) = self.delaying(event.received) {
-                set_time(event, outage, earliest);
-            } else if let PodEventKind::Finished(_) = event.kind
+            if let PodEventKind::Finished(_) = event.kind
                 && let Some(timestamp) = event
                     .timestamp
                     .filter(|timestamp| *timestamp >= earliest && is_late(*timestamp, event.received))
             {
-                // A kubelet reports an eviction only once the containers have stopped.
+                // A kubelet writes its status by itself, and can be late without any outage of the watch.
                 event.at = timestamp;
+            } else if let Some(outage) = self.delaying(event.received) {
+                set_time(event, outage, earliest);
             }
             earliest = event.gap_start.unwrap_or(event.at);
         }
