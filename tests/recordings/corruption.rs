@@ -41,7 +41,7 @@ fn truncation_at_any_byte_preserves_earlier_records() {
         let n_lines = ends.iter().filter(|end| **end <= length).count();
         assert_eq!(found, all[..n_lines.saturating_sub(1)], "truncated at {length}");
         match error {
-            Some(ReadError::NotARecording(_)) => assert_eq!(length, 0),
+            Some(ReadError::Empty) => assert_eq!(length, 0),
             Some(ReadError::Truncated { at, .. }) => assert_eq!(at, length as u64),
             other => panic!("truncated at {length}: {other:?}"),
         }
@@ -54,7 +54,7 @@ fn truncation_of_a_compressed_recording_is_reported() {
     for length in 0..intact.len() {
         let (_, error) = read(&intact[..length]);
         match error {
-            Some(ReadError::NotARecording(_)) => assert_eq!(length, 0),
+            Some(ReadError::Empty) => assert_eq!(length, 0),
             Some(ReadError::Truncated { at, .. }) => {
                 assert!(at <= length as u64, "truncated at {length}, reported at {at}")
             }
@@ -151,17 +151,16 @@ fn missing_swapped_or_repeated_lines_are_detected() {
 
 #[test]
 fn other_formats_and_unrelated_files_are_distinguished_from_corruption() {
-    for format in [3, 6] {
+    for format in [3, 7] {
         let line =
             format!(r#"{{"schedscope":"recording","format":{format},"seal":"of another kind"}}"#) + "\n";
         let error = RecordingReader::new(line.as_bytes()).unwrap_err();
         assert_eq!(
             error.to_string(),
-            format!("its format version is {format}, but this binary supports only 4 to 5")
+            format!("its format version is {format}, but this binary supports only 4 to 6")
         );
     }
     for text in [
-        "",
         "\n",
         "apiVersion: v1\nkind: List\n",
         "{\"version\": 3, \"term\": {}}\n[0.1, \"o\", \"x\"]\n",
