@@ -13,7 +13,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, Object, Time, Uid};
 use schedscope_reconstruction::Delivery;
-use schedscope_recording::{InputSink, MarkKind, handle_input};
+use schedscope_recording::{InputSink, Mark, MarkKind, SavedView, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::ExtenderVerb;
@@ -502,10 +502,10 @@ impl Engine {
         self
     }
 
-    /// Adds a marker or a note at the current position to the captured inputs.
-    pub fn mark(&mut self, kind: MarkKind, text: &str) {
+    /// Adds a mark at the current position to the captured inputs.
+    pub fn mark(&mut self, kind: MarkKind, text: &str, view: Option<Box<SavedView>>) {
         if let Some(capture) = &mut self.capture {
-            capture.mark(self.now, kind, text, &self.scheduler);
+            capture.mark(Mark { view, ..Mark::new(self.now, kind, text) }, &self.scheduler);
         }
     }
 

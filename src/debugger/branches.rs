@@ -15,6 +15,7 @@ use schedscope_recording::comparison::{
 use schedscope_scheduler::trace::CycleTrace;
 
 use crate::history::{BranchId, History};
+use crate::marks::Marks;
 use crate::operation::{Operation, applied_counts};
 use crate::phases::{group_stepping_copy, visit_traces};
 use crate::target::Target;
@@ -85,7 +86,7 @@ impl BranchComparison {
 }
 
 /// Returns a summary of every branch. `is_live` is whether the first branch is a live cluster.
-pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView> {
+pub(crate) fn views(history: &History<Target>, marks: &Marks, is_live: bool) -> Vec<BranchView> {
     let start = history.machine().start();
     let parents: Vec<Option<(BranchId, usize)>> = history.branches().map(|(_, parent, _)| parent).collect();
 
@@ -103,7 +104,11 @@ pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView>
             let from = parent.map_or(history.start(), |(_, at)| at);
             let before = from.checked_sub(1).and_then(|position| history.entry_of(id, position));
             let last = end.checked_sub(1).and_then(|position| history.entry_of(id, position));
-            let change = describe_branch(history, id, parent.is_some(), from..end, is_live);
+            let recorded = marks.all().find(|placed| placed.branch == id.0 && !placed.is_destination());
+            let change = match recorded {
+                Some(change) if parent.is_some() => change.mark.text.to_string(),
+                _ => describe_branch(history, id, parent.is_some(), from..end, is_live),
+            };
 
             BranchView {
                 number: id.0,
@@ -141,22 +146,7 @@ fn describe_branch(
     let ops =
         || positions.clone().filter_map(|position| history.entry_of(id, position)).map(|entry| &entry.op);
     let first_edit = ops().find(|op| matches!(op, Operation::Edit(_) | Operation::Reevaluate(_)));
-    first_edit.or_else(|| ops().next()).map(change_text).unwrap_or_default()
-}
-
-/// Returns a short description of an operation.
-fn change_text(op: &Operation) -> String {
-    match op {
-        Operation::Recorded(_) => "continued as recorded".to_owned(),
-        Operation::Fork(_) => "forked the recording".to_owned(),
-        Operation::StepPhase => "stepped by phases".to_owned(),
-        Operation::StepCycle => "ran a scheduling cycle".to_owned(),
-        Operation::Pop(pod) => format!("scheduled {pod} ahead of the queue"),
-        Operation::Reevaluate(reevaluation) => format!("scheduled {} again", reevaluation.pod().key()),
-        Operation::NextTimeout | Operation::TimeTo(_) => "advanced the clock".to_owned(),
-        Operation::Request(request) => request.text(),
-        Operation::Edit(edit) => edit.past_tense(),
-    }
+    first_edit.or_else(|| ops().next()).map(Operation::past_tense).unwrap_or_default()
 }
 
 /// Compares two branches. Returns `None` if either does not exist or the job was canceled.

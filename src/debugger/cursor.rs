@@ -40,6 +40,22 @@ impl Position {
     }
 }
 
+/// A position on one branch, down to the phase. Places compare in the order in which they are reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Place {
+    /// Number of operations before the place, including those that are no longer retained.
+    pub position: usize,
+    /// Number of phases stepped into the next operation.
+    pub phases: usize,
+}
+
+impl Place {
+    /// Returns the number of operations that have at least started.
+    pub fn n_started(self) -> usize {
+        self.position + usize::from(self.phases > 0)
+    }
+}
+
 /// The size of a forward step. At a past position, a step follows the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StepSize {
@@ -91,6 +107,10 @@ impl Cursor {
             n_branches: self.history.n_branches(),
             is_recorded: self.history.is_recorded(),
         }
+    }
+
+    pub fn place(&self) -> Place {
+        Place { position: self.history.position(), phases: self.position().phases_inside }
     }
 
     /// Whether this is the last position of the current branch.
@@ -155,6 +175,19 @@ impl Cursor {
             self.stop_at_divergence();
         }
         has_moved
+    }
+
+    /// Seeks to a place on a branch, or to the end of its cycle if that has fewer phases.
+    pub(crate) fn go_to_place(&mut self, branch: BranchId, place: Place) -> bool {
+        if !self.seek_in(branch, place.position) {
+            return false;
+        }
+        self.stop_at_divergence();
+
+        while self.place() < place && self.history.is_past() && self.history.job().check().is_ok() {
+            self.step_phase();
+        }
+        true
     }
 
     pub fn go_to_time(&mut self, at: Time) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use schedscope_api::{Duration, Kind, NamespacedName, Time};
 use schedscope_recording::recorder::{InputLog, SharedInputLog};
-use schedscope_recording::{Divergence, Header, HeaderError, MarkKind};
+use schedscope_recording::{Divergence, Header, HeaderError, Mark, MarkKind, SavedView};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, EditError};
 use schedscope_sandbox::job::JobHandle;
@@ -16,17 +16,19 @@ use crate::breakpoints::{
     BreakpointChange, BreakpointError, Breakpoints, Condition, DebugCommand, DebugView, SchedulerProgress,
     Stop,
 };
-use crate::cursor::{Cursor, Position, StepSize};
+use crate::cursor::{Cursor, Place, Position, StepSize};
 use crate::history::{BranchId, History, HistoryLimits, StoredOperation};
 use crate::live::{LIVE, LiveBranch, LiveCheckpoint, LiveUpdate};
-use crate::marks::{Mark, Marks};
+use crate::marks::{MarkGroup, Marks, PlacedMark};
 use crate::operation::{Operation, OperationResult};
 use crate::pod_step::{self, CannotStep, Readiness};
+use crate::position_spec::PositionSpec;
 use crate::recorded::scan::{ScanProgress, ScanResult};
 use crate::recorded::{Ending, RecordedSession};
 use crate::search::{self, SearchQuery, SeekResult, SeekTo};
 use crate::target::Target;
 use crate::timeline::{Timeline, TimelineCache};
+use crate::tour::Tour;
 
 /// The result of a forward step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,8 +60,7 @@ pub struct Debugger {
     /// The breakpoint hit that ended the last move, if any.
     stop: Option<Stop>,
     marks: Marks,
-    /// The branch and position whose marks were last reported.
-    reported_at: Option<(BranchId, usize)>,
+    tour: Tour,
     timeline: TimelineCache,
     last_search: Option<SearchQuery>,
     /// The seek that waits for the background scan, with the branch and position at which it started.
@@ -87,7 +88,9 @@ impl Debugger {
     ) -> Result<Self, HeaderError> {
         let mut debugger = Self::with_history(recorded.history(registry, limits)?);
         debugger.scan = Some(ScanProgress::new(recorded));
-        debugger.marks.all.clone_from(&recorded.marks);
+        for placed in &recorded.marks {
+            debugger.marks.push(placed.clone());
+        }
         debugger.cursor.stop_at_divergence();
         Ok(debugger)
     }
@@ -106,7 +109,7 @@ impl Debugger {
             breakpoints: Breakpoints::default(),
             stop: None,
             marks: Marks::default(),
-            reported_at: None,
+            tour: Tour::default(),
             timeline,
             last_search: None,
             pending_seek: None,
@@ -157,6 +160,11 @@ impl Debugger {
         self.cursor.position()
     }
 
+    /// Returns the current position and phase.
+    pub fn place(&self) -> Place {
+        self.cursor.place()
+    }
+
     fn branch_and_position(&self) -> (BranchId, usize) {
         (self.history().branch(), self.history().position())
     }
@@ -188,7 +196,18 @@ impl Debugger {
 
     /// Returns how the recording ends, or `None` if the history was not loaded from one.
     pub fn ending(&self) -> Option<&Ending> {
-        self.scan.as_ref().map(|scan| &scan.ending)
+        self.scan.as_ref().map(|scan| &scan.recorded.ending)
+    }
+
+    /// Returns the recording that is being replayed, with the marks that were added to it. `None` in a fork.
+    pub fn annotated_recording(&self) -> Option<RecordedSession> {
+        if !self.history().is_recorded() {
+            return None;
+        }
+
+        let recorded = &self.scan.as_ref()?.recorded;
+        let marks = self.marks.all().filter(|placed| placed.branch < recorded.branches.len());
+        Some(RecordedSession { marks: marks.cloned().collect(), ..recorded.clone() })
     }
 
     /// Returns the divergence from the recording, if the replay diverged at this position.
@@ -222,7 +241,11 @@ impl Debugger {
     /// Returns the branches, or an empty list if there is only one.
     pub fn branch_views(&self) -> Arc<[BranchView]> {
         let has_branches = self.history().n_branches() > 1;
-        if has_branches { branches::views(self.history(), self.is_live()).into() } else { Arc::from([]) }
+        if has_branches {
+            branches::views(self.history(), &self.marks, self.is_live()).into()
+        } else {
+            Arc::from([])
+        }
     }
 
     /// Compares two branches. Returns `None` if either does not exist or the job is canceled.
@@ -386,13 +409,19 @@ impl Debugger {
     pub fn back_to_condition(&mut self, condition: &Condition) -> Option<&Stop> {
         let hit = self.cursor.back_to_condition(condition)?;
         // A marker at this position would repeat the stop.
-        self.reported_at = Some(self.branch_and_position());
+        self.tour.arrive(&self.cursor);
         Some(self.stop.insert(Stop { number: None, condition: condition.text().to_owned(), hit }))
     }
 
     /// Seeks to a position on the current branch. Returns false if it is unavailable or the job is canceled.
     pub fn go_to_position(&mut self, position: usize) -> bool {
         self.cursor.go_to_position(position)
+    }
+
+    /// Seeks to the start of a branch, just after the initial cluster is loaded. Returns false if it does not exist.
+    pub fn go_to_start_of(&mut self, branch: usize) -> bool {
+        let is_on_branch = branch == self.history().branch().0 || self.cursor.seek_in(BranchId(branch), 0);
+        is_on_branch && self.search(&SeekTo::At(PositionSpec::Start)) != SeekResult::NotFound
     }
 
     /// Seeks to the end of the current branch. Returns false if already there.
@@ -419,21 +448,31 @@ impl Debugger {
 
     /// Seeks to a destination. Does not move if it is not found.
     pub fn seek(&mut self, to: &SeekTo) -> SeekResult {
-        if let SeekTo::Next(query) | SeekTo::Previous(query) = to
-            && *query != SearchQuery::Mark
-        {
+        self.pending_seek = None;
+
+        let Self { cursor, marks, tour, .. } = self;
+        let group = match to {
+            SeekTo::Next(SearchQuery::Mark) => tour.next(cursor, marks),
+            SeekTo::Previous(SearchQuery::Mark) => tour.previous(cursor, marks),
+            SeekTo::At(PositionSpec::Marker(name)) => tour.go_to_marker(cursor, marks, name),
+            _ => return self.search(to),
+        };
+        group.map_or(SeekResult::NotFound, SeekResult::AtMarks)
+    }
+
+    fn search(&mut self, to: &SeekTo) -> SeekResult {
+        if let SeekTo::Next(query) | SeekTo::Previous(query) = to {
             self.last_search = Some(query.clone());
         }
-        self.pending_seek = None;
 
         let scanned_to = self.scanned_to();
         let found = search::find(&mut self.cursor, &self.marks, scanned_to, to);
 
         let must_wait = match to {
-            SeekTo::Next(query) if *query != SearchQuery::Mark => {
+            SeekTo::Next(_) => {
                 found.is_none() && scanned_to.max(self.history().position()) < self.history().end()
             }
-            SeekTo::Previous(query) if *query != SearchQuery::Mark => {
+            SeekTo::Previous(_) => {
                 scanned_to < self.history().position() && search::has_passed_unscanned(&self.cursor, found)
             }
             _ => false,
@@ -468,31 +507,37 @@ impl Debugger {
 
     /// Adds a marker or note at the current position and to the recording, unless it is already there. The
     /// position's marks count as reported.
-    pub fn mark(&mut self, kind: MarkKind, text: &str) {
-        let (branch, position) = self.branch_and_position();
-        self.reported_at = Some((branch, position));
-        if self.marks().any(|mark| mark.position == position && mark.kind == kind && *mark.text == *text) {
-            return;
+    pub fn mark(&mut self, kind: MarkKind, text: &str, view: Option<Box<SavedView>>) {
+        let Place { position, phases } = self.place();
+        let mark = Mark { phases, view, ..Mark::new(self.target().now(), kind, text) };
+
+        if !self.marks_here().iter().any(|placed| placed.mark == mark) {
+            if let Some(sandbox) = self.sandbox_mut() {
+                sandbox.log_mark(mark.clone());
+            }
+            self.marks.push(PlacedMark { branch: self.history().branch().0, position, mark, is_gap: false });
         }
-        let at = self.target().now();
-        self.marks.push(Mark { branch: branch.0, position, at, text: text.into(), kind, is_gap: false });
-        match (self.sandbox_mut(), kind) {
-            (Some(sandbox), MarkKind::Marker) => sandbox.mark(text),
-            (Some(sandbox), MarkKind::Note) => sandbox.note(text),
-            (None, _) => {}
-        }
+        self.tour.show(&self.cursor, &self.marks, |groups| groups.len().checked_sub(1));
     }
 
-    /// Returns the markers and notes on the current branch.
-    pub fn marks(&self) -> impl Iterator<Item = &Mark> {
+    /// Returns the marks on the current branch, in order.
+    pub fn marks(&self) -> impl Iterator<Item = &PlacedMark> {
         self.marks.on_branch(self.history())
     }
 
+    /// Returns the marks at the current position and phase.
+    pub fn marks_here(&self) -> Vec<PlacedMark> {
+        self.marks.at(self.place(), self.history())
+    }
+
     /// Returns the marks at the current position, or `None` if they were already reported during this visit.
-    pub fn take_unreported_marks(&mut self) -> Option<Vec<Mark>> {
-        let current = self.branch_and_position();
-        let is_new = self.reported_at.replace(current) != Some(current);
-        is_new.then(|| self.marks().filter(|mark| mark.position == current.1).cloned().collect())
+    pub fn take_unreported_marks(&mut self) -> Option<Vec<PlacedMark>> {
+        self.tour.arrive(&self.cursor).then(|| self.marks_here())
+    }
+
+    /// Returns the marks with which a console opens: those of the last seek, or else the first at the current position.
+    pub fn opening_marks(&mut self) -> Option<MarkGroup> {
+        self.tour.current(&self.cursor, &self.marks)
     }
 
     /// Returns the breakpoints and watches.
@@ -571,7 +616,7 @@ impl Debugger {
         }
 
         let Some(stop) = stop else { return false };
-        self.mark(MarkKind::Marker, &stop.to_string());
+        self.mark(MarkKind::Marker, &stop.to_string(), None);
         self.stop = Some(stop);
         true
     }

@@ -356,7 +356,7 @@ impl<M: Machine> History<M> {
     }
 
     /// Returns the branch, `id` or one of its ancestors, that stores the entry at `position`.
-    fn owner(&self, mut id: BranchId, position: usize) -> Option<BranchId> {
+    pub(crate) fn owner(&self, mut id: BranchId, position: usize) -> Option<BranchId> {
         loop {
             match self.branches.get(id.0)?.parent {
                 Some((parent, at)) if position < at => id = parent,

@@ -46,9 +46,10 @@ pub mod save;
 pub mod search;
 mod target;
 pub mod timeline;
+mod tour;
 pub mod watch_log;
 
-pub use cursor::{Position, StepSize};
+pub use cursor::{Place, Position, StepSize};
 pub use debugger::{Debugger, MoveStart, StepOutcome};
 pub use history::Machine;
 pub use operation::{Operation, OperationResult, OperationSummary};

@@ -11,14 +11,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{Duration, Time};
 use schedscope_recording::input_group::InputGroup;
-use schedscope_recording::{Header, MarkKind, decisions_checksum};
+use schedscope_recording::{Header, Mark, decisions_checksum};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::input::Input;
 
 use crate::cursor::Cursor;
 use crate::history::{BranchId, History, HistoryLimits, StoredOperation};
-use crate::marks::{Mark, Marks};
+use crate::marks::{Marks, PlacedMark};
 use crate::operation::{ExternalInput, LogLengths, Operation, OperationSummary};
 use crate::replay::{PendingEffects, Replay};
 use crate::target::Target;
@@ -37,8 +37,8 @@ pub enum LiveEntry {
         /// The coverage of the informers.
         inventory: Arc<Inventory>,
     },
-    /// A marker or a note, with its time and text.
-    Mark(Time, MarkKind, String),
+    /// A marker, a note or a change.
+    Mark(Mark),
 }
 
 /// The state of a live scheduler between two entries. It shares all unchanged data with the scheduler.
@@ -197,15 +197,8 @@ impl LiveBranch {
                 let op = Operation::Recorded(Arc::clone(group));
                 history.append(LIVE, StoredOperation { op, external, summary: summary.clone() });
             }
-            LiveUpdate::Entry(LiveEntry::Mark(at, kind, text)) => {
-                marks.push(Mark {
-                    branch: LIVE.0,
-                    position,
-                    at: *at,
-                    text: text.as_str().into(),
-                    kind: *kind,
-                    is_gap: false,
-                });
+            LiveUpdate::Entry(LiveEntry::Mark(mark)) => {
+                marks.push(PlacedMark { branch: LIVE.0, position, mark: mark.clone(), is_gap: false });
             }
             LiveUpdate::Segment { number, checkpoint, is_after_gap } => {
                 if is_after_gap {
@@ -237,9 +230,7 @@ impl LiveBranch {
             return false;
         }
         let has_moved = cursor.history.trim_before(LIVE, first);
-        marks.all.retain(|mark| mark.branch != LIVE.0 || mark.position >= first);
-        // The timeline shows marks relative to the start.
-        marks.version += 1;
+        marks.retain(|mark| mark.branch != LIVE.0 || mark.position >= first);
         if has_moved {
             cursor.mid_cycle = None;
         }

@@ -60,12 +60,13 @@ impl Operation {
     }
 
     /// Whether the operation runs a whole scheduling cycle, or the rest of one.
-    pub(crate) fn is_cycle(&self) -> bool {
+    pub fn is_cycle(&self) -> bool {
         matches!(self, Self::StepCycle)
             || self.input_group().is_some_and(|group| group.kind == InputGroupKind::Cycle)
     }
 
-    pub(crate) fn is_clock_only(&self) -> bool {
+    /// Whether the operation only advances the time. A step by one phase passes over it.
+    pub fn is_clock_only(&self) -> bool {
         let is_timeout =
             |group: &InputGroup| group.kind == InputGroupKind::Timeout && group.inputs().count() == 1;
         matches!(self, Self::TimeTo(_)) || self.input_group().is_some_and(is_timeout)
@@ -83,6 +84,21 @@ impl Operation {
         }
     }
 
+    /// Returns a short description of what was done.
+    pub(crate) fn past_tense(&self) -> String {
+        match self {
+            Self::Recorded(_) => "continued as recorded".to_owned(),
+            Self::Fork(_) => "forked the recording".to_owned(),
+            Self::StepPhase => "stepped by phases".to_owned(),
+            Self::StepCycle => "ran a scheduling cycle".to_owned(),
+            Self::Pop(pod) => format!("scheduled {pod} ahead of the queue"),
+            Self::Reevaluate(reevaluation) => format!("scheduled {} again", reevaluation.pod().key()),
+            Self::NextTimeout | Self::TimeTo(_) => "advanced the clock".to_owned(),
+            Self::Request(request) => request.text(),
+            Self::Edit(edit) => edit.past_tense(),
+        }
+    }
+
     /// Applies the operation to a sandbox that has no history.
     pub fn apply_to(&self, sandbox: &mut Sandbox) -> OperationResult {
         sandbox.capture_events(|sandbox| self.execute(sandbox))
@@ -92,8 +108,8 @@ impl Operation {
         match self {
             Self::StepPhase => return OperationResult::Moved(sandbox.step_phase()),
             Self::StepCycle => return OperationResult::Moved(sandbox.step_cycle()),
-            Self::Pop(pod) => return OperationResult::Moved(sandbox.pop(pod)),
-            Self::Reevaluate(reevaluation) => return OperationResult::Moved(reevaluation.start(sandbox)),
+            Self::Pop(pod) => return self.logged(sandbox.pop(pod), sandbox),
+            Self::Reevaluate(reevaluation) => return self.logged(reevaluation.start(sandbox), sandbox),
             Self::NextTimeout => return OperationResult::Moved(sandbox.advance_to_next_timeout()),
             Self::Edit(edit) => return OperationResult::Edited(sandbox.edit(edit)),
             Self::Request(request) => return OperationResult::Responded(sandbox.execute_request(request)),
@@ -102,6 +118,14 @@ impl Operation {
             Self::Recorded(_) | Self::Fork(_) => {}
         }
         OperationResult::Moved(true)
+    }
+
+    /// Logs an intervention in the order of the queue as a change, if it has succeeded.
+    fn logged(&self, has_moved: bool, sandbox: &mut Sandbox) -> OperationResult {
+        if has_moved {
+            sandbox.log_change(|| self.past_tense());
+        }
+        OperationResult::Moved(has_moved)
     }
 }
 

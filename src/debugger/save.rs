@@ -6,25 +6,25 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::Canceled;
 
 use crate::debugger::Debugger;
-use crate::marks::Mark;
 use crate::operation::Operation;
 use crate::target::Target;
 
 /// The reason in the end record.
 const SAVED: &str = "saved from the session";
 
-/// The retained operations of a branch up to the current position.
+/// The retained operations of a branch up to a position.
 #[derive(Debug)]
 pub struct SavedHistory<'a> {
     debugger: &'a Debugger,
     start: Target,
+    end: usize,
 }
 
 impl<'a> SavedHistory<'a> {
-    /// Prepares to save the current branch. Returns `None` if its start is not retained.
-    pub fn new(debugger: &'a Debugger) -> Option<Self> {
+    /// Prepares to save the current branch up to the position `end`. Returns `None` if its start is not retained.
+    pub fn new(debugger: &'a Debugger, end: usize) -> Option<Self> {
         let history = debugger.history();
-        Some(Self { debugger, start: history.copy_at(history.branch(), history.start())? })
+        Some(Self { debugger, end, start: history.copy_at(history.branch(), history.start())? })
     }
 
     /// Returns the state with which the recording starts.
@@ -41,11 +41,9 @@ impl<'a> SavedHistory<'a> {
         let history = self.debugger.history();
         let mut target = self.start;
         let first = history.start();
-        let end = history.position();
+        let end = self.end;
 
-        let mut marks: Vec<&Mark> = self.debugger.marks().collect();
-        marks.sort_by_key(|mark| mark.position);
-        let mut marks = marks.into_iter().peekable();
+        let mut marks = self.debugger.marks().filter(|placed| placed.place().n_started() <= end).peekable();
 
         let log = SharedInputLog::new(log);
         // All handles are at the end of the log, since nothing is rewound.
@@ -55,10 +53,10 @@ impl<'a> SavedHistory<'a> {
         target.scheduler_mut().set_lean(true);
         for position in first..=end {
             history.job().report(position - first, end - first)?;
-            while let Some(mark) = marks.next_if(|mark| mark.position <= position) {
+            while let Some(placed) = marks.next_if(|placed| placed.position <= position) {
                 // A gap is written with its snapshot.
-                if !mark.is_gap {
-                    handle().mark(mark.at, mark.kind, &mark.text, target.scheduler());
+                if !placed.is_gap {
+                    handle().mark(placed.mark.clone(), target.scheduler());
                 }
             }
 

@@ -1,14 +1,13 @@
 //! Searches the history for a marker, a pod's next scheduling cycle, a failure, a preemption or a text.
 
 use schedscope_api::NamespacedName;
-use schedscope_recording::MarkKind;
 use schedscope_recording::input_group::InputGroupKind;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::CycleSummary;
 
 use crate::cursor::Cursor;
 use crate::history::{History, StoredOperation};
-use crate::marks::Marks;
+use crate::marks::{MarkGroup, Marks};
 use crate::operation::OperationSummary;
 use crate::position_spec::PositionSpec;
 use crate::target::Target;
@@ -47,6 +46,8 @@ pub enum SeekTo {
 pub enum SeekResult {
     /// The seek succeeded. Contains a description of the match, if there is one.
     Found(Option<String>),
+    /// The seek has reached a marker or a note.
+    AtMarks(MarkGroup),
     /// No match.
     NotFound,
     /// No match in the part scanned so far, which is given in percent.
@@ -61,8 +62,8 @@ pub(crate) fn find(cursor: &mut Cursor, marks: &Marks, scanned_to: usize, to: &S
     let end = history.end();
 
     let marked = |query: &SearchQuery| -> Vec<usize> {
-        let matching = marks.on_branch(history).filter(|mark| mark_matches(query, &mark.text));
-        matching.map(|mark| mark.position).collect()
+        let matching = marks.on_branch(history).filter(|placed| mark_matches(query, &placed.mark.text));
+        matching.map(|placed| placed.place().n_started()).collect()
     };
     // Cancellation ends a search like a match, and `go_to` does not move then.
     let is_canceled = |done: usize, total: usize| history.job().report(done, total).is_err();
@@ -81,13 +82,13 @@ pub(crate) fn find(cursor: &mut Cursor, marks: &Marks, scanned_to: usize, to: &S
                 .rfind(|at| is_canceled(from - at, total) || operation_matches(history, query, *at));
             marked(query).into_iter().filter(|at| *at < current).chain(entry.map(|at| at + 1)).max()
         }
-        SeekTo::At(spec) => resolve(cursor, marks, spec),
+        SeekTo::At(spec) => resolve(cursor, spec),
         SeekTo::Position(index) => Some(start.saturating_add(*index).min(end)),
     }
 }
 
 /// Returns the position that `spec` names, but none before the initial cluster is loaded.
-fn resolve(cursor: &mut Cursor, marks: &Marks, spec: &PositionSpec) -> Option<usize> {
+fn resolve(cursor: &mut Cursor, spec: &PositionSpec) -> Option<usize> {
     let history = &cursor.history;
     let start = history.start();
     let end = history.end();
@@ -115,10 +116,8 @@ fn resolve(cursor: &mut Cursor, marks: &Marks, spec: &PositionSpec) -> Option<us
             }
             at + 1
         }
-        PositionSpec::Marker(name) => {
-            let mut markers = marks.on_branch(history).filter(|mark| mark.kind == MarkKind::Marker);
-            markers.find(|mark| mark.text.eq_ignore_ascii_case(name))?.position
-        }
+        // A marker also has a branch and a phase, so `Tour` finds it.
+        PositionSpec::Marker(_) => return None,
         PositionSpec::Cycle(number) => cursor.position_after_cycle(*number)?,
     };
 
@@ -162,11 +161,7 @@ fn operation_matches(history: &History<Target>, query: &SearchQuery, position: u
 }
 
 fn mark_matches(query: &SearchQuery, text: &str) -> bool {
-    match query {
-        SearchQuery::Mark => true,
-        SearchQuery::Text(query) => contains_ignoring_case(text, query),
-        SearchQuery::CycleOf(_) | SearchQuery::Preemption | SearchQuery::Failure => false,
-    }
+    matches!(query, SearchQuery::Text(query) if contains_ignoring_case(text, query))
 }
 
 fn mentions(summary: &OperationSummary, query: &str) -> bool {

@@ -9,15 +9,13 @@ mod series;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use schedscope_api::{Duration, Str, Time};
+use schedscope_api::{Duration, Str};
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::scenario::plan::{ScenarioStep, StepAction};
-use schedscope_scheduler::Scheduler;
-use schedscope_scheduler::input::Input;
 use schedscope_scheduler::pod_stages::PodStage;
 
 use crate::history::{BranchId, History};
-use crate::marks::Marks;
+use crate::marks::{Marks, PlacedMark};
 use crate::operation::{LogLengths, Operation, OperationSummary};
 use crate::target::Target;
 use lanes::LaneBuilder;
@@ -79,6 +77,8 @@ pub(crate) struct TimelineCache {
     counted: Option<(BranchId, usize)>,
     /// The branch and the version of the marks in `timeline`.
     marks_key: Option<(BranchId, u64)>,
+    /// The latest changes of a recording or a live session, which has them as marks and not as operations.
+    recorded_edits: Vec<TimelineMark>,
     timeline: Arc<Timeline>,
 }
 
@@ -88,7 +88,14 @@ impl TimelineCache {
         let origin = target.sandbox().map(|sandbox| {
             OperationSummary::new(sandbox.scheduler(), sandbox.now(), LogLengths::default(), Vec::new())
         });
-        Self { origin, counter: Counter::default(), counted: None, marks_key: None, timeline: Arc::default() }
+        Self {
+            origin,
+            counter: Counter::default(),
+            counted: None,
+            marks_key: None,
+            recorded_edits: Vec::new(),
+            timeline: Arc::default(),
+        }
     }
 
     /// Counts the new operations up to position `scanned_to` and returns the timeline.
@@ -142,14 +149,17 @@ impl TimelineCache {
         if self.marks_key != Some((branch, marks.version)) {
             self.marks_key = Some((branch, marks.version));
             has_changed = true;
-            let marks = marks.on_branch(history).map(|mark| TimelineMark {
-                at: Point { position: mark.position - start, elapsed: mark.at - begin },
+
+            let on_timeline = |PlacedMark { position, mark, .. }: &PlacedMark| TimelineMark {
+                at: Point { position: position.saturating_sub(start), elapsed: mark.at - begin },
                 text: mark.text.clone(),
                 is_note: mark.kind == MarkKind::Note,
-            });
-            let mut marks: Vec<TimelineMark> = marks.collect();
-            marks.sort_by_key(|mark| mark.at.position);
-            timeline_marks = Arc::new(marks);
+            };
+            let (others, changes): (Vec<_>, Vec<_>) =
+                marks.on_branch(history).partition(|it| it.is_destination());
+            let n_dropped = changes.len().saturating_sub(EDITS_MAX);
+            self.recorded_edits = changes.into_iter().skip(n_dropped).map(on_timeline).collect();
+            timeline_marks = Arc::new(others.into_iter().map(on_timeline).collect());
         }
 
         if has_changed {
@@ -159,40 +169,12 @@ impl TimelineCache {
                 lanes: self.counter.lanes.lanes.clone(),
                 end: Point { position: history.end() - start, elapsed },
                 marks: timeline_marks,
+                edits: self.recorded_edits.iter().chain(&self.counter.timeline.edits).cloned().collect(),
                 ..self.counter.timeline.clone()
             });
         }
 
         Arc::clone(&self.timeline)
-    }
-}
-
-/// Builds the timeline of a scheduler that only moves forward, and so has no history.
-#[derive(Debug, Default)]
-pub struct TimelineBuilder {
-    counter: Counter,
-    /// The logs at the last observation, if there was one.
-    seen: Option<LogLengths>,
-}
-
-impl TimelineBuilder {
-    /// Adds what an input of an observed cluster reveals to the next step.
-    pub fn add_cluster_input(&mut self, at: Time, input: &Input) {
-        self.counter.observed.add(at, input);
-    }
-
-    /// Adds what the scheduler has done since the last call, as one step of a session that began at `start`.
-    pub fn observe(&mut self, scheduler: &Scheduler, start: Time, now: Time) {
-        let before = self.seen.replace(LogLengths::of(scheduler));
-        let position = self.counter.timeline.n_scanned + usize::from(before.is_some());
-        let at = Point { position, elapsed: now - start };
-        self.counter.add(at, &OperationSummary::new(scheduler, now, before.unwrap_or_default(), Vec::new()));
-        self.counter.timeline.end = at;
-    }
-
-    /// Returns the timeline up to the last observation.
-    pub fn timeline(&self) -> Timeline {
-        Timeline { lanes: self.counter.lanes.lanes.clone(), ..self.counter.timeline.clone() }
     }
 }
 

@@ -150,7 +150,7 @@ impl<R: BufRead> BranchReader<R> {
                     self.is_on_branch = false;
                 }
                 Record::Snapshot(_) | Record::Digest { .. } => {}
-                Record::Marker { .. } | Record::Note { .. } | Record::End { .. } => continue,
+                Record::Mark(_) | Record::End { .. } => continue,
             }
 
             if self.is_on_branch {

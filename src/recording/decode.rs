@@ -19,6 +19,7 @@ use schedscope_scheduler::tasks::BackgroundTask;
 use schedscope_scheduler::trace::{EvaluatedState, PriorBinding};
 
 use super::header::time_text;
+use super::mark::{Mark, MarkKind, SavedView};
 use super::record::{InputGroupKind, Record};
 use super::snapshot::{Gap, RecordedSnapshot};
 
@@ -77,6 +78,9 @@ struct Fields<'a> {
     inputs: Option<u64>,
     marker: Option<String>,
     note: Option<String>,
+    change: Option<bool>,
+    phases: Option<usize>,
+    view: Option<Box<SavedView>>,
     rewind: Option<u64>,
     end: Option<String>,
     gap: Option<GapFields>,
@@ -244,10 +248,11 @@ fn other_record(fields: &Fields<'_>) -> Result<Record, DecodeError> {
         return Ok(Record::Digest { inputs: inputs()?, parts: fields.digest()? });
     }
     if let Some(name) = &fields.marker {
-        return Ok(Record::Marker { at: fields.time()?, name: name.clone() });
+        return fields.mark(MarkKind::Marker, name);
     }
     if let Some(text) = &fields.note {
-        return Ok(Record::Note { at: fields.time()?, text: text.clone() });
+        let kind = if fields.change == Some(true) { MarkKind::Change } else { MarkKind::Note };
+        return fields.mark(kind, text);
     }
     if let Some(input) = fields.rewind {
         return Ok(Record::Rewind { input });
@@ -306,6 +311,11 @@ fn parse_kind(name: &str) -> Result<Kind, DecodeError> {
 }
 
 impl Fields<'_> {
+    fn mark(&self, kind: MarkKind, text: &str) -> Result<Record, DecodeError> {
+        let phases = self.phases.unwrap_or_default();
+        Ok(Record::Mark(Mark { phases, view: self.view.clone(), ..Mark::new(self.time()?, kind, text) }))
+    }
+
     fn time(&self) -> Result<Time, DecodeError> {
         let text = required(self.t.as_deref(), "t")?;
         time_text::parse(text).ok_or_else(|| invalid(text, "a time"))

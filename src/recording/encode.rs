@@ -16,6 +16,7 @@ use schedscope_scheduler::trace::{EvaluatedState, PriorBinding};
 use super::checksum::unsealed;
 use super::header::time_text;
 use super::lossless_json::Exact;
+use super::mark::{Mark, MarkKind};
 use super::mask::Masking;
 use super::snapshot::Gap;
 
@@ -298,12 +299,22 @@ impl Line {
         self.begin().field("pluginData", &true)
     }
 
-    pub(super) fn marker(&mut self, at: Time, name: &str) -> &mut Self {
-        self.begin().time(at).field("marker", name)
-    }
+    pub(super) fn mark(&mut self, mark: &Mark) -> &mut Self {
+        self.begin().time(mark.at);
+        match mark.kind {
+            MarkKind::Marker => self.field("marker", &mark.text),
+            MarkKind::Note => self.field("note", &mark.text),
+            // A reader that does not know the field shows the change as a note.
+            MarkKind::Change => self.field("note", &mark.text).field("change", &true),
+        };
 
-    pub(super) fn note(&mut self, at: Time, text: &str) -> &mut Self {
-        self.begin().time(at).field("note", text)
+        if mark.phases > 0 {
+            self.field("phases", &mark.phases);
+        }
+        if let Some(view) = &mark.view {
+            self.field("view", view);
+        }
+        self
     }
 
     pub(super) fn rewind(&mut self, input: u64) -> &mut Self {

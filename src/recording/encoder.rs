@@ -12,9 +12,9 @@ use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
 use crate::header::Header;
+use crate::mark::Mark;
 use crate::mask::Masking;
 use crate::redact::{RedactError, RedactionVerifier, RewindLog};
-use crate::sink::MarkKind;
 use crate::snapshot::Gap;
 use crate::writer::{Compression, RecordingWriter, SnapshotError};
 
@@ -182,18 +182,15 @@ impl<W: Write> Encoder<W> {
         Ok(self.writer.snapshot(at, verifier.scheduler(), gap)?)
     }
 
-    /// Writes a marker or a note. Free text may contain names, so redaction numbers the markers and drops the notes.
+    /// Writes a mark, or what redaction leaves of it.
     ///
     /// # Errors
     /// Returns an error if writing to the sink fails.
-    pub fn mark(&mut self, at: Time, kind: MarkKind, text: &str) -> io::Result<()> {
+    pub fn mark(&mut self, mark: &Mark) -> io::Result<()> {
         self.end_loading()?;
-        match (kind, &mut self.verifier) {
-            (MarkKind::Marker, None) => self.writer.marker(at, text),
-            (MarkKind::Marker, Some(verifier)) => self.writer.marker(at, &verifier.next_marker_name()),
-            (MarkKind::Note, None) => self.writer.note(at, text),
-            (MarkKind::Note, Some(_)) => Ok(()),
-        }
+
+        let Some(verifier) = &mut self.verifier else { return self.writer.mark(mark) };
+        verifier.redact_mark(mark).map_or(Ok(()), |redacted| self.writer.mark(&redacted))
     }
 
     /// Writes a rewind to the state after input number `input`. Requires [`Self::with_rewinds`].

@@ -41,11 +41,17 @@ const MASK_PREFIX: &str = "hidden:";
 pub struct Masking {
     /// Annotations to preserve in addition to [`READ_ANNOTATIONS`], for custom plugins.
     pub preserved_annotations: BTreeSet<String>,
+    /// Whether the objects come from a recording, whose digests depend on what was masked then.
+    pub is_already_applied: bool,
 }
 
 impl Masking {
     /// Returns the object in its masked form, for recording.
     pub fn object<'a>(&self, object: &'a Object) -> Cow<'a, Object> {
+        if self.is_already_applied {
+            return Cow::Borrowed(object);
+        }
+
         let masks_annotations = self.has_unmasked_annotations(&object.metadata().annotations);
         let masks_volumes = matches!(object, Object::Pod(pod) if has_unmasked_options(pod));
         let masks_parameters = has_unmasked_parameters(object);

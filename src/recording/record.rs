@@ -7,6 +7,7 @@ use indexmap::IndexMap;
 use schedscope_api::Time;
 use schedscope_scheduler::input::{Command, Input};
 
+use super::mark::Mark;
 use super::snapshot::RecordedSnapshot;
 
 /// One line of a recording after the first, or the lines of a snapshot.
@@ -31,20 +32,8 @@ pub enum Record {
     },
     /// The whole state of the scheduler. It starts a segment.
     Snapshot(Arc<RecordedSnapshot>),
-    /// A named bookmark.
-    Marker {
-        /// Time of the marker.
-        at: Time,
-        /// The marker's name.
-        name: String,
-    },
-    /// A comment on this position, from a user or a program.
-    Note {
-        /// Time of the note.
-        at: Time,
-        /// The text.
-        text: String,
-    },
+    /// A marker, a note or a change.
+    Mark(Mark),
     /// The session was rewound to its state after an earlier input. Later records continue from that state.
     Rewind {
         /// The number of that input in the file, starting at 1. 0 is a scheduler that has no state yet.

@@ -15,6 +15,7 @@ use schedscope_scheduler::state::{RestoreError, StateSnapshot};
 use super::branch::{BranchReader, InputTree};
 use super::decisions::{decisions_checksum, describe_all};
 use super::header::{DIGEST_VERSION, Header, HeaderError};
+use super::mark::MarkKind;
 use super::reader::{Open, ReadError, RecordingReader};
 use super::record::Record;
 use super::snapshot::{Gap, InvalidRecord, RecordedSnapshot};
@@ -297,7 +298,7 @@ impl Replayer {
                 }
             }
             Record::End { inputs, .. } => self.verify_count(inputs),
-            Record::Marker { .. } | Record::Note { .. } | Record::Rewind { .. } => Ok(()),
+            Record::Mark(_) | Record::Rewind { .. } => Ok(()),
         }
     }
 
@@ -418,7 +419,7 @@ pub fn check<R: BufRead>(
                     report.gaps.push((snapshot.at, gap));
                 }
             }
-            Record::Marker { .. } | Record::Note { .. } => report.marks += 1,
+            Record::Mark(mark) => report.marks += u64::from(mark.kind != MarkKind::Change),
             Record::Rewind { input } => {
                 if *input > replayer.inputs() {
                     return Err(ReplayError::RewindAhead { to: *input, inputs: replayer.inputs() });

@@ -7,14 +7,7 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::input::Input;
 
-/// The kind of an annotation at a position in a session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MarkKind {
-    /// A named position that a user can seek to.
-    Marker,
-    /// A comment for the viewer.
-    Note,
-}
+use crate::mark::Mark;
 
 /// Receives every input of one scheduler, in order. Drivers call it through [`handle_input`].
 pub trait InputSink: Debug + Send {
@@ -24,8 +17,8 @@ pub trait InputSink: Debug + Send {
     /// Called after the scheduler has handled `input`, with the resulting effects.
     fn record(&mut self, at: Time, input: &Input, effects: &[Effect], scheduler: &Scheduler);
 
-    /// Adds a marker or a note after the last input.
-    fn mark(&mut self, at: Time, kind: MarkKind, text: &str, scheduler: &Scheduler);
+    /// Adds a mark after the last input.
+    fn mark(&mut self, mark: Mark, scheduler: &Scheduler);
 }
 
 /// Passes an input to the scheduler, reports it to the sinks, and returns the resulting effects.

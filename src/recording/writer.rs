@@ -14,6 +14,7 @@ use super::encode::Line;
 use super::frames::FrameWriter;
 use super::header::Header;
 use super::index::summary::{IndexFrame, Summary};
+use super::mark::Mark;
 use super::mask::Masking;
 use super::record::Record;
 use super::snapshot::{Gap, RecordedSnapshot};
@@ -241,8 +242,7 @@ impl<W: Write> RecordingWriter<W> {
             Record::Input { at, input, decided } => self.input(*at, input, *decided),
             Record::Digest { parts, .. } => self.digest(&borrowed(parts)),
             Record::Snapshot(snapshot) => self.copy_snapshot(snapshot, snapshot.gap),
-            Record::Marker { at, name } => self.marker(*at, name),
-            Record::Note { at, text } => self.note(*at, text),
+            Record::Mark(mark) => self.mark(mark),
             Record::Rewind { input } => self.rewind(*input),
             Record::End { reason, .. } => self.end(reason),
         }
@@ -269,21 +269,12 @@ impl<W: Write> RecordingWriter<W> {
         self.write_input(at)
     }
 
-    /// Writes a marker.
+    /// Writes a marker, a note or a change.
     ///
     /// # Errors
     /// Returns an error if writing to the sink fails.
-    pub fn marker(&mut self, at: Time, name: &str) -> io::Result<()> {
-        self.line.marker(at, name);
-        self.write_line()
-    }
-
-    /// Writes a note.
-    ///
-    /// # Errors
-    /// Returns an error if writing to the sink fails.
-    pub fn note(&mut self, at: Time, text: &str) -> io::Result<()> {
-        self.line.note(at, text);
+    pub fn mark(&mut self, mark: &Mark) -> io::Result<()> {
+        self.line.mark(mark);
         self.write_line()
     }
 

@@ -16,7 +16,7 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::Workload;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
 use schedscope_recording::recorder::{InputLog, SharedInputLog};
-use schedscope_recording::{InputSink, MarkKind, handle_input};
+use schedscope_recording::{InputSink, Mark, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, Effect, EffectKind};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse};
@@ -629,15 +629,25 @@ impl Sandbox {
 
     /// Adds a marker to the input log, if there is one.
     pub fn mark(&mut self, name: &str) {
-        if let Some(log) = &mut self.input_log {
-            log.mark(self.now, MarkKind::Marker, name, &self.scheduler);
-        }
+        self.log_mark(Mark::new(self.now, MarkKind::Marker, name));
     }
 
     /// Adds a note to the input log, if there is one.
     pub fn note(&mut self, text: &str) {
+        self.log_mark(Mark::new(self.now, MarkKind::Note, text));
+    }
+
+    /// Adds a mark to the input log, if there is one.
+    pub fn log_mark(&mut self, mark: Mark) {
         if let Some(log) = &mut self.input_log {
-            log.mark(self.now, MarkKind::Note, text, &self.scheduler);
+            log.mark(mark, &self.scheduler);
+        }
+    }
+
+    /// Logs what the user has just changed, unless this is a copy or the change is being re-executed.
+    pub fn log_change(&mut self, describe: impl FnOnce() -> String) {
+        if self.is_recording() {
+            self.log_mark(Mark::new(self.now, MarkKind::Change, &describe()));
         }
     }
 
@@ -674,7 +684,13 @@ impl Sandbox {
         if result.is_ok() {
             workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
         }
+
+        // Clients also write Leases and Events, which the scheduler does not see.
+        let is_change = result.is_ok() && self.api.has_events();
         self.settle();
+        if is_change {
+            self.log_change(|| request.text());
+        }
         result
     }
 
@@ -770,7 +786,9 @@ impl Sandbox {
     /// # Errors
     /// Returns an error if the edit is invalid. The cluster is unchanged in that case.
     pub fn edit(&mut self, edit: &Edit) -> Result<EditOutcome, EditError> {
-        edit::apply::apply(self, edit)
+        let outcome = edit::apply::apply(self, edit)?;
+        self.log_change(|| edit.recorded_text(&outcome));
+        Ok(outcome)
     }
 
     /// Returns an object or the scheduler's configuration as YAML for [`Edit::Replace`].

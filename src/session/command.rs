@@ -9,6 +9,7 @@ use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::{Operation, StepSize};
+use schedscope_recording::SavedView;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 
@@ -173,11 +174,12 @@ pub enum RecordCommand {
     /// Ends the recording.
     Stop,
     /// Saves the session so far as a recording. For a very long session, saves only the last minutes.
+    /// A replay is saved as a whole, with the marks that were added.
     Save(RecordTo),
     /// Adds a marker at the current position.
     Mark(String),
-    /// Adds a note at the current position.
-    Note(String),
+    /// Adds a note at the current position, with what the console shows.
+    Note(String, Option<Box<SavedView>>),
 }
 
 /// The destination of a recording.

@@ -70,7 +70,7 @@ pub enum CommandError {
 
     #[error("recording is not available in a lesson, or with a configuration that cannot be serialized")]
     NotRecordable,
-    #[error("a replay cannot be recorded again; fork it first with :fork or a change")]
+    #[error("a replay cannot be recorded again: :save-last saves it with your notes, and :fork continues it")]
     ReplayNotRecordable,
     #[error("this session is being recorded: use :record stop to stop")]
     AlreadyRecording,

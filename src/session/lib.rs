@@ -62,7 +62,7 @@ pub use fetcher::{Fetched, Fetcher};
 pub use handle::SessionHandle;
 pub use input::{InputView, LoadMessages};
 pub use recording::RecordingControl;
-pub use reply::{Reply, RetryResult};
+pub use reply::{Reply, RetryResult, marks_text};
 pub use sandbox::SandboxBackend;
 pub use sandbox::explained::{Explained, HistorySubject, explain_in_replay};
 pub use scan::{Scan, SpawnError};

@@ -1,12 +1,14 @@
 //! Starts, stops and saves recordings while a session runs.
 
+use std::io::BufWriter;
 use std::path::{Path, PathBuf};
 
 use schedscope_api::Str;
+use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::save::SavedHistory;
 use schedscope_debugger::{Debugger, Target};
 use schedscope_recording::recorder::{
-    InputLog, Recorder, RecorderError, RecorderOptions, RecorderStatus, remove_partial_file,
+    InputLog, Recorder, RecorderError, RecorderOptions, RecorderStatus, create_file, remove_partial_file,
 };
 use schedscope_recording::{Compression, DIGEST_VERSION, Header, Masking};
 use schedscope_sandbox::job::{Canceled, JobHandle};
@@ -89,15 +91,16 @@ impl RecordingControl {
         }
     }
 
-    /// Saves the history up to the current position as a recording. Removes the file unless it is complete.
+    /// Saves the history up to the position `end` as a recording. Removes the file unless it is complete.
     pub(crate) fn save(
         &self,
         debugger: &Debugger,
+        end: usize,
         to: &RecordTo,
         job: &JobHandle,
     ) -> Result<Reply, CommandError> {
         let path = self.path(to)?;
-        let history = SavedHistory::new(debugger).ok_or(CommandError::NoHistory)?;
+        let history = SavedHistory::new(debugger, end).ok_or(CommandError::NoHistory)?;
 
         let (recorder, log) = self.create(&path, history.start())?;
         let written = history.write(log);
@@ -108,6 +111,27 @@ impl RecordingControl {
             Ok(stats) => Ok(Reply::Saved { file, n_inputs: stats.inputs }),
             Err(RecorderError::Canceled) => Err(CommandError::SaveCanceled { file }),
             Err(source) => Err(CommandError::WriteRecording { file, source }),
+        }
+    }
+
+    /// Saves a recording that was read from a file. Removes the new file unless it is complete.
+    pub(crate) fn save_copy(
+        &self,
+        recorded: &RecordedSession,
+        to: &RecordTo,
+        job: &JobHandle,
+    ) -> Result<Reply, CommandError> {
+        let path = self.path(to)?;
+        let file = file_name(&path);
+
+        let sink = BufWriter::new(create_file(&path)?);
+        let written = recorded.write(sink, Compression::from_file_name(&file), job);
+        match written.inspect_err(|_| remove_partial_file(&path)) {
+            Ok(n_inputs) => Ok(Reply::Saved { file, n_inputs }),
+            Err(_) if job.has_stopped() => Err(CommandError::SaveCanceled { file }),
+            Err(error) => {
+                Err(CommandError::WriteRecording { file, source: RecorderError::Write(error.to_string()) })
+            }
         }
     }
 

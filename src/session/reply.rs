@@ -11,7 +11,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_cluster::control::DisarmReason;
 use schedscope_debugger::breakpoints::{BreakpointChange, Condition, Stop};
-use schedscope_debugger::marks::Mark;
+use schedscope_debugger::marks::{MarkGroup, PlacedMark};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_debugger::{CannotStep, Operation};
@@ -48,7 +48,8 @@ pub enum Reply {
     AtEndOfRecording(Option<Ending>),
     AtLiveCluster,
     AtEndOfLiveHistory,
-    AtMarks(Vec<Mark>),
+    PassingMarks(Vec<PlacedMark>),
+    AtMarks(MarkGroup),
     AtChange { kind: Kind, key: NamespacedName, cause: Operation, cycle: u64, elapsed: Duration },
     NoEarlierChange(Kind, NamespacedName),
     Found { description: Option<String> },
@@ -109,7 +110,11 @@ impl Reply {
     pub fn level(&self) -> Option<NoticeLevel> {
         Some(match self {
             Self::Done => return None,
-            Self::AtMarks(marks) if marks.iter().any(|mark| mark.is_gap) => NoticeLevel::Warning,
+            Self::PassingMarks(marks) | Self::AtMarks(MarkGroup { marks, .. })
+                if marks.iter().any(|mark| mark.is_gap) =>
+            {
+                NoticeLevel::Warning
+            }
             Self::Diverged(_) | Self::NotArmed { .. } | Self::LeaseLost { .. } => NoticeLevel::Error,
             Self::IncompleteRecording { .. }
             | Self::PositionDiscarded
@@ -185,7 +190,9 @@ impl fmt::Display for Reply {
             Self::AtEndOfLiveHistory => {
                 f.write_str("this is the end of the history; :goto end returns to the live cluster")
             }
-            Self::AtMarks(marks) => f.write_str(marks_text(marks).trim_end_matches(':')),
+            Self::PassingMarks(marks) | Self::AtMarks(MarkGroup { marks, .. }) => {
+                f.write_str(&marks_text(marks))
+            }
             Self::AtChange { kind, key, cause, cycle, elapsed } => {
                 let kind = kind.as_str().to_lowercase();
                 let cause = cause_text(cause, *cycle);
@@ -242,7 +249,7 @@ impl fmt::Display for Reply {
             }
 
             Self::Marked(MarkKind::Marker, name) => write!(f, "marked as {name:?}"),
-            Self::Marked(MarkKind::Note, _) => f.write_str("noted"),
+            Self::Marked(..) => f.write_str("noted"),
             Self::IncompleteRecording { reason } => write!(f, "the recording is incomplete: {reason}"),
             Self::Recording { file } => write!(f, "recording to {file}"),
             Self::RecordingStopped { file, n_inputs: Some(n) } => write!(f, "recorded {n} inputs to {file}"),
@@ -313,18 +320,23 @@ fn retry_text(pod: &str, result: &RetryResult) -> String {
     }
 }
 
-/// Joins the marks of one position, as in `marker: note; marker:`.
-fn marks_text(marks: &[Mark]) -> String {
+/// Joins the marks of one position, as in `Change: cordoned node-1; marker: note; marker`.
+pub fn marks_text(marks: &[PlacedMark]) -> String {
     let mut text = String::new();
-    for mark in marks {
-        let is_marker = mark.kind == MarkKind::Marker;
-        if !text.is_empty() {
-            text.push_str(if is_marker && !text.ends_with(':') { "; " } else { " " });
+    let mut previous = None;
+    for PlacedMark { mark, .. } in marks {
+        text.push_str(match (previous, mark.kind) {
+            (None, _) => "",
+            (Some(MarkKind::Marker), MarkKind::Marker | MarkKind::Note) => ": ",
+            (Some(MarkKind::Note), _) if text.ends_with(['.', '?', '!']) => " ",
+            _ => "; ",
+        });
+        if mark.kind == MarkKind::Change {
+            text.push_str("Change: ");
         }
-        text.push_str(&mark.text);
-        if is_marker {
-            text.push(':');
-        }
+        // A notice has one line.
+        text.push_str(&mark.text.trim_end().replace('\n', " "));
+        previous = Some(mark.kind);
     }
     text
 }

@@ -18,8 +18,8 @@ use schedscope_debugger::breakpoints::DebugView;
 use schedscope_debugger::inspect::Inspected;
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
-use schedscope_recording::Divergence;
 use schedscope_recording::recorder::RecorderStats;
+use schedscope_recording::{Divergence, SavedView};
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::controllers::manager::ControllersView;
 use schedscope_sandbox::faults::FaultsView;
@@ -106,6 +106,8 @@ pub struct SessionView {
     pub analysis: Option<Numbered<AnalysisResult>>,
     /// The current what-if query, if any.
     pub what_if: Option<Arc<WhatIfView>>,
+    /// The view of the note that the user last went to. Each visit has its own allocation.
+    pub note_view: Option<Arc<SavedView>>,
     /// The latest notice.
     pub notice: Option<Notice>,
     /// The panic message, if the session thread panicked. The UI displays it.
@@ -149,6 +151,7 @@ impl SessionView {
             comparison: None,
             analysis: None,
             what_if: None,
+            note_view: None,
             notice: None,
             failure: None,
         }

@@ -129,6 +129,10 @@ enum WakeReason {
 impl Console {
     async fn run(mut self) -> Result<ExitReason, TuiError> {
         loop {
+            for query in self.shell.take_queries() {
+                self.apply_effect(query)?;
+            }
+
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
             let next_frame = self.limiter.next_frame();
             if self.is_dirty && Instant::now() >= next_frame {

@@ -67,6 +67,29 @@ pub struct ResourceList {
     pub owner: Option<(WorkloadKind, Str)>,
 }
 
+impl ResourceList {
+    /// Names the list, as in `pods/shop/Deployment/web`.
+    pub(crate) fn path(&self) -> String {
+        let mut parts = vec![self.kind.plural()];
+        parts.extend(self.namespace.as_deref());
+        parts.extend(self.owner.iter().flat_map(|(kind, name)| [kind.as_str(), name]));
+        parts.join("/")
+    }
+
+    pub(crate) fn from_path(path: &str) -> Option<Self> {
+        let mut parts = path.split('/');
+        let kind = ResourceKind::parse(parts.next()?)?;
+        let namespace = parts.next().map(Str::from);
+        let owner = parts.next().map(workload_kind).zip(parts.next().map(Str::from));
+        Some(Self { kind, namespace, owner })
+    }
+}
+
+/// The inverse of [`WorkloadKind::as_str`].
+pub(crate) fn workload_kind(name: &str) -> WorkloadKind {
+    WorkloadKind::ALL.iter().copied().find(|kind| kind.as_str() == name).unwrap_or(WorkloadKind::Custom)
+}
+
 /// Returns the pods of a workload, or `None` if the workload is not known.
 pub(crate) fn pods_of(kind: WorkloadKind, key: &NamespacedName, view: &SessionView) -> Option<Vec<Arc<Pod>>> {
     let cluster = view.diagnoser.as_ref()?.cluster();

@@ -20,11 +20,12 @@ use schedscope_api::summary::counted;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::StepSize;
 use schedscope_debugger::inspect::{Inspect, InspectResult};
+use schedscope_recording::SavedView;
 use schedscope_sandbox::edit::{Edit, EditTarget};
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{
-    AnalysisCommand, LiveCommand, NavigateCommand, NoticeLevel, RunCommand, RunState, SessionCommand,
-    SessionView,
+    AnalysisCommand, LiveCommand, NavigateCommand, NoticeLevel, RecordCommand, RunCommand, RunState,
+    SessionCommand, SessionView,
 };
 
 use crate::action::{Action, Context};
@@ -69,6 +70,7 @@ mod model;
 mod mouse;
 mod overlay_stack;
 mod preview;
+mod saved_view;
 mod watches;
 mod welcome;
 mod workspace;
@@ -126,6 +128,8 @@ pub struct Shell {
     effects: Vec<ShellEffect>,
     /// Whether the inspector had the focus after the last input.
     was_in_inspector: bool,
+    /// The view of the last note that the console has returned to.
+    note_view: Option<Arc<SavedView>>,
 }
 
 impl Shell {
@@ -144,7 +148,7 @@ impl Shell {
         model.introduce_recording();
         let workspace = Workspace::new(panes, &model);
 
-        Self {
+        let mut shell = Self {
             model,
             workspace,
             overlays: OverlayStack::default(),
@@ -154,7 +158,10 @@ impl Shell {
             canceled_job: 0,
             effects: Vec::new(),
             was_in_inspector: false,
-        }
+            note_view: None,
+        };
+        shell.follow_note();
+        shell
     }
 
     /// Opens a course. Returns the effects that bring the session to its current question.
@@ -231,10 +238,36 @@ impl Shell {
         if self.model.view.debug.stopped != old.debug.stopped && self.overlays.is_empty() {
             self.workspace.show_breakpoint_hit(&self.model);
         }
+        self.follow_note();
 
         if let Some(jobs) = self.model.jobs() {
             jobs.discard(old);
         }
+    }
+
+    /// Returns to the view of a note, if the session has just gone to one.
+    fn follow_note(&mut self) {
+        let Some(saved) = self.model.view.note_view.clone() else { return };
+        let previous = self.note_view.replace(Arc::clone(&saved));
+        // A lesson arranges the panes itself, and an open prompt applies to the present selection.
+        let is_busy = self.lesson.is_some() || self.has_overlay();
+        if is_busy || previous.is_some_and(|previous| Arc::ptr_eq(&previous, &saved)) {
+            return;
+        }
+
+        self.workspace = saved_view::restore(&saved, &self.model);
+        self.screen.is_outdated = true;
+        if self.model.session_role != Some(SessionRole::Observer)
+            && let Some(subject) = self.selected().cloned()
+        {
+            self.query(&subject);
+        }
+        self.effects = self.take_effects();
+    }
+
+    /// Takes the queries that the view of a note requires. Call it after creating the shell and after [`Shell::on_view`].
+    pub fn take_queries(&mut self) -> Vec<ShellEffect> {
+        mem::take(&mut self.effects)
     }
 
     /// Sets the session's long-running job, if any.
@@ -769,6 +802,7 @@ impl Shell {
             ParsedCommand::LoadFile(kind, path) => self.effects.push(ShellEffect::LoadFile(kind, path)),
             ParsedCommand::Edit(target) => self.effects.push(ShellEffect::Edit(target)),
             ParsedCommand::Export(path) => self.effects.push(ShellEffect::Export(path)),
+            ParsedCommand::Note(text) => self.add_note(text),
             ParsedCommand::Open(subject) => self.open_details(subject),
             ParsedCommand::Show(id) => self.go_to_pane(id),
             ParsedCommand::Group(grouping) => {
@@ -925,6 +959,12 @@ impl Shell {
         };
         self.open_details(subject);
         self.send_to_pane(PaneId::Details, action);
+    }
+
+    fn add_note(&mut self, text: String) {
+        let has_screen = !self.screen.area.is_empty();
+        let view = has_screen.then(|| Box::new(saved_view::save(&mut self.workspace, &self.model)));
+        self.send(RecordCommand::Note(text, view));
     }
 
     fn review_plan(&mut self) {

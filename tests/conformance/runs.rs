@@ -61,7 +61,7 @@ fn recording_of_every_script_replays_identically_also_with_restarts(sweep: Sweep
         let mut record = |config: &SchedulerConfig, options: &SchedulerOptions, start: Time| {
             let header = Header::new(config, options, start, name).unwrap();
             // Annotations control the test plugins, so they must be recorded verbatim.
-            let masking = Masking { preserved_annotations: test_annotations(files) };
+            let masking = Masking { preserved_annotations: test_annotations(files), ..Masking::default() };
             let recorder_options =
                 RecorderOptions { digest_interval_min: 16, masking, ..RecorderOptions::default() };
             let (started, log) = Recorder::start(Box::new(bytes.clone()), &header, recorder_options).unwrap();

@@ -54,7 +54,7 @@ impl Script {
     /// Adds a marker with a note.
     fn annotate(&mut self, name: &str, note: &str) -> &mut Self {
         self.backend.command(RecordCommand::Mark(name.to_owned()));
-        self.backend.command(RecordCommand::Note(note.to_owned()));
+        self.backend.command(RecordCommand::Note(note.to_owned(), None));
         self
     }
 

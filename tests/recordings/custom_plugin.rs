@@ -98,7 +98,10 @@ fn recorded() -> Vec<u8> {
     let registry = registry();
     let config = configuration(&registry);
     let memory = MemoryWriter::default();
-    let masking = Masking { preserved_annotations: registry.annotations().map(str::to_owned).collect() };
+    let masking = Masking {
+        preserved_annotations: registry.annotations().map(str::to_owned).collect(),
+        ..Masking::default()
+    };
     let options = RecorderOptions { masking, snapshot_interval_min: 1, ..RecorderOptions::default() };
     let (recorder, log) = Recorder::start(Box::new(memory.clone()), &header_of(&config), options).unwrap();
     let sources = [Source { name: "test".to_owned(), text: CLUSTER.to_owned() }];

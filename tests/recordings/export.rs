@@ -6,21 +6,21 @@ use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};
 use serde_json::Value;
 
-use schedscope_api::Duration;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::search::{SeekResult, SeekTo};
 use schedscope_debugger::{Debugger, PositionSpec};
 use schedscope_recording::Compression;
 use schedscope_recording::recorder::RecorderOptions;
+use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::sample;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
-use schedscope_tui::export::cast::{CastOptions, CastVersion, cast};
-use schedscope_tui::export::markdown::{MarkdownOptions, markdown};
+use schedscope_tui::export::cast::{CastOptions, CastVersion};
+use schedscope_tui::export::format::Export;
+use schedscope_tui::export::markdown::MarkdownOptions;
 use schedscope_tui::export::offscreen::RenderOptions;
-use schedscope_tui::export::playback::Outline;
-use schedscope_tui::export::svg::svg;
+use schedscope_tui::export::playback::Playback;
 use schedscope_tui::export::{ExportError, Pacing, Range, ansi};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
@@ -29,7 +29,7 @@ use super::session::{Session, recorded};
 const COLUMNS: u16 = 100;
 const ROWS: u16 = 30;
 
-fn render_options() -> RenderOptions {
+pub fn render_options() -> RenderOptions {
     RenderOptions {
         columns: COLUMNS,
         rows: ROWS,
@@ -53,21 +53,22 @@ fn sample_recording() -> Vec<u8> {
     memory.bytes()
 }
 
-fn asciicast(bytes: &[u8], version: CastVersion, range: Range) -> Result<String, ExportError> {
-    let options = CastOptions {
-        render: render_options(),
-        range,
-        version,
-        pacing: Pacing { speed: 1, frame_min: Duration::from_millis(500), frame_max: Duration::from_secs(2) },
-    };
-    let outline = Outline::read(bytes).unwrap();
+pub fn asciicast(bytes: &[u8], version: CastVersion, range: Range) -> Result<String, ExportError> {
+    let options = CastOptions { render: render_options(), version, pacing: Pacing::default() };
+    exported(bytes, &Export::Cast(options), range)
+}
+
+pub fn exported(bytes: &[u8], export: &Export, range: Range) -> Result<String, ExportError> {
+    let recorded = RecordedSession::read_intact(bytes).unwrap();
+    let registry = in_tree_registry();
+
     let mut out = Vec::new();
-    cast(&outline, bytes, &in_tree_registry(), &options, &mut out)?;
+    export.write(&Playback::new(&recorded, &registry, range, &JobHandle::default())?, &mut out)?;
     Ok(String::from_utf8(out).unwrap())
 }
 
 /// Parses an asciicast into its header and events.
-fn parsed(asciicast: &str) -> (Value, Vec<(f64, String, String)>) {
+pub fn parsed(asciicast: &str) -> (Value, Vec<(f64, String, String)>) {
     let mut lines = asciicast.lines();
     let header = serde_json::from_str(lines.next().unwrap()).unwrap();
     let events = lines.map(|line| {
@@ -77,7 +78,7 @@ fn parsed(asciicast: &str) -> (Value, Vec<(f64, String, String)>) {
     (header, events.collect())
 }
 
-fn terminal() -> vt100::Parser {
+pub fn terminal() -> vt100::Parser {
     let size = |length| std::num::NonZero::new(length).unwrap();
     vt100::Parser::new(size(ROWS), size(COLUMNS), 0)
 }
@@ -139,7 +140,7 @@ fn asciicast_playback_shows_the_console() {
         let screen = terminal.screen();
         assert!(screen.alternate_screen() && screen.hide_cursor());
         if n_played > 1 {
-            assert!(screen.contents().contains("sandbox test"), "{}", screen.contents());
+            assert!(screen.contents().contains("replay test"), "{}", screen.contents());
         }
     }
     let last = terminal.screen().contents();
@@ -166,7 +167,7 @@ fn a_position_is_after_the_same_cycle_in_an_export_and_in_the_debugger() {
         is_found.then(|| debugger.target().scheduler().counts().cycles)
     };
     let export = |position: &PositionSpec| {
-        let range = Range { from: PositionSpec::Start, to: position.clone() };
+        let range = Range::new(PositionSpec::Start, position.clone());
         let cast = asciicast(&recording, CastVersion::V3, range).ok()?;
         let (_, events) = parsed(&cast);
         Some(events.iter().filter(|(_, code, label)| code == "m" && label.starts_with("cycle ")).count()
@@ -199,7 +200,7 @@ fn a_position_is_after_the_same_cycle_in_an_export_and_in_the_debugger() {
 #[test]
 fn export_range_is_respected_and_invalid_positions_are_errors() {
     let recording = sample_recording();
-    let range = |from, to| asciicast(&recording, CastVersion::V3, Range { from, to });
+    let range = |from, to| asciicast(&recording, CastVersion::V3, Range::new(from, to));
     let markers = |asciicast: String| {
         let (_, events) = parsed(&asciicast);
         events.into_iter().filter(|(_, code, _)| code == "m").map(|(_, _, label)| label).collect::<Vec<_>>()
@@ -262,10 +263,9 @@ fn tags(xml: &str) -> Vec<String> {
 #[test]
 fn svg_is_well_formed_and_shows_the_requested_position() {
     let recording = sample_recording();
-    let outline = Outline::read(&recording[..]).unwrap();
     let show = |at: &PositionSpec, theme: Theme| {
         let options = RenderOptions { theme, ..render_options() };
-        svg(&outline, &recording[..], &in_tree_registry(), at, &options).unwrap()
+        exported(&recording, &Export::Svg(options), Range::new(at.clone(), at.clone())).unwrap()
     };
     let dark = || Theme::dark(ColorDepth::TrueColor);
     let start = show(&PositionSpec::Start, dark());
@@ -280,23 +280,15 @@ fn svg_is_well_formed_and_shows_the_requested_position() {
     assert!(light.contains("fill=\"#fbfaf7\""), "the background of the light theme");
     assert!(third == show(&PositionSpec::Cycle(3), dark()));
     // The marker is at the same cycle, and the export shows it.
-    assert!(show(&PositionSpec::Marker("here".to_owned()), dark()).contains("marker"));
-    let nowhere = svg(
-        &outline,
-        &recording[..],
-        &in_tree_registry(),
-        &PositionSpec::Input(10_000_000),
-        &render_options(),
+    assert!(show(&PositionSpec::Marker("here".to_owned()), dark()).contains("here: look"));
+    let nowhere = PositionSpec::Input(10_000_000);
+    assert!(
+        exported(&recording, &Export::Svg(render_options()), Range::new(nowhere.clone(), nowhere)).is_err()
     );
-    assert!(nowhere.is_err());
 }
 
-fn report(bytes: &[u8], nodes_max: usize, range: Range) -> String {
-    let outline = Outline::read(bytes).unwrap();
-    let mut out = Vec::new();
-    let options = MarkdownOptions { range, nodes_max };
-    markdown(&outline, bytes, &in_tree_registry(), &options, &mut out).unwrap();
-    String::from_utf8(out).unwrap()
+pub fn report(bytes: &[u8], nodes_max: usize, range: Range) -> String {
+    exported(bytes, &Export::Markdown(MarkdownOptions { nodes_max }), range).unwrap()
 }
 
 #[test]
@@ -352,7 +344,7 @@ fn markdown_score_totals_are_the_sums_of_their_rows() {
 #[test]
 fn nodes_with_the_same_verdict_share_a_row_above_the_limit() {
     let recording = sample_recording();
-    let short = report(&recording, 2, Range { from: PositionSpec::Cycle(1), to: PositionSpec::Cycle(4) });
+    let short = report(&recording, 2, Range::new(PositionSpec::Cycle(1), PositionSpec::Cycle(4)));
     assert!(short.contains(" more | "), "{short}");
     assert!(short.len() < report(&recording, 50, Range::default()).len());
     assert!(!short.contains("## Cycle 5"));

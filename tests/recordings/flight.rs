@@ -13,7 +13,7 @@ use schedscope_cluster::informers::Report;
 use schedscope_debugger::PositionSpec;
 use schedscope_debugger::breakpoints::Condition;
 use schedscope_debugger::search::SeekTo;
-use schedscope_recording::{Compression, Gap, InputSink, Part, Record, join};
+use schedscope_recording::{Compression, Gap, InputSink, Mark, MarkKind, Part, Record, join};
 use schedscope_sandbox::testkit::sandboxes::{START, node, pod};
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::input::Input;
@@ -424,7 +424,13 @@ fn the_recording_of_a_panic_ends_with_the_input_that_caused_it() {
     cluster.flight.sink().before_input(cluster.now, &Input::Timeout, cluster.engine.scheduler());
     cluster.flight.close_after_panic(cluster.now, cluster.engine.scheduler());
     let records = records(&std::fs::read(&files(directory.path())[0]).unwrap());
-    let [.., Record::Input { input, .. }, Record::Note { .. }, Record::End { .. }] = &records[..] else {
+    let [
+        ..,
+        Record::Input { input, .. },
+        Record::Mark(Mark { kind: MarkKind::Note, .. }),
+        Record::End { .. },
+    ] = &records[..]
+    else {
         panic!("{records:?}")
     };
     assert_eq!(**input, Input::Timeout);

@@ -231,7 +231,7 @@ fn history_is_saved_from_memory() {
     let directory = tempfile::tempdir().unwrap();
     let mut cluster = two_pods();
     cluster.step();
-    cluster.engine.mark(MarkKind::Marker, "here");
+    cluster.engine.mark(MarkKind::Marker, "here", None);
     let path = directory.path().join("last.rec");
     let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone())));
     assert!(notice(&view).starts_with("saved 5 inputs"), "{}", notice(&view));
@@ -346,4 +346,20 @@ fn benchmark_seeking_against_running_the_session() {
     seeks.sort_unstable();
     let p95 = seeks[seeks.len() * 95 / 100];
     assert!(p95 < session / 4, "a seek takes {p95:?} at the 95th percentile, the session {session:?}");
+}
+
+#[test]
+fn note_at_a_past_position_is_saved_with_the_whole_history() {
+    let mut cluster = two_pods();
+    cluster.step();
+    cluster.send(NavigateCommand::Back(BackTo::Cycle));
+    cluster.send(RecordCommand::Note("before the cycle".to_owned(), None));
+
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("last.rec");
+    cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone())));
+
+    let (report, outcome) = checked(&std::fs::read(path).unwrap());
+    assert!(outcome.is_ok(), "{outcome:?}");
+    assert_eq!((report.inputs, report.marks), (5, 1));
 }

@@ -1,6 +1,7 @@
 //! Tests for recordings: round trips, deterministic replay and corruption detection.
 
 mod bundled;
+mod console;
 mod corruption;
 mod custom_plugin;
 mod diff;
@@ -13,6 +14,7 @@ pub mod index;
 mod leaks;
 mod live_cluster;
 mod live_history;
+mod notes;
 mod observed_console;
 mod outages;
 mod player;

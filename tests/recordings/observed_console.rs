@@ -1,10 +1,5 @@
 //! Tests that the console and the exports of an observed recording tell predictions from the cluster's decisions.
 
-use std::sync::Arc;
-
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
-
 use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Duration, Kind, NamespacedName, Time};
 use schedscope_cluster::control::Leadership;
@@ -24,14 +19,8 @@ use schedscope_session::{
     RecordingControl, SandboxBackend, SessionCommand,
 };
 use schedscope_tui::export::Range;
-use schedscope_tui::export::markdown::{MarkdownOptions, markdown};
-use schedscope_tui::export::playback::Outline;
-use schedscope_tui::keymap::Key;
-use schedscope_tui::keymap::key::Code;
-use schedscope_tui::settings::Appearance;
-use schedscope_tui::shell::{Shell, ShellEffect};
-use schedscope_tui::theme::ColorDepth;
 
+use super::console::{Console, assert_has};
 use super::live_cluster::Cluster;
 use super::player::open_replay;
 use crate::support::process::Command;
@@ -59,52 +48,13 @@ fn recording(mut cluster: Cluster) -> Vec<u8> {
     std::fs::read(path).unwrap()
 }
 
-struct Console {
-    backend: SandboxBackend,
-    shell: Shell,
-}
-
-impl Console {
-    fn new(cluster: Cluster) -> Self {
-        let recorded = RecordedSession::read(&recording(cluster)[..]).unwrap();
-        let debugger = Debugger::of_recording(&recorded, &in_tree_registry(), HistoryLimits::default());
-        Self::with_backend(SandboxBackend::with_debugger(debugger.unwrap()))
-    }
-
-    fn with_backend(mut backend: SandboxBackend) -> Self {
-        let shell = Shell::new(Arc::new(backend.view(0)), Appearance::new(ColorDepth::TrueColor));
-        Self { backend, shell }
-    }
-
-    /// Types the text, in which a newline is the enter key, and returns the screen with single spaces.
-    fn input(&mut self, text: &str) -> String {
-        for c in text.chars() {
-            let key = if c == '\n' { Key::parse("enter").unwrap() } else { Key::plain(Code::Char(c)) };
-            for effect in self.shell.on_key(key) {
-                if let ShellEffect::Session(command) = effect {
-                    self.backend.command(command);
-                    self.shell.on_view(Arc::new(self.backend.view(0)));
-                }
-            }
-        }
-        let mut buf = Buffer::empty(Rect::new(0, 0, 240, 60));
-        self.shell.draw(&mut buf);
-        let line = |row: &[ratatui::buffer::Cell]| row.iter().map(|cell| cell.symbol()).collect::<String>();
-        let words = |line: String| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n";
-        buf.content().chunks(240).map(line).map(words).collect()
-    }
-}
-
-#[track_caller]
-fn assert_has(screen: &str, texts: &[&str]) {
-    for text in texts {
-        assert!(screen.contains(text), "no {text:?} in\n{screen}");
-    }
+fn replayed(cluster: Cluster) -> Console {
+    Console::with_backend(open_replay(&recording(cluster), false))
 }
 
 #[test]
 fn recorded_cycles_are_called_predictions() {
-    let mut console = Console::new(observed_cluster());
+    let mut console = replayed(observed_cluster());
     let screen = console.input(":goto end\n:show cycle\n");
     assert_has(&screen, &["OBSERVED", "predicted cycle 2", "default/odd"]);
     assert!(!screen.contains("bound to large") && !screen.contains("newly bound"), "{screen}");
@@ -116,7 +66,7 @@ fn a_predicted_victim_is_not_reported_as_preempted() {
     cluster.create(&pod("low", "15", ", uid: low", ", nodeName: large"));
     cluster.create(&pod("high", "15", ", uid: high", ", priority: 100"));
     cluster.step();
-    let screen = Console::new(cluster).input(":goto end\n:show cycle\n");
+    let screen = replayed(cluster).input(":goto end\n:show cycle\n");
     assert_has(&screen, &["predicted cycle 3", "would be nominated to large"]);
     assert!(!screen.contains("preempted 1"), "{screen}");
 }
@@ -153,7 +103,7 @@ fn the_timeline_keeps_what_the_cluster_did_apart_from_predictions() {
 
 #[test]
 fn explain_shows_the_real_decision_until_the_next_move() {
-    let mut console = Console::new(observed_cluster());
+    let mut console = replayed(observed_cluster());
     assert_has(&console.input(":goto end\n:explain odd\n"), &["Pod default/odd was bound to small"]);
     assert_has(&console.input(":show matrix\n"), &["matrix · real decision, not reproduced"]);
     let screen = console.input(":goto 1\n");
@@ -162,7 +112,7 @@ fn explain_shows_the_real_decision_until_the_next_move() {
 
 #[test]
 fn a_deleted_pod_and_its_workload_are_explained() {
-    let mut console = Console::new(observed_cluster());
+    let mut console = replayed(observed_cluster());
     let screen = console.input(":goto end\n:explain db-0\n");
     assert_has(&screen, &["Pod default/db-0 was bound to large", "It was deleted at"]);
     assert_has(&console.input(":show matrix\n"), &["matrix · real decision, reproduced"]);
@@ -179,7 +129,7 @@ fn a_real_tie_is_attributed_to_the_scheduler_of_the_cluster() {
     cluster.create(&pod("web", "1", ", uid: web", ""));
     cluster.step();
     cluster.bind("web", "b");
-    let screen = Console::new(cluster).input(":goto end\n:explain web\n:show matrix\n");
+    let screen = replayed(cluster).input(":goto end\n:explain web\n:show matrix\n");
     assert!(screen.contains("the cluster's scheduler chose") && !screen.contains("seeded"), "{screen}");
 }
 
@@ -189,7 +139,7 @@ fn fixes_start_from_the_observed_objects_without_predicted_placements() {
     cluster.create(&pod("early", "15", ", uid: early", ""));
     cluster.step();
     cluster.create(&pod("static", "15", ", uid: static", ", nodeName: large"));
-    let mut console = Console::new(cluster);
+    let mut console = replayed(cluster);
     console.input(":goto end\n:fix early\n");
     let result = console.backend.analysis().map(|(_, result)| &**result);
     assert!(matches!(result, Some(AnalysisResult::Fix(report)) if report.cause().is_some()), "{result:?}");
@@ -202,7 +152,7 @@ fn a_predicted_pod_takes_no_room_in_the_evaluation_of_another() {
         cluster.create(&pod(name, "15", &format!(", uid: {name}"), ""));
         cluster.step();
     }
-    let mut console = Console::new(cluster);
+    let mut console = replayed(cluster);
     console.input(":goto end\n");
     console.backend.command(AnalysisCommand::Inspect(Inspect::Pod(NamespacedName::new("default", "second"))));
     let result = &console.backend.inspected().unwrap().result;
@@ -214,7 +164,7 @@ fn a_time_of_day_selects_the_position() {
     let mut cluster = observed_cluster();
     let time = cluster.now.to_rfc3339()[11..].to_owned();
     cluster.create(&pod("later", "1", ", uid: later", ""));
-    let mut console = Console::new(cluster);
+    let mut console = replayed(cluster);
     assert_has(&console.input(&format!(":goto {time}\n")), &[&format!("at {time}")]);
     let pods = &console.shell.view().scheduler.pods;
     assert_eq!(pods.values().map(|pod| pod.key().to_string()).collect::<Vec<_>>(), ["default/odd"]);
@@ -222,7 +172,7 @@ fn a_time_of_day_selects_the_position() {
 
 #[test]
 fn the_inspector_marks_a_predicted_cycle_and_its_unsent_binding() {
-    let mut console = Console::new(observed_cluster());
+    let mut console = replayed(observed_cluster());
     assert_has(
         &console.input(":goto 1\n:show inspector\n"),
         &["inspector · predicted cycle 1, default/db-0"],
@@ -291,7 +241,7 @@ fn pods_that_a_dead_scheduler_leaves_pending_are_stuck_in_every_report() {
 
 #[test]
 fn a_fork_starts_without_the_predicted_placements_and_counts_only_its_own_bindings() {
-    let mut console = Console::new(with_dead_scheduler(observed_cluster()));
+    let mut console = replayed(with_dead_scheduler(observed_cluster()));
     assert_has(&console.input(":goto end\n"), &["predicted 4", "pending 2"]);
     assert_has(&console.input(":fork\n"), &["newly bound 0", "pending 2"]);
     assert_eq!(console.shell.view().scheduler.pods.values().filter(|pod| !pod.is_assigned()).count(), 2);
@@ -303,7 +253,7 @@ fn a_fork_starts_without_the_predicted_placements_and_counts_only_its_own_bindin
 
 #[test]
 fn stepping_through_a_predicted_cycle_binds_no_pod() {
-    let mut console = Console::new(with_dead_scheduler(observed_cluster()));
+    let mut console = replayed(with_dead_scheduler(observed_cluster()));
     console.input(":goto 3\n:show inspector\n");
     for _ in Phase::ALL {
         assert_has(&console.input("s"), &["OBSERVED", "pending 2"]);
@@ -323,7 +273,7 @@ fn a_drain_is_not_safe_while_the_scheduler_is_dead() {
 
 #[test]
 fn a_fork_in_a_predicted_cycle_continues_with_the_same_pod() {
-    let mut console = Console::new(with_dead_scheduler(observed_cluster()));
+    let mut console = replayed(with_dead_scheduler(observed_cluster()));
     assert_has(
         &console.input(":goto 3\n:show cycle\nssss"),
         &["[Filter]", "predicted cycle 4", "default/stuck-1"],
@@ -402,12 +352,12 @@ fn the_recording_of_a_session_that_operates_from_the_start_does_not_open_as_obse
     cluster.engine.set_leadership(Leadership::Unguarded, cluster.now);
     cluster.create(&pod("ours", "1", ", uid: ours", ""));
     cluster.step();
-    assert_has(&Console::new(cluster).input(""), &["schedscope replay", "cycle 0"]);
+    assert_has(&replayed(cluster).input(""), &["schedscope replay", "cycle 0"]);
 }
 
 #[test]
 fn a_fork_keeps_the_ages_of_pods() {
-    let mut console = Console::new(with_dead_scheduler(observed_cluster()));
+    let mut console = replayed(with_dead_scheduler(observed_cluster()));
     console.input(":goto end\n:fork\n");
     let view = console.shell.view();
     let pod = view.scheduler.pods.get(&NamespacedName::new("default", "stuck-0")).unwrap();
@@ -416,11 +366,7 @@ fn a_fork_keeps_the_ages_of_pods() {
 
 #[test]
 fn markdown_calls_every_cycle_a_prediction() {
-    let (bytes, mut out) = (recording(observed_cluster()), Vec::new());
-    let (outline, options) =
-        (Outline::read(&bytes[..]).unwrap(), MarkdownOptions { range: Range::default(), nodes_max: 5 });
-    markdown(&outline, &bytes[..], &in_tree_registry(), &options, &mut out).unwrap();
-    let text = String::from_utf8(out).unwrap();
+    let text = super::export::report(&recording(observed_cluster()), 5, Range::default());
     assert_has(&text, &["every cycle is a prediction", "## Cycle 2: default/odd, predicted for large"]);
     assert!(!text.contains("bound to") && !text.contains("Event"), "{text}");
 }
@@ -435,14 +381,14 @@ fn changed_since_the_bindings() -> Cluster {
 
 #[test]
 fn a_real_decision_is_stepped_on_the_state_before_it() {
-    let mut console = Console::new(changed_since_the_bindings());
+    let mut console = replayed(changed_since_the_bindings());
     let screen = console.input(":goto end\n:explain db-0\nssssss");
     assert_has(&screen, &["on the reconstructed state · default/db-0", "[Select]", "★●large", "2 of 2 fit"]);
 }
 
 #[test]
 fn the_real_node_is_marked_where_another_one_wins() {
-    let mut console = Console::new(changed_since_the_bindings());
+    let mut console = replayed(changed_since_the_bindings());
     let screen = console.input(":goto end\n:explain odd\nn");
     assert_has(&screen, &["real node: small; would bind to large", "★ large", "●small"]);
     assert_has(&console.input(":explain odd\n"), &["again on a fork. Its real node is small."]);
@@ -450,14 +396,14 @@ fn the_real_node_is_marked_where_another_one_wins() {
 
 #[test]
 fn the_calls_of_a_real_decision_can_be_stepped() {
-    let mut console = Console::new(changed_since_the_bindings());
+    let mut console = replayed(changed_since_the_bindings());
     let screen = console.input(":goto end\n:explain db-0\n:show cycle\nSSS");
     assert_has(&screen, &["inspector · on the reconstructed state, default/db-0", "PreFilter"]);
 }
 
 #[test]
 fn a_pod_without_an_observed_decision_is_evaluated_as_if_scheduled_now() {
-    let mut console = Console::new(changed_since_the_bindings());
+    let mut console = replayed(changed_since_the_bindings());
     let screen = console.input(":goto end\n:explain filler\n");
     assert_has(
         &screen,
@@ -479,7 +425,7 @@ fn a_live_session_steps_a_bound_pod_on_a_fork() {
 
 #[test]
 fn a_decision_from_an_armed_period_is_stepped_in_the_recorded_cycle() {
-    let mut console = Console::new(armed_for_one_pod().0);
+    let mut console = replayed(armed_for_one_pod().0);
     assert_has(&console.input(":goto end\n:explain ours\ns"), &["cycle 3 · default/ours", "[Pop]"]);
     assert_eq!(console.backend.position().n_branches, 1);
 }

@@ -74,7 +74,7 @@ fn three_pod_recording() -> Vec<u8> {
     let mut backend = SandboxBackend::new(sandbox);
     backend.command(RunCommand::StepCycle);
     backend.command(RecordCommand::Mark("first pod bound".to_owned()));
-    backend.command(RecordCommand::Note("the next pod fits only on the other node".to_owned()));
+    backend.command(RecordCommand::Note("the next pod fits only on the other node".to_owned(), None));
     backend.command(RunCommand::StepCycle);
     backend.command(RunCommand::StepCycle);
     backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(10))));

@@ -131,7 +131,10 @@ fn hidden_values_are_unchanged_when_recorded_again() {
 
 #[test]
 fn annotations_of_custom_plugins_can_be_kept() {
-    let masking = Masking { preserved_annotations: ["vault.example.com/token".to_owned()].into() };
+    let masking = Masking {
+        preserved_annotations: ["vault.example.com/token".to_owned()].into(),
+        ..Masking::default()
+    };
     let options = RecorderOptions { masking, ..RecorderOptions::default() };
     let (sandbox, recorder, memory) = recorded(&manifest(), options);
     drop(sandbox);

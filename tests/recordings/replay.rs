@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use schedscope_debugger::search::SeekTo;
 use schedscope_recording::recorder::RecorderOptions;
-use schedscope_recording::{Compression, Divergence, Record, ReplayError};
+use schedscope_recording::{Compression, Divergence, MarkKind, Record, ReplayError};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::faults::FaultChange;
 use schedscope_sandbox::testkit::sandboxes::{node, pod};
@@ -36,7 +36,7 @@ fn random_sessions_replay_identically() {
 }
 
 #[test]
-fn session_with_faults_replays_identically_and_has_a_marker_for_each() {
+fn session_with_faults_replays_identically_and_lists_each_as_a_change() {
     let faults = ["bind fail count=3", "api slow 2s count=20", "evict hang", "watch delay 3s", "clear"];
     let mut session = Session::new(3, Compression::None);
     for (n, fault) in (1..).zip(faults) {
@@ -47,11 +47,17 @@ fn session_with_faults_replays_identically_and_has_a_marker_for_each() {
     let bytes = session.finish();
     assert_replays(&bytes);
     assert!(String::from_utf8_lossy(&bytes).contains("Internal error occurred: injected"));
-    let markers = records(&bytes).into_iter().filter_map(|record| match record {
-        Record::Marker { name, .. } => name.strip_prefix("fault ").map(str::to_owned),
+    let changes = records(&bytes).into_iter().filter_map(|record| match record {
+        Record::Mark(mark) if mark.kind == MarkKind::Change && mark.text.contains(" the fault") => {
+            Some(mark.text.to_string())
+        }
         _ => None,
     });
-    assert_eq!(markers.collect::<Vec<_>>(), faults);
+    let expected = faults.map(|fault| match fault {
+        "clear" => "cleared the faults".to_owned(),
+        _ => format!("injected the fault {fault}"),
+    });
+    assert_eq!(changes.collect::<Vec<_>>(), expected);
 }
 
 proptest! {

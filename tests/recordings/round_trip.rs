@@ -59,6 +59,7 @@ fn preserving_all_annotations(inputs: &[(Time, Input)]) -> Masking {
         _ => Vec::new(),
     });
     Masking {
+        is_already_applied: false,
         preserved_annotations: objects
             .flat_map(|object| object.metadata().annotations.keys())
             .map(ToString::to_string)

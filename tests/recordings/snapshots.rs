@@ -172,7 +172,7 @@ fn fork_of_a_recording_with_a_gap_is_saved_with_the_gap() {
     let (report, outcome) = checked(&saved);
     assert!(outcome.is_ok() && report.gaps.len() == 1 && report.gaps[0].1 == gap, "{outcome:?} {report:?}");
     assert_eq!(final_digest(&saved), backend.target().scheduler().digest());
-    assert_eq!(open(&saved).marks().filter(|mark| mark.text.starts_with("gap")).count(), 1);
+    assert_eq!(open(&saved).marks().filter(|placed| placed.mark.text.starts_with("gap")).count(), 1);
 }
 
 #[test]

@@ -428,7 +428,10 @@ fn start_recording(
 /// Returns the projection applied to recorded objects.
 pub(crate) fn masking(args: &RecordArgs, program: &Program) -> Masking {
     let read = program.registry.annotations().map(str::to_owned);
-    Masking { preserved_annotations: args.annotations.iter().cloned().chain(read).collect() }
+    Masking {
+        preserved_annotations: args.annotations.iter().cloned().chain(read).collect(),
+        ..Masking::default()
+    }
 }
 
 /// Builds the profiles of a configuration.

@@ -8,19 +8,21 @@ pub mod bundled;
 pub mod scan;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::BufRead;
+use std::io::{self, BufRead, Write};
 use std::sync::Arc;
 
-use schedscope_api::{Str, Time};
+use schedscope_api::Time;
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::lazy::{LazyRecord, read_lazily};
 use schedscope_recording::{
-    Header, HeaderError, IndexedSegment, MarkKind, ReadError, Record, RecordingReader, read_segments,
+    Compression, Header, HeaderError, IndexedSegment, Mark, MarkKind, Masking, ReadError, Record,
+    RecordingReader, RecordingWriter, read_segments,
 };
+use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::framework::runtime::Registry;
 
 use crate::history::{BranchId, History, HistoryLimits, StoredOperation};
-use crate::marks::Mark;
+use crate::marks::PlacedMark;
 use crate::operation::{ExternalInput, Operation, OperationSummary};
 use crate::replay::Replay;
 use crate::target::Target;
@@ -49,8 +51,12 @@ pub struct RecordedBranch {
 }
 
 impl RecordedBranch {
+    fn start(&self) -> usize {
+        self.parent.map_or(0, |(_, at)| at)
+    }
+
     fn end(&self) -> usize {
-        self.parent.map_or(0, |(_, at)| at) + self.groups.len()
+        self.start() + self.groups.len()
     }
 }
 
@@ -61,8 +67,8 @@ pub struct RecordedSession {
     pub header: Header,
     /// Branches, in order of creation.
     pub branches: Vec<RecordedBranch>,
-    /// Markers and notes, in file order.
-    pub marks: Vec<Mark>,
+    /// Markers, notes and changes. Those at one position are in file order.
+    pub marks: Vec<PlacedMark>,
     /// How the recording ends.
     pub ending: Ending,
     /// Number of inputs in the file.
@@ -78,6 +84,20 @@ impl RecordedSession {
         let mut reader = RecordingReader::new(reader)?;
         let (records, result) = read_lazily(&mut reader);
         Self::of_records(reader.header(), records, result)
+    }
+
+    /// Like [`Self::read`], but only truncation is tolerated.
+    ///
+    /// # Errors
+    /// Also returns an error if the recording is corrupt.
+    pub fn read_intact(reader: impl BufRead) -> Result<Self, ReadError> {
+        let mut reader = RecordingReader::new(reader)?;
+        match read_lazily(&mut reader) {
+            (records, result @ (Ok(()) | Err(ReadError::Truncated { .. }))) => {
+                Self::of_records(reader.header(), records, result)
+            }
+            (_, Err(error)) => Err(error),
+        }
     }
 
     /// Reads consecutive segments of an index. If they contain a restart, only those of the last process are read.
@@ -127,6 +147,60 @@ impl RecordedSession {
         Ok(Self { header: header.clone(), branches, marks, ending, n_inputs })
     }
 
+    /// Writes all branches and marks, and returns the number of inputs. Nothing is executed, so the copy has the
+    /// recorded decisions and digests even if this build diverges from them.
+    ///
+    /// # Errors
+    /// Returns an error if an input cannot be decoded, writing fails or the job is canceled.
+    pub fn write(&self, sink: impl Write, compression: Compression, job: &JobHandle) -> io::Result<u64> {
+        let masking = Masking { is_already_applied: true, ..Masking::default() };
+        let mut writer = RecordingWriter::new(sink, compression, &self.header, masking)?;
+
+        let mut marks: BTreeMap<(usize, usize), Vec<&Mark>> = BTreeMap::new();
+        // A gap is written with its snapshot.
+        for placed in self.marks.iter().filter(|placed| !placed.is_gap) {
+            let branch = self.owner(placed.branch, placed.place().n_started());
+            marks.entry((branch, placed.position)).or_default().push(&placed.mark);
+        }
+
+        let mut inputs_at = BTreeMap::new();
+        let n_positions = self.branches.iter().map(|branch| branch.groups.len() + 1).sum();
+        for (index, branch) in self.branches.iter().enumerate() {
+            if let Some(fork) = branch.parent {
+                writer.rewind(inputs_at.get(&fork).copied().unwrap_or(0))?;
+            }
+
+            let mut groups = branch.groups.iter();
+            for position in branch.start()..=branch.end() {
+                job.report(inputs_at.len(), n_positions).map_err(io::Error::other)?;
+                inputs_at.insert((index, position), writer.inputs());
+
+                for mark in marks.get(&(index, position)).into_iter().flatten() {
+                    writer.mark(mark)?;
+                }
+                for record in groups.next().into_iter().flat_map(|group| &group.records) {
+                    writer.record(record.get().map_err(io::Error::other)?)?;
+                }
+            }
+        }
+
+        match &self.ending {
+            Ending::Complete(reason) => writer.end(reason)?,
+            Ending::Truncated(_) | Ending::Corrupt(_) => writer.end("the original is incomplete")?,
+        }
+        Ok(writer.inputs())
+    }
+
+    /// Returns `branch`, or the ancestor with which it shares its first `n_groups` input groups.
+    fn owner(&self, mut branch: usize, n_groups: usize) -> usize {
+        while let Some((parent, fork)) = self.branches.get(branch).and_then(|branch| branch.parent)
+            && n_groups <= fork
+        {
+            branch = parent;
+        }
+        branch
+    }
+
     /// Returns a replay that is positioned before the first input.
     pub(crate) fn initial_target(&self, registry: &Registry) -> Result<Target, HeaderError> {
         Ok(Target::Replay(Replay::new(self.header.scheduler(registry, true)?, &self.header)))
@@ -167,7 +241,7 @@ struct InputGrouper {
     /// Branch and position of each input that is the target of a rewind.
     positions: BTreeMap<u64, (usize, usize)>,
     branches: Vec<RecordedBranch>,
-    marks: Vec<Mark>,
+    marks: Vec<PlacedMark>,
     open: Option<InputGroup>,
     /// Whether the next input starts a new input group.
     must_split: bool,
@@ -205,10 +279,23 @@ impl InputGrouper {
     fn begin(&mut self, at: Time, kind: InputGroupKind) {
         self.close();
         if let Some(parent) = self.pending_rewind.take() {
+            // A mark inside a cycle belongs to the new branch if only that continues with a cycle.
+            if kind == InputGroupKind::Cycle && !self.continues_with_cycle(parent) {
+                let at_fork = self.marks.iter_mut().rev().take_while(|it| (it.branch, it.position) == parent);
+                for placed in at_fork.filter(|placed| placed.mark.phases > 0) {
+                    placed.branch = self.branches.len();
+                }
+            }
             self.branches.push(RecordedBranch { parent: Some(parent), groups: Vec::new() });
         }
         let kind = if self.position().1 == 0 { kind } else { kind.after_start() };
         self.open = Some(InputGroup { number: self.number, at, kind, records: Vec::new() });
+    }
+
+    fn continues_with_cycle(&self, (branch, position): (usize, usize)) -> bool {
+        let Some(branch) = self.branches.get(branch) else { return false };
+        let next = position.checked_sub(branch.start()).and_then(|index| branch.groups.get(index));
+        next.is_some_and(|group| group.kind == InputGroupKind::Cycle)
     }
 
     fn push(&mut self, record: LazyRecord) {
@@ -239,12 +326,7 @@ impl InputGrouper {
                 gap = snapshot.gap_marker().map(|text| (snapshot.at, text));
             }
             LazyRecord::Decoded(Record::Digest { .. } | Record::Snapshot(_)) => {}
-            LazyRecord::Decoded(Record::Marker { at, name }) => {
-                return self.mark(*at, name, MarkKind::Marker, false);
-            }
-            LazyRecord::Decoded(Record::Note { at, text }) => {
-                return self.mark(*at, text, MarkKind::Note, false);
-            }
+            LazyRecord::Decoded(Record::Mark(mark)) => return self.mark(mark.clone(), false),
             LazyRecord::Decoded(Record::Rewind { input }) => {
                 self.pending_rewind = None;
                 self.pending_rewind = self.positions.get(input).copied().filter(|to| *to != self.position());
@@ -261,13 +343,13 @@ impl InputGrouper {
             open.records.push(record);
         }
         if let Some((at, text)) = gap {
-            self.mark(at, &text, MarkKind::Marker, true);
+            self.mark(Mark::new(at, MarkKind::Marker, &text), true);
         }
     }
 
-    fn mark(&mut self, at: Time, text: &str, kind: MarkKind, is_gap: bool) {
+    fn mark(&mut self, mark: Mark, is_gap: bool) {
         let (branch, position) = self.position();
         self.must_split = true;
-        self.marks.push(Mark { branch, position, at, text: Str::from(text), kind, is_gap });
+        self.marks.push(PlacedMark { branch, position, mark, is_gap });
     }
 }

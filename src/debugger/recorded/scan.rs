@@ -14,7 +14,7 @@ use schedscope_recording::HeaderError;
 use schedscope_sandbox::job::Canceled;
 use schedscope_scheduler::framework::runtime::Registry;
 
-use super::{Ending, RecordedBranch, RecordedSession};
+use super::{RecordedBranch, RecordedSession};
 use crate::cursor::Cursor;
 use crate::history::{BranchId, Machine as _, is_checkpoint_due};
 use crate::operation::{Operation, OperationSummary};
@@ -59,7 +59,8 @@ pub enum ScanResult {
 /// How much of a recording has been scanned.
 #[derive(Debug)]
 pub(crate) struct ScanProgress {
-    pub ending: Ending,
+    /// The whole recording. The history ends at a divergence.
+    pub recorded: RecordedSession,
     /// The position up to which each branch has been scanned; initially the branch's start.
     scanned_to: Vec<usize>,
     n_scanned: usize,
@@ -69,7 +70,7 @@ pub(crate) struct ScanProgress {
 impl ScanProgress {
     pub fn new(recorded: &RecordedSession) -> Self {
         Self {
-            ending: recorded.ending.clone(),
+            recorded: recorded.clone(),
             scanned_to: recorded
                 .branches
                 .iter()

@@ -17,7 +17,7 @@ use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::Input;
 
-use crate::sink::MarkKind;
+use crate::mark::Mark;
 use crate::snapshot::Gap;
 
 /// Maximum number of queued messages. The writer thread may hold as many again in its current batch.
@@ -87,8 +87,8 @@ pub(super) enum Message {
     Snapshot { at: Time, scheduler: Box<Scheduler> },
     /// A clone of the scheduler, whose state the inputs do not lead to.
     Resume { at: Time, scheduler: Box<Scheduler>, gap: Option<Gap> },
-    /// A marker or a note.
-    Mark { at: Time, kind: MarkKind, text: String },
+    /// A marker, a note or a change.
+    Mark(Mark),
     /// A return to the state after an earlier input.
     Rewind { input: u64 },
     /// The end of the recording.

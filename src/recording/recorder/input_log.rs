@@ -9,7 +9,8 @@ use schedscope_scheduler::input::Input;
 
 use super::channel::{Channel, Message, RecorderStatus};
 use crate::decisions::decisions_checksum;
-use crate::sink::{InputSink, MarkKind};
+use crate::mark::{Mark, MarkKind};
+use crate::sink::InputSink;
 use crate::snapshot::Gap;
 
 /// Number of inputs between two snapshots for each object of the cluster. A snapshot has every object and about half
@@ -144,12 +145,12 @@ impl InputSink for InputLog {
         }
     }
 
-    fn mark(&mut self, at: Time, kind: MarkKind, text: &str, scheduler: &Scheduler) {
+    fn mark(&mut self, mark: Mark, scheduler: &Scheduler) {
         self.log_rewind(scheduler);
-        if kind == MarkKind::Marker {
+        if mark.kind == MarkKind::Marker {
             self.log_digest(scheduler);
         }
-        self.write(|| Message::Mark { at, kind, text: text.to_owned() });
+        self.write(|| Message::Mark(mark));
     }
 }
 
@@ -214,7 +215,7 @@ impl InputSink for SharedInputLog {
         self.position = position;
     }
 
-    fn mark(&mut self, at: Time, kind: MarkKind, text: &str, scheduler: &Scheduler) {
-        self.lock().mark(at, kind, text, scheduler);
+    fn mark(&mut self, mark: Mark, scheduler: &Scheduler) {
+        self.lock().mark(mark, scheduler);
     }
 }

@@ -333,7 +333,7 @@ impl WriterThread {
             Message::Digest(parts) => encoder.digest(parts)?,
             Message::Snapshot { at, scheduler } => encoder.snapshot(at, &scheduler)?,
             Message::Resume { at, scheduler, gap } => encoder.resume(at, &scheduler, gap)?,
-            Message::Mark { at, kind, text } => encoder.mark(at, kind, &text)?,
+            Message::Mark(mark) => encoder.mark(&mark)?,
             Message::Rewind { input } => encoder.rewind(input)?,
             Message::End { reason } => encoder.end(&reason)?,
         }

@@ -146,11 +146,11 @@ fn redact_once<R: BufRead, W: Write>(
                 }
                 writer.snapshot(snapshot.at, verifier.scheduler(), snapshot.gap)?;
             }
-            Record::Marker { at, .. } => {
-                writer.marker(at, &verifier.next_marker_name())?;
+            Record::Mark(mark) => {
+                if let Some(redacted) = verifier.redact_mark(&mark) {
+                    writer.mark(&redacted)?;
+                }
             }
-            // Notes are free text and may be sensitive.
-            Record::Note { .. } => {}
             Record::Rewind { input } => {
                 if let Some((earlier_original, earlier_redacted)) = checkpoints.get(&input) {
                     original.clone_from(earlier_original);

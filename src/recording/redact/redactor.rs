@@ -23,6 +23,7 @@ use super::names::Names;
 use crate::decisions::{decisions_checksum, describe_all};
 use crate::header::{Header, HeaderError};
 use crate::inventory::RecordedInventory;
+use crate::mark::{Mark, MarkKind};
 use crate::reader::ReadError;
 use crate::replay::{Divergence, Replayer, RestoreFailure};
 use crate::snapshot::Gap;
@@ -527,10 +528,17 @@ impl RedactionVerifier {
         Ok(self.replayer.restored(&redacted)?)
     }
 
-    /// Returns the name for the next marker. The original name is free text and may be sensitive.
-    pub(crate) fn next_marker_name(&mut self) -> String {
-        self.n_markers += 1;
-        format!("marker {}", self.n_markers)
+    /// Numbers a marker, drops a note, and keeps only the fact of a change, because free text may contain names.
+    pub(crate) fn redact_mark(&mut self, mark: &Mark) -> Option<Mark> {
+        let text = match mark.kind {
+            MarkKind::Marker => {
+                self.n_markers += 1;
+                format!("marker {}", self.n_markers)
+            }
+            MarkKind::Note => return None,
+            MarkKind::Change => "redacted".to_owned(),
+        };
+        Some(Mark { phases: mark.phases, ..Mark::new(mark.at, mark.kind, &text) })
     }
 
     /// Returns the pseudonyms assigned so far.

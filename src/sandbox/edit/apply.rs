@@ -173,14 +173,7 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             sandbox.add_node_like(like)?;
             Ok(EditOutcome::NodesAdded(1, like.name().clone()))
         }
-        Edit::Fault(change) => {
-            let outcome = change_faults(sandbox, change);
-            // A recording has only the scheduler's inputs, which do not show that a failure was injected.
-            if sandbox.is_recording() {
-                sandbox.mark(&edit.to_string());
-            }
-            Ok(outcome)
-        }
+        Edit::Fault(change) => Ok(change_faults(sandbox, change)),
         Edit::Batch { description, edits } => {
             // A dry run on a copy makes the batch atomic.
             let mut copy = sandbox.clone();

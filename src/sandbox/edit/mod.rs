@@ -244,9 +244,31 @@ impl Edit {
 
         match verb {
             "apply" => format!("applied {arguments}"),
+            "roll back" => format!("rolled back {arguments}"),
             "preset" => format!("applied preset {arguments}"),
             "config" => format!("applied configuration {arguments}"),
             _ => format!("{}ed {arguments}", verb.trim_end_matches('e')),
+        }
+    }
+
+    /// Like [`Self::past_tense`], for a recording that others will read: it has no directories and no typed patches.
+    pub(crate) fn recorded_text(&self, outcome: &EditOutcome) -> String {
+        const MAX_LISTED: usize = 8;
+        let file_name = |path: &str| path.rsplit(['/', '\\']).next().unwrap_or_default().to_owned();
+
+        match (self, outcome) {
+            (Self::Apply { .. }, EditOutcome::Applied(summary)) => summary.without_notes().to_string(),
+            (Self::Apply { source, .. }, _) => format!("applied {}", file_name(source)),
+            (Self::Configure { source, .. }, _) => format!("applied configuration {}", file_name(source)),
+            (Self::Batch { edits, .. }, _) => {
+                let mut parts: Vec<String> =
+                    edits.iter().take(MAX_LISTED).map(|edit| edit.recorded_text(outcome)).collect();
+                if edits.len() > MAX_LISTED {
+                    parts.push(format!("and {} more", edits.len() - MAX_LISTED));
+                }
+                parts.join(", ")
+            }
+            _ => self.past_tense(),
         }
     }
 

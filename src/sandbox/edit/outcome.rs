@@ -223,6 +223,11 @@ impl ApplySummary {
         Self { not_simulated, notes, ..self }
     }
 
+    /// Returns the summary without the lines that may quote the manifest or its path.
+    pub(crate) fn without_notes(&self) -> Self {
+        Self { notes: Vec::new(), ..self.clone() }
+    }
+
     /// Returns the number of objects that may create pods and were not applied, by `apiVersion/kind`.
     pub const fn not_simulated(&self) -> &BTreeMap<String, usize> {
         &self.not_simulated

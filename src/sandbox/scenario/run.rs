@@ -8,6 +8,7 @@ use schedscope_api::{Duration, Kind, Str};
 use super::arrivals::Arrival;
 use super::plan::{Expectation, StepAction};
 use super::{Due, check};
+use crate::edit::apply::apply;
 use crate::edit::{Edit, EditError, EditOutcome};
 use crate::sandbox::Sandbox;
 
@@ -65,7 +66,8 @@ fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes:
     let mut keys = Vec::new();
     let mut last_error = None;
     match arrival {
-        Arrival::Manifest(text) => match sandbox.edit(&Edit::Apply { source: name.to_string(), text }) {
+        // An arrival is load, which a recording does not list among the changes.
+        Arrival::Manifest(text) => match apply(sandbox, &Edit::Apply { source: name.to_string(), text }) {
             Ok(outcome) if omits_workloads(&outcome) => log(sandbox, at, format!("{name}: {outcome}"), true),
             result => last_error = result.err(),
         },

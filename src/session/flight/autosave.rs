@@ -8,7 +8,7 @@ use std::thread::JoinHandle;
 use schedscope_api::{Duration, Time};
 use schedscope_cluster::engine::event_of;
 use schedscope_debugger::breakpoints::{Condition, SchedulerProgress, find_matches};
-use schedscope_recording::{InputSink, MarkKind};
+use schedscope_recording::{InputSink, Mark, MarkKind};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
@@ -109,7 +109,7 @@ impl TriggerSink {
         }
 
         self.last_save = Some(at);
-        self.ring.mark(at, MarkKind::Marker, &format!("trigger at {hit}"), scheduler);
+        self.ring.mark(Mark::new(at, MarkKind::Marker, &format!("trigger at {hit}")), scheduler);
 
         let cause = SaveCause::Trigger(condition.text().to_owned());
         let save = {
@@ -137,7 +137,7 @@ impl InputSink for TriggerSink {
         }
     }
 
-    fn mark(&mut self, at: Time, kind: MarkKind, text: &str, scheduler: &Scheduler) {
-        self.ring.mark(at, kind, text, scheduler);
+    fn mark(&mut self, mark: Mark, scheduler: &Scheduler) {
+        self.ring.mark(mark, scheduler);
     }
 }

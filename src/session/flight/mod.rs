@@ -28,7 +28,7 @@ use schedscope_cluster::engine::Engine;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::live::LiveCheckpoint;
 use schedscope_recording::recorder::create_file;
-use schedscope_recording::{Compression, InputSink, MarkKind};
+use schedscope_recording::{Compression, InputSink, Mark, MarkKind};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 
@@ -298,7 +298,7 @@ impl FlightRecorder {
 
     /// Ends the ring with the input that the scheduler was handling when it panicked, and saves it.
     pub fn close_after_panic(&self, now: Time, scheduler: &Scheduler) {
-        self.ring.clone().mark(now, MarkKind::Note, "The scheduler panicked.", scheduler);
+        self.ring.clone().mark(Mark::new(now, MarkKind::Note, "The scheduler panicked."), scheduler);
         self.ring.close(now, scheduler, false);
         self.autosave.save(SaveCause::Panic, now);
     }

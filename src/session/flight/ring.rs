@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::{Duration, Time};
 use schedscope_debugger::live::{LiveCapture, LiveCheckpoint, LiveEntry};
-use schedscope_recording::{InputSink, MarkKind};
+use schedscope_recording::{InputSink, Mark};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::input::Input;
@@ -287,9 +287,9 @@ impl InputSink for Ring {
         self.lock().capture.end_input(effects);
     }
 
-    fn mark(&mut self, at: Time, kind: MarkKind, text: &str, scheduler: &Scheduler) {
+    fn mark(&mut self, mark: Mark, scheduler: &Scheduler) {
         let mut segments = self.lock();
         segments.close_entry(scheduler);
-        segments.push(Some(LiveEntry::Mark(at, kind, text.to_owned())), scheduler);
+        segments.push(Some(LiveEntry::Mark(mark)), scheduler);
     }
 }

@@ -98,7 +98,7 @@ impl<W: Write> SegmentWriter<W> {
             LiveEntry::Inputs { group, .. } => {
                 group.timed_inputs().try_for_each(|(at, input, decided)| self.input(at, input, decided))
             }
-            LiveEntry::Mark(at, kind, text) => Ok(self.encoder.mark(*at, *kind, text)?),
+            LiveEntry::Mark(mark) => Ok(self.encoder.mark(mark)?),
         }
     }
 

@@ -45,7 +45,7 @@ impl SegmentSize {
     pub fn add(&mut self, entry: &LiveEntry, scheduler: &Scheduler) {
         self.entries += ENTRY;
         match entry {
-            LiveEntry::Mark(_, _, text) => self.entries += text.len(),
+            LiveEntry::Mark(mark) => self.entries += mark.text.len(),
             LiveEntry::Inputs { group, summary, .. } => {
                 self.entries += group.inputs().map(input_bytes).sum::<usize>();
                 self.entries += 2 * size_of_val(&*summary.stage_changes);

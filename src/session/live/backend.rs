@@ -32,7 +32,7 @@ use schedscope_cluster::write_gate::WriteGate;
 use schedscope_cluster::writer::Writer;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspector;
-use schedscope_recording::MarkKind;
+use schedscope_recording::{MarkKind, SavedView};
 use schedscope_sandbox::Supplement;
 use schedscope_sandbox::edit::{self, Edit};
 use schedscope_sandbox::job::JobHandle;
@@ -504,6 +504,7 @@ impl LiveBackend {
         for input in inputs {
             self.engine.input(input, now());
         }
+        self.engine.mark(MarkKind::Change, &edit.past_tense(), None);
         Ok(Reply::Edited { outcome, new_branch: None })
     }
 
@@ -520,13 +521,13 @@ impl LiveBackend {
             }
             RecordCommand::Save(to) => self.forward(HistoryCommand::Save(to)),
             RecordCommand::Stop => self.forward(HistoryCommand::StopRecording),
-            RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name)),
-            RecordCommand::Note(text) => Ok(self.mark(MarkKind::Note, text)),
+            RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name, None)),
+            RecordCommand::Note(text, view) => Ok(self.mark(MarkKind::Note, text, view)),
         }
     }
 
-    fn mark(&mut self, kind: MarkKind, text: String) -> Reply {
-        self.engine.mark(kind, &text);
+    fn mark(&mut self, kind: MarkKind, text: String, view: Option<Box<SavedView>>) -> Reply {
+        self.engine.mark(kind, &text, view);
         Reply::Marked(kind, text)
     }
 

@@ -164,6 +164,7 @@ impl HistoryHandle {
             reader: flight.reader(),
             next_read: Instant::now(),
             checkpoint_at: None,
+            has_past_marks: false,
             recording: recording(),
             job: job.clone(),
         };
@@ -231,6 +232,8 @@ struct HistoryBackend {
     next_read: Instant,
     /// The position of the latest checkpoint.
     checkpoint_at: Option<flight::Position>,
+    /// Whether the user has added a mark at a past position, which the ring cannot hold.
+    has_past_marks: bool,
     /// Names the files of recordings.
     recording: RecordingControl,
     job: JobHandle,
@@ -318,7 +321,12 @@ impl Backend for HistoryBackend {
         match command {
             HistoryCommand::Session(command) if self.is_at_live => self.execute_at_live(command),
             // Reaching the end of the history does not leave it: the next step would be a real one.
-            HistoryCommand::Session(command) => self.sandbox.execute(command),
+            HistoryCommand::Session(command) => {
+                let reply = self.sandbox.execute(command)?;
+                self.has_past_marks |=
+                    matches!(reply, Reply::Marked(..)) && self.sandbox.debugger.is_on_live_branch();
+                Ok(reply)
+            }
             HistoryCommand::ShowLive => {
                 self.show_live();
                 Ok(Reply::Done)
@@ -334,6 +342,11 @@ impl Backend for HistoryBackend {
             HistoryCommand::StopRecording => {
                 let status = self.flight.stop_recording().ok_or(CommandError::NotRecording)??;
                 Ok(Reply::RecordingStopped { file: status.name, n_inputs: Some(status.stats.inputs) })
+            }
+            HistoryCommand::Save(to) if self.has_past_marks => {
+                let _job = self.job.begin("saving");
+                let debugger = &self.sandbox.debugger;
+                self.recording.save(debugger, debugger.history().end(), &to, &self.job)
             }
             HistoryCommand::Save(to) => {
                 let path = self.recording.path(&to)?;

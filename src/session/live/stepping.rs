@@ -115,7 +115,7 @@ impl Stepping {
             return Reply::Done;
         };
         engine.set_paused(true);
-        engine.mark(MarkKind::Marker, &stop.to_string());
+        engine.mark(MarkKind::Marker, &stop.to_string(), None);
         self.stop = Some(stop.clone());
         Reply::LiveStopped(stop)
     }

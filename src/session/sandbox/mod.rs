@@ -22,7 +22,7 @@ use schedscope_debugger::inspect::{Inspected, Inspector};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Position, Target};
-use schedscope_recording::MarkKind;
+use schedscope_recording::{MarkKind, SavedView};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::edit::Edit;
@@ -67,6 +67,7 @@ pub struct SandboxBackend {
     /// Whether the session was running at the end of the last poll. Time spent paused is not simulated.
     was_running: bool,
     notices: Notices,
+    note_view: Option<Arc<SavedView>>,
     recording: RecordingControl,
     inspector: Inspector,
     diagnosers: Diagnosers,
@@ -104,7 +105,8 @@ impl SandboxBackend {
         if let Some(Ending::Truncated(reason) | Ending::Corrupt(reason)) = debugger.ending() {
             notices.reply(&Reply::IncompleteRecording { reason: reason.clone() });
         }
-        notices.reply(&navigation::report_position(&mut debugger).unwrap_or(Reply::Done));
+        let opening = navigation::report_opening(&mut debugger).unwrap_or(Reply::Done);
+        notices.reply(&opening);
 
         Self {
             source: Str::default(),
@@ -114,6 +116,7 @@ impl SandboxBackend {
             playback: Playback::PAUSED,
             was_running: false,
             notices,
+            note_view: saved_view(&opening),
             recording: RecordingControl::default(),
             inspector: Inspector::default(),
             diagnosers: Diagnosers::default(),
@@ -130,7 +133,7 @@ impl SandboxBackend {
     }
 
     /// Sets the name of the cluster in views.
-    pub(crate) fn set_source(&mut self, source: Str) {
+    pub fn set_source(&mut self, source: Str) {
         self.source = source;
     }
 
@@ -415,16 +418,19 @@ impl SandboxBackend {
                 self.recording.start(&mut log, self.debugger.history().machine(), &to)
             }
             RecordCommand::Save(to) => {
+                if let Some(recorded) = self.debugger.annotated_recording() {
+                    return self.recording.save_copy(&recorded, &to, &self.job);
+                }
                 self.check_recordable()?;
-                self.recording.save(&self.debugger, &to, &self.job)
+                self.recording.save(&self.debugger, self.debugger.place().n_started(), &to, &self.job)
             }
             RecordCommand::Stop => {
                 let sandbox = self.debugger.sandbox().ok_or(CommandError::NotRecording)?;
                 let mut log = sandbox.input_log().ok_or(CommandError::NotRecording)?;
                 self.recording.stop(&mut log, sandbox.scheduler())
             }
-            RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name)),
-            RecordCommand::Note(text) => Ok(self.mark(MarkKind::Note, text)),
+            RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name, None)),
+            RecordCommand::Note(text, view) => Ok(self.mark(MarkKind::Note, text, view)),
         }
     }
 
@@ -434,8 +440,8 @@ impl SandboxBackend {
         sandbox.input_log().map(drop).ok_or(CommandError::NotRecordable)
     }
 
-    fn mark(&mut self, kind: MarkKind, text: String) -> Reply {
-        self.debugger.mark(kind, &text);
+    fn mark(&mut self, kind: MarkKind, text: String, view: Option<Box<SavedView>>) -> Reply {
+        self.debugger.mark(kind, &text, view);
         Reply::Marked(kind, text)
     }
 
@@ -552,6 +558,10 @@ impl Backend for SandboxBackend {
             result = Err(CommandError::Canceled);
         }
 
+        if let Some(view) = result.as_ref().ok().and_then(saved_view) {
+            self.note_view = Some(view);
+        }
+
         log_internal_errors(self.debugger.target_mut().scheduler_mut());
         let position_report = navigation::report_position(&mut self.debugger);
         result.map(|reply| position_report.unwrap_or(reply))
@@ -629,6 +639,7 @@ impl Backend for SandboxBackend {
             comparison: self.comparison().cloned(),
             analysis: self.analysis().cloned(),
             what_if,
+            note_view: self.note_view.clone(),
             notice: self.notice().cloned(),
             ..SessionView::new(self.source.clone(), Arc::new(target.scheduler().view()))
         };
@@ -639,6 +650,12 @@ impl Backend for SandboxBackend {
         let run_state = self.run_state();
         (run_state != last.run_state).then(|| SessionView { run_state, ..last.clone() })
     }
+}
+
+/// Returns the view of the note to which a command has gone.
+fn saved_view(reply: &Reply) -> Option<Arc<SavedView>> {
+    let Reply::AtMarks(group) = reply else { return None };
+    group.view.clone().map(Arc::new)
 }
 
 /// Makes `scheduler` report its plugin latencies to `latencies`.

@@ -53,6 +53,7 @@ pub(super) fn seek(debugger: &mut Debugger, to: SeekTo) -> Reply {
     match debugger.seek(&to) {
         SeekResult::Found(None) => Reply::Done,
         SeekResult::Found(description) => Reply::Found { description },
+        SeekResult::AtMarks(group) => divergence(debugger).unwrap_or(Reply::AtMarks(group)),
         SeekResult::NotFound => Reply::NotFound(to),
         SeekResult::Pending(percent_scanned) => Reply::NotFoundYet { to, percent_scanned },
     }
@@ -76,12 +77,22 @@ fn fork(debugger: &mut Debugger) -> Result<Reply, CommandError> {
     })
 }
 
+/// Reports the divergence or the marks with which a console opens.
+pub(super) fn report_opening(debugger: &mut Debugger) -> Option<Reply> {
+    let marks = debugger.opening_marks();
+    divergence(debugger).or(marks.map(Reply::AtMarks))
+}
+
+fn divergence(debugger: &Debugger) -> Option<Reply> {
+    debugger.divergence().cloned().map(Reply::Diverged)
+}
+
 /// Reports the divergence or the marks at the current position, once per visit.
 pub(super) fn report_position(debugger: &mut Debugger) -> Option<Reply> {
     let marks = debugger.take_unreported_marks()?;
     match debugger.divergence() {
         Some(divergence) => Some(Reply::Diverged(Arc::clone(divergence))),
-        None => (!marks.is_empty()).then_some(Reply::AtMarks(marks)),
+        None => (!marks.is_empty()).then_some(Reply::PassingMarks(marks)),
     }
 }
 

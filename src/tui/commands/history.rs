@@ -142,11 +142,11 @@ fn seek(
 }
 
 pub(super) fn mark(call: &Invocation<'_>) -> ParseResult {
-    session(match call.args {
-        ["--note"] => return Err(call.usage()),
-        ["--note", words @ ..] => RecordCommand::Note(words.join(" ")),
-        _ => RecordCommand::Mark(call.text()?),
-    })
+    match call.args {
+        ["--note"] => Err(call.usage()),
+        ["--note", words @ ..] => Ok(ParsedCommand::Note(words.join(" "))),
+        _ => session(RecordCommand::Mark(call.text()?)),
+    }
 }
 
 pub(super) fn record(call: &Invocation<'_>) -> ParseResult {

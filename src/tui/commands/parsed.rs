@@ -44,6 +44,8 @@ pub enum ParsedCommand {
     Group(Grouping),
     /// Saves the screen as an SVG image, at this path or under an unused name.
     Export(Option<String>),
+    /// Add a note with this text and the current view.
+    Note(String),
     /// Changes the theme.
     Theme(String),
     /// Changes a setting until the console exits.

@@ -4,76 +4,71 @@
 //! element is stored once. A viewer without animations, or a user who prefers reduced motion, gets the first frame.
 
 use std::collections::BTreeMap;
-use std::io::BufRead;
 
 use schedscope_api::{Duration, Time};
-use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_session::{RunState, SessionView, Speed};
+use schedscope_session::SessionView;
 
 use super::offscreen::{OffscreenConsole, RenderOptions};
-use super::playback::Outline;
-use super::{ExportError, MAX_FRAMES, Pacing, Range, play_range, session_view, svg};
-use crate::widgets::text::clean;
+use super::playback::{Caption, Playback, Stops};
+use super::{ExportError, MAX_FRAMES, Pacing, svg};
 
 /// Options for the animated SVG export.
 #[derive(Clone, Debug)]
 pub struct AnimationOptions {
     /// The appearance of the console.
     pub render: RenderOptions,
-    /// The part of the recording to export.
-    pub range: Range,
     /// The duration of frames.
     pub pacing: Pacing,
 }
 
 /// Renders a part of a recording as an SVG that repeats indefinitely.
-///
-/// # Errors
-/// Returns an error if the recording cannot be replayed, or the range does not exist or is too long.
-pub fn animation(
-    outline: &Outline,
-    reader: impl BufRead,
-    registry: &Registry,
-    options: &AnimationOptions,
-) -> Result<String, ExportError> {
-    let mut frames =
-        Frames { options, console: None, elements: BTreeMap::new(), starts: Vec::new(), millis: 0 };
-    let mut n_notices = 0;
-    let mut latest: Option<Candidate> = None;
+pub(super) fn animation(playback: &Playback<'_>, options: &AnimationOptions) -> Result<String, ExportError> {
+    let mut frames = Frames { options, elements: BTreeMap::new(), starts: Vec::new(), millis: 0 };
+    let mut console = None;
+    let mut candidate: Option<Candidate> = None;
 
-    play_range(outline, reader, registry, &options.range, &mut |point| {
-        let cycle = point.scheduler().counts().cycles;
-        let mut since = point.now();
-        match latest.take() {
+    playback.play(Stops::Operations, |player| {
+        let console = console.get_or_insert_with(|| OffscreenConsole::open(player, &options.render, true));
+        let view = console.view_of(player);
+        let cycle = view.scheduler.counts.cycles;
+        let captions = player.captions();
+
+        let mut since = view.now;
+        match candidate.take() {
             // The last position of a cycle shows its outcome.
-            Some(last) if last.cycle == cycle && !last.is_marked => since = last.since,
-            Some(last) => frames.push(last.view, since - last.since)?,
+            Some(last) if last.view.scheduler.counts.cycles == cycle => since = last.since,
+            Some(last) => {
+                console.show(last.view);
+                frames.push(console, &Caption::of_marks(&[]), since - last.since)?;
+            }
             None => {}
         }
+        if !player.is_last() && captions.iter().all(|caption| caption.text.is_empty()) {
+            candidate = Some(Candidate { view, since });
+            return Ok(());
+        }
 
-        let view = session_view(point, RunState::Paused, Speed::Times(1), &mut n_notices);
-        latest = Some(Candidate { view, cycle, since, is_marked: !point.marks.is_empty() });
+        let recorded = if player.is_last() { Duration::MAX } else { player.duration() };
+        console.show(view);
+        for caption in &captions {
+            let mut of_note = OffscreenConsole::of_note(player, caption, &options.render);
+            frames.push(of_note.as_mut().unwrap_or(console), caption, recorded)?;
+        }
         Ok(())
     })?;
 
-    if let Some(last) = latest {
-        frames.push(last.view, Duration::MAX)?;
-    }
-    Ok(frames.document(&format!("schedscope: {}", clean(&outline.header.source))))
+    Ok(frames.document(&format!("schedscope: {}", playback.title())))
 }
 
-/// A position that becomes a frame unless a later one replaces it.
+/// A position without a caption, which becomes a frame unless a later one of its cycle replaces it.
 struct Candidate {
     view: SessionView,
-    cycle: u64,
     /// The recorded time at which the frame starts.
     since: Time,
-    is_marked: bool,
 }
 
 struct Frames<'a> {
     options: &'a AnimationOptions,
-    console: Option<OffscreenConsole>,
     /// The frames that show each element, by its layer and text.
     elements: BTreeMap<(usize, String), Vec<usize>>,
     /// The playback time at which each frame appears, in milliseconds.
@@ -84,20 +79,18 @@ struct Frames<'a> {
 
 impl Frames<'_> {
     /// Draws a frame that lasted for `recorded` in the recording.
-    fn push(&mut self, view: SessionView, recorded: Duration) -> Result<(), ExportError> {
+    fn push(
+        &mut self,
+        console: &mut OffscreenConsole,
+        caption: &Caption,
+        recorded: Duration,
+    ) -> Result<(), ExportError> {
         if self.starts.len() == MAX_FRAMES {
             return Err(ExportError::TooManyFrames);
         }
 
         let render = &self.options.render;
-        let mut console = match self.console.take() {
-            Some(mut console) => {
-                console.show(view, Duration::from_millis(self.millis));
-                console
-            }
-            None => OffscreenConsole::new(view, render, true),
-        };
-
+        console.set_caption(caption);
         for (layer, elements) in svg::layers(console.draw(), render).into_iter().enumerate() {
             for element in elements {
                 self.elements.entry((layer, element)).or_default().push(self.starts.len());
@@ -105,8 +98,8 @@ impl Frames<'_> {
         }
 
         self.starts.push(self.millis);
-        self.millis = self.millis.saturating_add(self.options.pacing.frame_millis(recorded).max(1));
-        self.console = Some(console);
+        self.millis =
+            self.millis.saturating_add(self.options.pacing.frame_millis(recorded, &caption.text).max(1));
         Ok(())
     }
 

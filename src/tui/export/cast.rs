@@ -4,20 +4,20 @@
 //! previous event in v3, since the start in v2. Code `o` is output, `m` a marker (players can pause at it or
 //! jump to it), `x` the exit status (v3). Times are whole milliseconds, so no rounding errors accumulate.
 
-use std::io::{BufRead, Write};
+use std::io::Write;
 use std::time::Duration as Elapsed;
 
 use ratatui::buffer::Buffer;
 use serde_json::{Value, json};
 
-use schedscope_api::Duration;
-use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_session::{RunState, Speed};
+use schedscope_recording::MarkKind;
+use schedscope_scheduler::view::View;
+use schedscope_session::{RunState, SessionView, Speed};
 
 use super::offscreen::{OffscreenConsole, RenderOptions};
+use super::playback::{Playback, Player, Stops};
 use super::svg::hex;
-use super::{ExportError, Pacing, Range, ansi, attempts_since, outcome_text, play_range, session_view};
-use crate::export::playback::{Mark, Outline, PlaybackPoint};
+use super::{ExportError, Pacing, ansi, outcome_text};
 use crate::theme::color::ANSI16;
 use crate::widgets::text::clean;
 
@@ -35,8 +35,6 @@ pub enum CastVersion {
 pub struct CastOptions {
     /// The appearance of the console.
     pub render: RenderOptions,
-    /// The part of the recording to export.
-    pub range: Range,
     /// The format version.
     pub version: CastVersion,
     /// The duration of frames.
@@ -44,13 +42,8 @@ pub struct CastOptions {
 }
 
 /// Writes a recording as asciicast.
-///
-/// # Errors
-/// Returns an error if the recording cannot be replayed, the range does not exist or writing fails.
-pub fn cast(
-    outline: &Outline,
-    reader: impl BufRead,
-    registry: &Registry,
+pub(super) fn cast(
+    playback: &Playback<'_>,
     options: &CastOptions,
     out: &mut dyn Write,
 ) -> Result<(), ExportError> {
@@ -59,14 +52,19 @@ pub fn cast(
         out,
         at: 0,
         written: 0,
-        console: None,
         screen: Buffer::empty(ratatui::layout::Rect::new(0, 0, options.render.columns, options.render.rows)),
-        n_notices: 0,
         last_cycle: None,
     };
 
-    asciicast.header(outline)?;
-    play_range(outline, reader, registry, &options.range, &mut |point| asciicast.playback_point(point))?;
+    asciicast.header(playback)?;
+    asciicast.event("o", ansi::BEGIN)?;
+
+    let mut console = None;
+    playback.play(Stops::Operations, |player| {
+        let console = console.get_or_insert_with(|| OffscreenConsole::open(player, &options.render, false));
+        asciicast.stop(player, console)
+    })?;
+
     asciicast.event("o", ansi::END)?;
     if options.version == CastVersion::V3 {
         asciicast.event("x", "0")?;
@@ -81,22 +79,20 @@ struct Asciicast<'a> {
     at: u64,
     /// The time of the last event.
     written: u64,
-    console: Option<OffscreenConsole>,
     /// The current screen contents.
     screen: Buffer,
-    n_notices: u64,
     /// The last cycle for which a marker was written.
     last_cycle: Option<u64>,
 }
 
 impl Asciicast<'_> {
-    fn header(&mut self, outline: &Outline) -> Result<(), ExportError> {
+    fn header(&mut self, playback: &Playback<'_>) -> Result<(), ExportError> {
         let render = &self.options.render;
         let (fg, bg) = render.colors();
         let palette = ANSI16.map(|(_, _, rgb)| hex(rgb)).join(":");
         let theme = json!({"fg": hex(fg), "bg": hex(bg), "palette": palette});
-        let timestamp = outline.header.start.as_nanos() / 1_000_000_000;
-        let title = format!("schedscope: {}", clean(&outline.header.source));
+        let timestamp = playback.header().start.as_nanos() / 1_000_000_000;
+        let title = format!("schedscope: {}", playback.title());
 
         let header = match self.options.version {
             CastVersion::V3 => json!({
@@ -130,85 +126,74 @@ impl Asciicast<'_> {
         Ok(())
     }
 
-    fn playback_point(&mut self, point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
-        let view = session_view(
-            point,
-            RunState::Running,
-            Speed::Times(self.options.pacing.speed.max(1)),
-            &mut self.n_notices,
-        );
+    fn stop(&mut self, player: &mut Player<'_>, console: &mut OffscreenConsole) -> Result<(), ExportError> {
+        let pacing = self.options.pacing;
+        let speed = Speed::Times(pacing.speed.max(1));
+        let view = SessionView { run_state: RunState::Running, speed, ..console.view_of(player) };
 
-        let marks: Vec<String> = point
-            .marks
-            .iter()
-            .map(|mark| match mark {
-                Mark::Marker(name) => format!("marker: {}", clean(name)),
-                Mark::Note(text) => format!("note: {}", clean(text)),
-            })
-            .collect();
+        // The cycle of a mark at a phase has no outcome yet.
+        if !player.debugger().is_mid_cycle() {
+            self.mark_cycles(&view.scheduler)?;
+        }
+        for placed in player.marks() {
+            let kind = match placed.mark.kind {
+                MarkKind::Marker => "marker",
+                MarkKind::Note => "note",
+                MarkKind::Change => "change",
+            };
+            self.event("m", &format!("{kind}: {}", clean(&placed.mark.text)))?;
+        }
 
-        // Skip cycles that finished before the range.
-        let cycles: Vec<(u64, String)> = match self.last_cycle {
-            None => Vec::new(),
-            Some(last) => attempts_since(&view.scheduler, last)
-                .into_iter()
-                .map(|line| {
-                    let outcome = outcome_text(
-                        &line.outcome,
-                        view.scheduler.observed_periods.contains_cycle(line.number),
-                    );
-                    let pod = line.pod.to_string();
-                    (line.number, format!("cycle {}: {} {}", line.number, clean(&pod), clean(&outcome)))
-                })
-                .collect(),
-        };
-        let newest = view.scheduler.history.back().map_or(0, |line| line.number);
-        self.last_cycle = Some(self.last_cycle.unwrap_or(newest).max(newest));
-
-        match &mut self.console {
-            None => {
-                self.event("o", ansi::BEGIN)?;
-                self.console = Some(OffscreenConsole::new(view, &self.options.render, false));
+        console.wait(Elapsed::from_millis(self.at));
+        console.show(view);
+        for caption in player.captions() {
+            let until = self.at.saturating_add(pacing.frame_millis(player.duration(), &caption.text));
+            match OffscreenConsole::of_note(player, &caption, &self.options.render) {
+                Some(mut note) => self.draw(note.draw())?,
+                None => {
+                    console.wait(Elapsed::from_millis(self.at));
+                    console.set_caption(&caption);
+                    self.hold(console, until)?;
+                }
             }
-            Some(console) => console.show(view, Elapsed::from_millis(self.at)),
+            self.at = until;
         }
-
-        for label in cycles.into_iter().map(|(_, label)| label).chain(marks) {
-            self.event("m", &label)?;
-        }
-        self.draw()?;
-        self.hold(point)
+        Ok(())
     }
 
-    /// Draws a frame and writes its difference from the previous one.
-    fn draw(&mut self) -> Result<(), ExportError> {
-        let Some(console) = &mut self.console else { return Ok(()) };
-        let buffer = console.draw();
+    /// Writes a marker for each cycle that has finished since the last call.
+    fn mark_cycles(&mut self, view: &View) -> Result<(), ExportError> {
+        let newest = view.history.back().map_or(0, |line| line.number);
+        // Skip cycles that finished before the range.
+        let last = self.last_cycle.unwrap_or(newest);
+        self.last_cycle = Some(last.max(newest));
+
+        for line in view.history.iter().filter(|line| line.number > last) {
+            let outcome = outcome_text(&line.outcome, view.observed_periods.contains_cycle(line.number));
+            self.event("m", &clean(&format!("cycle {}: {} {outcome}", line.number, line.pod)))?;
+        }
+        Ok(())
+    }
+
+    /// Writes the difference between a frame and the previous one.
+    fn draw(&mut self, buffer: &Buffer) -> Result<(), ExportError> {
         let output = ansi::difference(&self.screen, buffer);
         self.screen.clone_from(buffer);
         if output.is_empty() { Ok(()) } else { self.event("o", &output) }
     }
 
-    /// Holds the frame for its duration, redrawing when highlights or notices expire.
-    fn hold(&mut self, point: &PlaybackPoint<'_>) -> Result<(), ExportError> {
-        let recorded = point.next_at.map_or(Duration::ZERO, |next| next - point.now());
-        let until = self.at + self.options.pacing.frame_millis(recorded);
-
+    /// Draws the console, and again whenever a highlight or a notice expires before `until`.
+    fn hold(&mut self, console: &mut OffscreenConsole, until: u64) -> Result<(), ExportError> {
         loop {
-            let deadline = self.console.as_ref().and_then(OffscreenConsole::deadline).map(|at| {
-                // Round the deadline up to a whole millisecond.
-                u64::try_from(at.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
-            });
-            let Some(deadline) = deadline.filter(|at| *at > self.at && *at < until) else { break };
+            self.draw(console.draw())?;
 
+            // Round the deadline up to a whole millisecond.
+            let deadline = console
+                .deadline()
+                .map(|at| u64::try_from(at.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX));
+            let Some(deadline) = deadline.filter(|at| *at > self.at && *at < until) else { return Ok(()) };
             self.at = deadline;
-            if let Some(console) = &mut self.console {
-                console.wait(Elapsed::from_millis(deadline));
-            }
-            self.draw()?;
+            console.wait(Elapsed::from_millis(deadline));
         }
-
-        self.at = until;
-        Ok(())
     }
 }

@@ -1,26 +1,24 @@
 //! Exports the scheduling cycles of a recording as a Markdown report (CommonMark with tables): rejections by
 //! node and plugin, scores, outcomes and messages.
-//!
-//! The report is streamed cycle by cycle, so a long recording needs no more memory than a short one.
 
-use std::collections::BTreeMap;
-use std::io::{self, BufRead, Write};
+use std::collections::{BTreeMap, VecDeque};
+use std::io::{self, Write};
 use std::sync::Arc;
 
 use schedscope_analysis::document::{Block, Column, Detail, Document, Paragraph, Table};
 use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Str, Time};
+use schedscope_recording::{Mark, MarkKind};
 use schedscope_scheduler::framework::Status;
-use schedscope_scheduler::framework::runtime::{PluginVerdict, Registry};
+use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PostFilterTrace, ScoreTrace,
 };
 use schedscope_scheduler::view::{ObjectEvent, View};
-use schedscope_session::{RunState, Speed};
 
-use super::{ExportError, Range, outcome_text, play_range};
-use crate::export::playback::{Mark, Outline, PlaybackPoint};
+use super::playback::{Playback, Player, Stops};
+use super::{ExportError, Range, outcome_text};
 
 const OBSERVING: &str =
     "The scheduler only observes from here on: every cycle is a prediction, and nothing was written.";
@@ -29,47 +27,31 @@ const OPERATING: &str = "The scheduler applies its decisions from here on.";
 /// Options for the Markdown export.
 #[derive(Clone, Debug)]
 pub struct MarkdownOptions {
-    /// The part of the recording to export.
-    pub range: Range,
     /// Maximum number of nodes with their own row in a table. With more nodes, those with the same verdict
     /// share a row.
     pub nodes_max: usize,
 }
 
 /// Writes a report of a recording.
-///
-/// # Errors
-/// Returns an error if the recording cannot be replayed, the range does not exist or writing fails.
-pub fn markdown(
-    outline: &Outline,
-    reader: impl BufRead,
-    registry: &Registry,
+pub(super) fn markdown(
+    playback: &Playback<'_>,
     options: &MarkdownOptions,
     out: &mut dyn Write,
 ) -> Result<(), ExportError> {
     let mut report = Report {
         options,
         out,
-        start: outline.header.start,
+        start: playback.header().start,
         was_predicted: false,
         in_progress: None,
+        asides: Asides::new(),
+        cycles: None,
         seen: 0,
         summary: Vec::new(),
     };
-    report.header(outline)?;
+    report.header(playback)?;
 
-    let mut cycles = None;
-    play_range(outline, reader, registry, &options.range, &mut |point| {
-        let now = point.scheduler().counts().cycles;
-        // Building a view is expensive, so do it only if there is something new.
-        let is_new = cycles != Some(now) || !point.marks.is_empty() || report.in_progress.is_some();
-        if is_new {
-            let is_first = cycles.is_none();
-            report.playback_point(point, is_first)?;
-        }
-        cycles = Some(now);
-        Ok(())
-    })?;
+    playback.play(Stops::Traces, |player| Ok(report.stop(player)?))?;
 
     Ok(report.finish()?)
 }
@@ -81,6 +63,9 @@ struct InProgressCycle {
     events: Vec<ObjectEvent>,
 }
 
+/// The marks that wait for the section of their cycle, each with the phase after which it was made.
+type Asides = VecDeque<(Option<Phase>, Block)>;
+
 struct Report<'a> {
     options: &'a MarkdownOptions,
     out: &'a mut dyn Write,
@@ -88,6 +73,9 @@ struct Report<'a> {
     /// Whether the last cycle in the report was a prediction.
     was_predicted: bool,
     in_progress: Option<InProgressCycle>,
+    asides: Asides,
+    /// The number of cycles at the previous stop.
+    cycles: Option<u64>,
     /// The number of the last cycle seen, before or within the range.
     seen: u64,
     /// The number, the time, the pod and the outcome of each cycle.
@@ -103,9 +91,9 @@ impl Report<'_> {
         writeln!(self.out, "{}", part.to_markdown())
     }
 
-    fn header(&mut self, outline: &Outline) -> io::Result<()> {
-        let header = &outline.header;
-        let Range { from, to } = &self.options.range;
+    fn header(&mut self, playback: &Playback<'_>) -> io::Result<()> {
+        let header = playback.header();
+        let Range { from, to, .. } = playback.range();
 
         let mut out = Document::new(Detail::Full);
         out.heading_at(1, header.source.to_string());
@@ -117,43 +105,53 @@ impl Report<'_> {
             header.start.to_rfc3339(),
             header.seed,
         ));
-        if header.redacted {
-            out.paragraph("Names are pseudonyms.");
+        for caveat in playback.caveats() {
+            out.paragraph(caveat);
         }
-        if let Some(cut) = &outline.cut {
-            out.paragraph(format!("The recording is incomplete: {cut}."));
+        for change in playback.earlier_changes() {
+            out.push(Block::Aside { label: "Earlier change", paragraph: Paragraph::new(change) });
         }
         self.write(&out)
     }
 
-    fn playback_point(&mut self, point: &PlaybackPoint<'_>, is_first: bool) -> io::Result<()> {
-        let view = point.view(RunState::Paused, Speed::Times(1), None);
-        let view = &*view.scheduler;
-        if let Some(trace) = &view.cycle {
-            let number = trace.number;
-            if self.in_progress.as_ref().is_some_and(|in_progress| in_progress.trace.number != number) {
-                self.end_attempt()?;
-            }
-            // Skip cycles that finished before the range, except the one that the range starts with.
-            let begins_before = is_first && view.counts.cycles > number;
-            if number > self.seen && !begins_before {
-                self.in_progress = Some(in_progress(trace, view));
-            }
-            let is_over = self.in_progress.as_ref().is_some_and(|in_progress| in_progress.outcome.is_final());
-            if is_over {
-                self.end_attempt()?;
-            }
+    fn stop(&mut self, player: &Player<'_>) -> io::Result<()> {
+        let scheduler = player.scheduler();
+        let cycles = scheduler.counts().cycles;
+        let previous = self.cycles.replace(cycles);
+        // Building a view is expensive, so do it only if there is something new.
+        if previous != Some(cycles) || self.in_progress.is_some() {
+            self.follow_cycle(&scheduler.view(), previous.is_none(), player.debugger().is_mid_cycle())?;
+        }
+
+        let trace = self.in_progress.as_ref().map(|cycle| &cycle.trace);
+        let phase = trace.filter(|trace| trace.next.is_some()).map(|trace| trace.phase);
+        for placed in player.marks() {
+            self.asides.push_back((phase, aside(&placed.mark, self.start, phase)));
+        }
+        if self.in_progress.is_some() {
+            return Ok(());
         }
 
         let mut out = Document::new(Detail::Full);
-        for mark in &point.marks {
-            let (label, text) = match mark {
-                Mark::Marker(name) => ("Marker", format!("{name} at {}", human_duration(point.elapsed()))),
-                Mark::Note(text) => ("Note", text.to_string()),
-            };
-            out.push(Block::Aside { label, paragraph: Paragraph::new(text) });
-        }
+        write_asides(&mut out, &mut self.asides, None);
         self.write(&out)
+    }
+
+    fn follow_cycle(&mut self, view: &View, is_first: bool, is_mid_cycle: bool) -> io::Result<()> {
+        let Some(trace) = &view.cycle else { return Ok(()) };
+        let number = trace.number;
+        if self.in_progress.as_ref().is_some_and(|in_progress| in_progress.trace.number != number) {
+            self.end_attempt()?;
+        }
+
+        // Skip cycles that finished before the range, except the one that the range starts with.
+        let begins_before = is_first && view.counts.cycles > number;
+        if number > self.seen && !begins_before {
+            self.in_progress = Some(in_progress(trace, view));
+        }
+
+        let is_final = self.in_progress.as_ref().is_some_and(|in_progress| in_progress.outcome.is_final());
+        if is_final && !is_mid_cycle { self.end_attempt() } else { Ok(()) }
     }
 
     fn end_attempt(&mut self) -> io::Result<()> {
@@ -179,7 +177,7 @@ impl Report<'_> {
         }
         out.heading_at(2, format!("Cycle {}: {pod}, {result}", trace.number));
         write_attempt(&mut out, &trace, &at, &outcome);
-        write_phases(&mut out, &trace, self.options.nodes_max);
+        write_phases(&mut out, &trace, &mut self.asides, self.options.nodes_max);
 
         // The Events of a prediction were never written.
         if !is_predicted {
@@ -188,6 +186,7 @@ impl Report<'_> {
                 out.item(1, format!("Event {} {} at {at}: {}", event.type_, event.reason, event.note));
             }
         }
+        write_asides(&mut out, &mut self.asides, None);
 
         self.seen = trace.number;
         self.summary.push([trace.number.to_string(), at, pod, result]);
@@ -230,16 +229,38 @@ fn write_attempt(out: &mut Document, trace: &CycleTrace, at: &str, outcome: &Cyc
     }
 }
 
-fn write_phases(out: &mut Document, trace: &CycleTrace, nodes_max: usize) {
+fn aside(mark: &Mark, start: Time, phase: Option<Phase>) -> Block {
+    let (label, mut text) = match mark.kind {
+        MarkKind::Marker => ("Marker", format!("{} at {}", mark.text, human_duration(mark.at - start))),
+        MarkKind::Note => ("Note", mark.text.to_string()),
+        MarkKind::Change => ("Change", mark.text.to_string()),
+    };
+    text.extend(phase.map(|phase| format!(" (after {phase})")));
+    Block::Aside { label, paragraph: Paragraph::new(text) }
+}
+
+/// Writes the marks that were made before a phase, or all.
+fn write_asides(out: &mut Document, asides: &mut Asides, before: Option<Phase>) {
+    let is_due = |made: Option<Phase>| before.is_none() || made.is_some() && made < before;
+    while let Some((_, aside)) = asides.pop_front_if(|(made, _)| is_due(*made)) {
+        out.push(aside);
+    }
+}
+
+fn write_phases(out: &mut Document, trace: &CycleTrace, asides: &mut Asides, nodes_max: usize) {
     if let Some(filter) = &trace.filter {
+        write_asides(out, asides, Some(Phase::Filter));
         write_filter(out, trace, filter, nodes_max);
     }
     if let Some(post_filter) = &trace.post_filter {
+        write_asides(out, asides, Some(Phase::PostFilter));
         write_post_filter(out, post_filter, nodes_max);
     }
     if let Some(score) = &trace.score {
+        write_asides(out, asides, Some(Phase::Score));
         write_score(out, score, trace.selected_node(), nodes_max);
     }
+    write_asides(out, asides, Some(Phase::Reserve));
 
     for phase in
         [Phase::PreFilter, Phase::PreScore, Phase::Reserve, Phase::Permit, Phase::PreBind, Phase::Bind]

@@ -4,21 +4,20 @@
 //! The output depends only on the recording and the options, not on a clock, the environment or a terminal.
 //! The same recording produces the same bytes everywhere.
 
-use std::io::BufRead;
-use std::ops::ControlFlow;
+use std::path::PathBuf;
 
 use schedscope_api::Duration;
 use schedscope_debugger::PositionSpec;
-use schedscope_scheduler::framework::runtime::Registry;
+use schedscope_sandbox::job::Canceled;
 use schedscope_scheduler::trace::CycleOutcome;
-use schedscope_scheduler::view::{CycleSummary, View};
-use schedscope_session::{RunState, SessionView, Speed};
+use schedscope_session::SpawnError;
 
-use crate::export::playback::{Mark, Outline, PlaybackPoint};
+use crate::widgets::text::reading_time;
 
 pub mod animation;
 pub mod ansi;
 pub mod cast;
+pub mod format;
 pub mod markdown;
 pub mod offscreen;
 pub mod playback;
@@ -42,6 +41,9 @@ pub enum ExportError {
         /// A description of the available positions.
         there: String,
     },
+    /// The requested branch does not exist.
+    #[error("the recording has no branch {0}")]
+    BranchNotFound(usize),
     /// The end of the range precedes its start.
     #[error("{to} is not after {from}")]
     Backwards {
@@ -53,6 +55,20 @@ pub enum ExportError {
     /// The range is too long for an animation.
     #[error("an animation has at most {MAX_FRAMES} frames: select a part with --from and --to")]
     TooManyFrames,
+    /// The scan of the recording cannot be started.
+    #[error(transparent)]
+    Scan(#[from] SpawnError),
+    /// The job was canceled.
+    #[error(transparent)]
+    Canceled(#[from] Canceled),
+    /// The output file cannot be created.
+    #[error("cannot create {}: {error}", path.display())]
+    Create {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        error: std::io::Error,
+    },
     /// Writing the output failed.
     #[error("writing: {0}")]
     Write(#[from] std::io::Error),
@@ -61,125 +77,53 @@ pub enum ExportError {
 /// An inclusive range of positions in a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Range {
+    /// The number of the branch, or `None` for the last. A marker on another branch takes precedence.
+    pub branch: Option<usize>,
     /// The first position.
     pub from: PositionSpec,
     /// The last position.
     pub to: PositionSpec,
 }
 
+impl Range {
+    /// Creates a range on the last branch.
+    pub const fn new(from: PositionSpec, to: PositionSpec) -> Self {
+        Self { branch: None, from, to }
+    }
+}
+
 impl Default for Range {
     fn default() -> Self {
-        Self { from: PositionSpec::Start, to: PositionSpec::End }
+        Self::new(PositionSpec::Start, PositionSpec::End)
     }
 }
 
 /// How long frames are shown. Limits are needed because simulated cycles are microseconds apart, while backoffs
 /// take minutes.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pacing {
     /// The speedup factor.
     pub speed: u32,
     /// Minimum duration of a frame.
     pub frame_min: Duration,
-    /// Maximum duration of a frame.
+    /// Maximum duration of a frame, unless its notice takes longer to read.
     pub frame_max: Duration,
 }
 
+impl Default for Pacing {
+    fn default() -> Self {
+        Self { speed: 1, frame_min: Duration::from_millis(500), frame_max: Duration::from_secs(2) }
+    }
+}
+
 impl Pacing {
-    /// Returns the duration in milliseconds of a frame that lasted for `recorded`.
-    fn frame_millis(self, recorded: Duration) -> u64 {
+    /// Returns the duration in milliseconds of a frame that lasted for `recorded` and has this notice.
+    fn frame_millis(self, recorded: Duration, notice: &str) -> u64 {
         let least = millis(self.frame_min);
-        (millis(recorded) / u64::from(self.speed.max(1))).clamp(least, millis(self.frame_max).max(least))
+        let paced =
+            (millis(recorded) / u64::from(self.speed.max(1))).clamp(least, millis(self.frame_max).max(least));
+        paced.max(millis(reading_time(notice)))
     }
-}
-
-/// Replays a recording and calls `observer` at each position in the range, including both ends.
-fn play_range(
-    outline: &Outline,
-    reader: impl BufRead,
-    registry: &Registry,
-    range: &Range,
-    observer: &mut dyn FnMut(&PlaybackPoint<'_>) -> Result<(), ExportError>,
-) -> Result<(), ExportError> {
-    let mut has_begun = false;
-    let mut has_ended = false;
-    let mut is_whole = false;
-    let mut cycles = 0;
-    let mut failure = None;
-
-    outline.play(reader, registry, &mut |point| {
-        cycles = point.scheduler().counts().cycles;
-        let is_last = point.has_reached(&range.to);
-        has_begun |= point.has_reached(&range.from);
-        if has_begun && let Err(error) = observer(point) {
-            failure = Some(error);
-            return ControlFlow::Break(());
-        }
-
-        has_ended |= is_last;
-        is_whole |= point.next_at.is_none();
-        if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-    })?;
-    if let Some(error) = failure {
-        return Err(error);
-    }
-
-    let missing = |position: &PositionSpec| ExportError::PositionNotFound {
-        position: position.clone(),
-        there: available_positions(outline, position, cycles),
-    };
-    match (has_begun, has_ended) {
-        (true, true) => Ok(()),
-        // If the replay reached the end of the recording, the start position does not exist.
-        (false, true) if !is_whole => {
-            Err(ExportError::Backwards { from: range.from.clone(), to: range.to.clone() })
-        }
-        (false, _) => Err(missing(&range.from)),
-        (true, false) => Err(missing(&range.to)),
-    }
-}
-
-/// Describes the available positions, for the error about a missing one.
-fn available_positions(outline: &Outline, position: &PositionSpec, cycles: u64) -> String {
-    match position {
-        PositionSpec::Cycle(_) => format!("it has {cycles} cycles"),
-        PositionSpec::Input(_) => format!("it has {} inputs", outline.inputs),
-        PositionSpec::Marker(_) => {
-            let markers: Vec<&str> = outline.markers().collect();
-            if markers.is_empty() {
-                "it has no markers".to_owned()
-            } else {
-                format!("its markers are {}", markers.join(", "))
-            }
-        }
-        PositionSpec::Time(time) if *time < outline.header.start => {
-            format!("it starts at {}", outline.header.start.to_rfc3339())
-        }
-        PositionSpec::TimeOfDay(_) => {
-            format!("it covers {} to {}", outline.header.start.to_rfc3339(), outline.last.to_rfc3339())
-        }
-        _ => "it ends earlier".to_owned(),
-    }
-}
-
-/// Builds the console's view of a position. Markers and notes become notices, which `number` counts.
-fn session_view(point: &PlaybackPoint<'_>, state: RunState, speed: Speed, number: &mut u64) -> SessionView {
-    let message: Vec<String> = point
-        .marks
-        .iter()
-        .map(|mark| match mark {
-            Mark::Marker(name) => format!("marker {name}"),
-            Mark::Note(text) => text.clone(),
-        })
-        .collect();
-    *number += u64::from(!message.is_empty());
-    let notice = (!message.is_empty()).then(|| (*number, message.join("; ")));
-    point.view(state, speed, notice)
-}
-
-/// Returns the summaries of the finished cycles after cycle `number`, in order.
-fn attempts_since(view: &View, number: u64) -> Vec<CycleSummary> {
-    view.history.iter().filter(|line| line.number > number).cloned().collect()
 }
 
 /// Describes an outcome.

@@ -7,11 +7,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Color;
 
-use schedscope_session::SessionView;
+use schedscope_session::{AnalysisCommand, SessionCommand, SessionView};
 
+use super::playback::{Caption, Player};
 use crate::keymap::Key;
+use crate::panes::PaneId;
 use crate::settings::Appearance;
-use crate::shell::Shell;
+use crate::shell::{Shell, ShellEffect};
 use crate::theme::{Role, Theme, Variant};
 
 /// Options for off-screen rendering.
@@ -45,31 +47,88 @@ impl RenderOptions {
     }
 }
 
+/// A console that follows a [`Player`]. Its keys can query the session, but not move or change it.
 pub(super) struct OffscreenConsole {
     shell: Shell,
     buffer: Buffer,
-    keys: Vec<Key>,
+    queries: Vec<AnalysisCommand>,
 }
 
 impl OffscreenConsole {
-    pub(super) fn new(view: SessionView, options: &RenderOptions, is_motion_reduced: bool) -> Self {
+    /// Opens a console at the player's position, and presses the initial keys.
+    pub(super) fn open(player: &mut Player<'_>, options: &RenderOptions, is_motion_reduced: bool) -> Self {
+        let mut console = Self::new(player.view(&[]), options, is_motion_reduced);
+        for key in &options.keys {
+            // The panes know their sizes only after a frame.
+            console.draw();
+            let effects = console.shell.on_key(*key);
+            console.query(player, effects);
+        }
+        console
+    }
+
+    /// Opens a console in the view of a caption, if it has its own.
+    pub(super) fn of_note(
+        player: &mut Player<'_>,
+        caption: &Caption,
+        options: &RenderOptions,
+    ) -> Option<Self> {
+        let note_view = Some(Arc::new(caption.view.clone()?));
+        let mut console = Self::new(SessionView { note_view, ..player.view(&[]) }, options, true);
+
+        let effects = console.shell.take_queries();
+        console.query(player, effects);
+        console.set_caption(caption);
+        Some(console)
+    }
+
+    fn new(view: SessionView, options: &RenderOptions, is_motion_reduced: bool) -> Self {
         let appearance = Appearance {
             is_motion_reduced,
             ..Appearance::with_theme(options.theme.clone(), options.is_ascii)
         };
+
         // Arrive at the view by a step, so that the layout and the details show the outcome of its cycle.
-        let mut before = view.clone();
+        let mut before = SessionView { note_view: None, ..view.clone() };
         Arc::make_mut(&mut before.scheduler).cycle = None;
         let mut shell = Shell::new(Arc::new(before), appearance);
+        // The console of a dump opens on the overview, which its first step leaves.
+        shell.focus_pane(PaneId::Queues);
         shell.on_view(Arc::new(view));
+
         let buffer = Buffer::empty(Rect::new(0, 0, options.columns, options.rows));
-        Self { shell, buffer, keys: options.keys.clone() }
+        Self { shell, buffer, queries: Vec::new() }
     }
 
-    /// Updates the view at time `now` on the console's clock.
-    pub(super) fn show(&mut self, view: SessionView, now: Duration) {
-        self.shell.set_now(now);
+    fn query(&mut self, player: &mut Player<'_>, effects: Vec<ShellEffect>) {
+        use AnalysisCommand::{Explain, Inspect, StopInspecting};
+
+        for effect in effects {
+            if let ShellEffect::Session(SessionCommand::Analyze(
+                query @ (Inspect(_) | Explain(_) | StopInspecting),
+            )) = effect
+            {
+                self.queries.push(query);
+                self.show(self.view_of(player));
+            }
+        }
+    }
+
+    /// Returns the view that this console needs of the player's position.
+    pub(super) fn view_of(&self, player: &mut Player<'_>) -> SessionView {
+        player.view(&self.queries)
+    }
+
+    pub(super) fn show(&mut self, view: SessionView) {
         self.shell.on_view(Arc::new(view));
+    }
+
+    /// Replaces the notice.
+    pub(super) fn set_caption(&mut self, caption: &Caption) {
+        self.shell.take_notice();
+        if !caption.text.is_empty() {
+            self.shell.notify(caption.level, &caption.text);
+        }
     }
 
     /// Advances the console's clock.
@@ -81,14 +140,8 @@ impl OffscreenConsole {
         self.shell.deadline()
     }
 
-    /// Draws a frame. The initial keys are pressed after the first draw, when the panes have their sizes.
-    /// Session commands that the keys trigger are discarded.
     pub(super) fn draw(&mut self) -> &Buffer {
         self.shell.draw(&mut self.buffer);
-        for key in std::mem::take(&mut self.keys) {
-            self.shell.on_key(key);
-            self.shell.draw(&mut self.buffer);
-        }
         &self.buffer
     }
 }

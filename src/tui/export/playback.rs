@@ -1,347 +1,356 @@
-//! Plays a recording from start to end and calls an observer at each position.
-//!
-//! Unlike a session, playback is forward-only and non-interactive. The recording is read twice: once to find
-//! its rewinds and its end, and once to play it. If it contains rewinds, only the final branch is played.
-//! Every decision is compared with the recorded one.
-//!
-//! The observer receives a `PlaybackPoint`: the state after all inputs that share a timestamp and do not start a new
-//! step.
+//! Plays a part of a recording in the session that `replay` opens, so that an export shows what the console shows.
 
-use std::collections::BTreeMap;
-use std::io::BufRead;
-use std::ops::{ControlFlow, RangeInclusive};
-use std::sync::Arc;
-
-use schedscope_api::{Duration, Str, Time};
-use schedscope_debugger::timeline::TimelineBuilder;
-use schedscope_debugger::{Position, PositionSpec};
-use schedscope_recording::input_group::InputGroup;
-use schedscope_recording::{BranchReader, Record, RecordingReader, Replayer};
-use schedscope_sandbox::ClusterSnapshot;
+use schedscope_api::{Duration, Str};
+use schedscope_debugger::history::HistoryLimits;
+use schedscope_debugger::marks::{MarkGroup, PlacedMark};
+use schedscope_debugger::recorded::scan::ScanResult;
+use schedscope_debugger::recorded::{Ending, RecordedSession};
+use schedscope_debugger::search::{SeekResult, SeekTo};
+use schedscope_debugger::{Debugger, Place, PositionSpec, StepSize};
+use schedscope_recording::{Divergence, Header, MarkKind, ReplayError, SavedView};
+use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_scheduler::input::Input;
+use schedscope_session::{
+    AnalysisCommand, Backend as _, NavigateCommand, NoticeLevel, RunCommand, SandboxBackend, Scan,
+    SessionView, marks_text,
+};
 
-pub use schedscope_recording::{Header, ReadError, ReplayError};
+use super::{ExportError, Range};
+use crate::widgets::text::clean;
 
-use schedscope_session::{Diagnoser, InputView, Notice, NoticeLevel, RunState, SessionView, Speed};
+/// The units of progress for the scan, one for each percent of it, and for playing the range.
+const SCAN_UNITS: usize = 100;
+const PLAY_UNITS: usize = 900;
+/// Maximum number of earlier changes in the notice of a first frame.
+const MAX_EARLIER_CHANGES: usize = 8;
 
-/// An annotation at a position in a recording.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Mark {
-    /// A named position.
-    Marker(String),
-    /// A free-text note.
-    Note(String),
+/// A part of one branch of a recording, which is to be exported.
+#[derive(Debug)]
+pub struct Playback<'a> {
+    recorded: &'a RecordedSession,
+    registry: &'a Registry,
+    job: JobHandle,
+    range: Range,
+    branch: usize,
+    from: Place,
+    to: Place,
+    /// The marks of the whole branch, in order.
+    marks: Vec<PlacedMark>,
 }
 
-impl Mark {
-    /// Returns the marker's name or the note's text.
-    pub fn text(&self) -> &str {
-        match self {
-            Self::Marker(text) | Self::Note(text) => text,
-        }
-    }
+/// What an export needs of a playback.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Stops {
+    /// The scheduler after each operation and at each mark.
+    Traces,
+    /// The console at the same places.
+    Operations,
 }
 
-/// The structure of a recording, read without replaying it.
-#[derive(Clone, Debug)]
-pub struct Outline {
-    /// The recording's header.
-    pub header: Header,
-    /// Number of inputs in the file.
-    pub inputs: u64,
-    /// Why the recording ended; `None` if it is truncated.
-    pub end: Option<String>,
-    /// The read error message, if the recording is truncated.
-    pub cut: Option<String>,
-    /// The latest time of an input or a snapshot.
-    pub(super) last: Time,
-    /// Ranges of the inputs on the final branch, in order.
-    final_branch: Vec<RangeInclusive<u64>>,
-    /// The first input of each input group on the final branch, which is what a percentage counts.
-    group_starts: Vec<u64>,
-    /// Marks, keyed by the number of the preceding input.
-    marks: BTreeMap<u64, Vec<Mark>>,
-}
-
-impl Outline {
-    /// Reads a recording without playing it.
+impl<'a> Playback<'a> {
+    /// Finds a range in a recording. `job` receives the progress of exports, and cancels them.
     ///
     /// # Errors
-    /// Returns an error if the recording cannot be read. Truncation is not an error.
-    pub fn read(reader: impl BufRead) -> Result<Self, ReadError> {
-        let mut reader = RecordingReader::new(reader)?;
-        let mut outline = Self {
-            header: reader.header().clone(),
-            inputs: 0,
-            end: None,
-            cut: None,
-            last: reader.header().start,
-            final_branch: Vec::new(),
-            group_starts: Vec::new(),
-            marks: BTreeMap::new(),
+    /// Returns an error if the range does not exist, or the recording cannot be replayed up to it.
+    pub fn new(
+        recorded: &'a RecordedSession,
+        registry: &'a Registry,
+        range: Range,
+        job: &JobHandle,
+    ) -> Result<Self, ExportError> {
+        let mut debugger = open(recorded, registry, range.branch, HistoryLimits::default())?;
+
+        // A marker at either end selects its branch, on which the other end is then located.
+        for marker in [&range.from, &range.to].into_iter().filter(|it| matches!(it, PositionSpec::Marker(_)))
+        {
+            locate(&mut debugger, marker)?;
+        }
+        let branch = debugger.position().branch;
+        let from = locate(&mut debugger, &range.from)?;
+        let is_on_branch = debugger.position().branch == branch;
+        let to = locate(&mut debugger, &range.to)?;
+        if to < from || !is_on_branch {
+            return Err(ExportError::Backwards { from: range.from, to: range.to });
+        }
+
+        let marks = debugger.marks().cloned().collect();
+        Ok(Self { recorded, registry, job: job.clone(), range, branch, from, to, marks })
+    }
+
+    pub(super) const fn header(&self) -> &Header {
+        &self.recorded.header
+    }
+
+    pub(super) const fn range(&self) -> &Range {
+        &self.range
+    }
+
+    /// Returns the name of the cluster, without control characters.
+    pub(super) fn title(&self) -> String {
+        clean(&self.header().source).into_owned()
+    }
+
+    /// Returns the read error at which the recording ends early, if it does.
+    pub fn truncation(&self) -> Option<&str> {
+        match &self.recorded.ending {
+            Ending::Complete(_) => None,
+            Ending::Truncated(error) | Ending::Corrupt(error) => Some(error),
+        }
+    }
+
+    /// Returns a sentence about the markers and notes of other branches, if there are any.
+    pub fn omitted_marks(&self) -> Option<String> {
+        let count = |marks: &[PlacedMark]| marks.iter().filter(|placed| placed.is_destination()).count();
+        let omitted = match count(&self.recorded.marks) - count(&self.marks) {
+            0 => return None,
+            1 => "1 marker or note of another branch".to_owned(),
+            n => format!("{n} markers and notes of other branches"),
         };
+        Some(format!("This is branch {} of the recording, without {omitted}.", self.branch))
+    }
 
-        // Maps each input that follows a rewind to the input that it continues from.
-        let mut forks: BTreeMap<u64, u64> = BTreeMap::new();
-        let mut previous = 0;
-        let mut group_starts = Vec::new();
-        let mut group = None::<InputGroup>;
-        loop {
-            let record = match reader.next_entry() {
-                Ok(Some(entry)) => entry.record,
-                Ok(None) => break,
-                Err(error @ ReadError::Truncated { .. }) => {
-                    outline.cut = Some(error.to_string());
-                    break;
-                }
-                Err(error) => return Err(error),
-            };
+    /// Returns what a reader must know about the recording as a whole.
+    pub(super) fn caveats(&self) -> Vec<String> {
+        let redaction = self.header().redacted.then(|| "Names are pseudonyms.".to_owned());
+        let truncation = self.truncation().map(|error| format!("The recording is incomplete: {error}."));
+        [redaction, truncation, self.omitted_marks()].into_iter().flatten().collect()
+    }
 
-            if matches!(record, Record::Rewind { .. } | Record::Marker { .. } | Record::Note { .. }) {
-                group = None;
-            }
-            match record {
-                Record::Input { at, input, .. } => {
-                    if !group.as_ref().is_some_and(|group| group.continues_with(at, &input)) {
-                        group = Some(InputGroup::starting_with(outline.inputs + 1, at, &input));
-                        group_starts.push(outline.inputs + 1);
-                    }
-                    if previous != outline.inputs {
-                        forks.insert(outline.inputs + 1, previous);
-                    }
+    /// Returns the changes before the range, which the range shows the results of.
+    pub(super) fn earlier_changes(&self) -> Vec<&str> {
+        let earlier = self.marks.iter().take_while(|placed| placed.place() < self.from);
+        earlier.filter(|it| it.mark.kind == MarkKind::Change).map(|it| &*it.mark.text).collect()
+    }
 
-                    outline.last = outline.last.max(at);
-                    outline.inputs += 1;
-                    previous = outline.inputs;
-                }
-                Record::Rewind { input } => previous = input.min(outline.inputs),
-                Record::Marker { name, .. } => outline.mark(previous, Mark::Marker(name)),
-                Record::Note { text, .. } => outline.mark(previous, Mark::Note(text)),
-                Record::End { reason, .. } => outline.end = Some(reason),
-                Record::Snapshot(snapshot) => {
-                    if !snapshot.is_continuous() {
-                        group = None;
-                        group_starts.push(outline.inputs + 1);
-                    }
-                    // The marker belongs to the state after the gap, which the next input continues.
-                    if let Some(name) = snapshot.gap_marker() {
-                        outline.mark(outline.inputs + 1, Mark::Marker(name));
-                    }
-                }
-                Record::Digest { .. } => {}
-            }
+    /// Returns one sentence with the latest of [`Self::earlier_changes`].
+    pub(super) fn earlier_changes_text(&self) -> Option<String> {
+        let changes = self.earlier_changes();
+        match changes.split_at(changes.len().saturating_sub(MAX_EARLIER_CHANGES)) {
+            (_, []) => None,
+            ([], all) => Some(format!("Earlier changes: {}.", all.join("; "))),
+            (_, last) => Some(format!("The last of {} earlier changes: {}.", changes.len(), last.join("; "))),
         }
-
-        // Follow the forks back from the last input to find the ranges of the final branch.
-        while previous > 0 {
-            let fork = forks.range(..=previous).next_back();
-            let (first, before) = fork.map_or((1, 0), |(child, parent)| (*child, *parent));
-            outline.final_branch.push(first..=previous);
-            previous = before;
-        }
-        outline.final_branch.reverse();
-
-        group_starts.retain(|input| outline.is_on_final_branch(*input));
-        outline.group_starts = group_starts;
-        Ok(outline)
     }
 
-    fn mark(&mut self, previous: u64, mark: Mark) {
-        self.marks.entry(previous).or_default().push(mark);
-    }
-
-    /// Whether input number `input` is on the final branch.
-    fn is_on_final_branch(&self, input: u64) -> bool {
-        let range = self.final_branch.partition_point(|range| *range.end() < input);
-        self.final_branch.get(range).is_some_and(|range| range.contains(&input))
-    }
-
-    /// Returns the names of the markers on the final branch, in order.
-    pub fn markers(&self) -> impl Iterator<Item = &str> {
-        self.marks.iter().filter(|(input, _)| **input == 0 || self.is_on_final_branch(**input)).flat_map(
-            |(_, marks)| {
-                marks.iter().filter_map(|mark| match mark {
-                    Mark::Marker(name) => Some(name.as_str()),
-                    Mark::Note(_) => None,
-                })
-            },
-        )
-    }
-
-    /// Plays the recording and calls `observer` at every position, until `observer` breaks.
-    ///
-    /// # Errors
-    /// Returns an error if the recording cannot be read or the replay diverges from it.
-    pub fn play(
+    /// Calls `visit` at each stop in the range, including both ends. Every decision up to there is verified.
+    pub(super) fn play(
         &self,
-        reader: impl BufRead,
-        registry: &Registry,
-        observer: &mut dyn FnMut(&PlaybackPoint<'_>) -> ControlFlow<()>,
-    ) -> Result<(), ReplayError> {
-        let mut reader = BranchReader::new(reader, self.final_branch.clone())?;
-        let mut replay = Replayer::new(reader.header(), registry, true)?;
-        let timeline = TimelineBuilder::default();
-        let mut player = Player { outline: self, timeline, at: 0, last_observed: None, has_started: false };
+        stops: Stops,
+        mut visit: impl FnMut(&mut Player<'_>) -> Result<(), ExportError>,
+    ) -> Result<(), ExportError> {
+        let mut player = self.start(stops)?;
+        loop {
+            let place = player.debugger().place();
+            let n_played = place.position.saturating_sub(self.from.position);
+            let played = PLAY_UNITS * n_played / (self.to.position - self.from.position).max(1);
+            self.job.report(SCAN_UNITS + played, SCAN_UNITS + PLAY_UNITS)?;
+            verify(player.debugger())?;
 
-        while let Some(record) = reader.next_record()? {
-            let (next, next_number) = match &record {
-                Record::Input { at, input, .. } => {
-                    let is_command = matches!(**input, Input::Command(_));
-                    ((is_command || *at != replay.now()).then_some((*at, is_command)), reader.inputs_read())
-                }
-                Record::Snapshot(snapshot) if !snapshot.is_continuous() => {
-                    ((!snapshot.is_first).then_some((snapshot.at, false)), reader.inputs_read() + 1)
-                }
-                _ => (None, reader.inputs_read() + 1),
-            };
-
-            if next.is_some() && player.observe(&replay, next, observer).is_break() {
+            let is_stop = place.phases == 0 || !player.marks().is_empty();
+            if is_stop && place >= self.from {
+                visit(&mut player)?;
+                player.is_first = false;
+            }
+            if player.is_last() {
                 return Ok(());
             }
 
-            if let Record::Input { at, input, .. } = &record {
-                player.at = next_number;
-                if replay.scheduler().observed_periods().is_observing() {
-                    player.timeline.add_cluster_input(*at, input);
+            player.advance(self.has_mark_in_cycle_after(place));
+        }
+    }
+
+    fn has_mark_in_cycle_after(&self, place: Place) -> bool {
+        let next = self.marks.get(self.marks.partition_point(|placed| placed.place() <= place));
+        next.is_some_and(|placed| placed.position == place.position)
+    }
+
+    /// Opens a session at the operation with which the range starts.
+    ///
+    /// It only moves forward by single operations. What a seek keeps of earlier cycles depends on the checkpoints, and
+    /// their spacing on the speed of the machine.
+    fn start(&self, stops: Stops) -> Result<Player<'_>, ExportError> {
+        let limits = HistoryLimits { checkpoints_max: 0, ..HistoryLimits::default() };
+        let mut debugger = open(self.recorded, self.registry, Some(self.branch), limits)?;
+
+        // The console's timeline also has the future.
+        if stops != Stops::Traces {
+            let scan = Scan::start(self.recorded, self.registry)?;
+            while let Some(result) = scan.recv() {
+                if matches!(result, ScanResult::Summaries { .. }) {
+                    debugger.apply_scan_result(result);
                 }
+                self.job.report(debugger.percent_scanned().into(), SCAN_UNITS + PLAY_UNITS)?;
             }
-            replay.skip_to(next_number);
-            replay.apply(record)?;
         }
 
-        let _ = player.observe(&replay, None, observer);
-        Ok(())
+        while debugger.place().position < self.from.position && debugger.step_unchecked(StepSize::Operation) {
+            self.job.check()?;
+        }
+
+        let mut session = SandboxBackend::with_debugger(debugger);
+        session.set_source(Str::from(self.header().source.as_str()));
+        Ok(Player { playback: self, session, is_first: true })
     }
 }
 
-struct Player<'a> {
-    outline: &'a Outline,
-    timeline: TimelineBuilder,
-    /// The number of the last input.
-    at: u64,
-    /// The input after which the observer was last called.
-    last_observed: Option<u64>,
-    /// Whether the first step has been reached.
-    has_started: bool,
+fn open(
+    recorded: &RecordedSession,
+    registry: &Registry,
+    branch: Option<usize>,
+    limits: HistoryLimits,
+) -> Result<Debugger, ExportError> {
+    let mut debugger = Debugger::of_recording(recorded, registry, limits).map_err(ReplayError::Header)?;
+    match branch {
+        Some(branch) if !debugger.go_to_start_of(branch) => Err(ExportError::BranchNotFound(branch)),
+        _ => Ok(debugger),
+    }
+}
+
+fn verify(debugger: &Debugger) -> Result<(), ReplayError> {
+    debugger.divergence().map_or(Ok(()), |divergence| Err(Divergence::clone(divergence).into()))
+}
+
+fn locate(debugger: &mut Debugger, position: &PositionSpec) -> Result<Place, ExportError> {
+    // A seek would replay the whole recording once more.
+    if *position == PositionSpec::End {
+        return Ok(Place { position: debugger.history().end(), phases: 0 });
+    }
+
+    let is_found = debugger.seek(&SeekTo::At(position.clone())) != SeekResult::NotFound;
+    if !is_found {
+        debugger.go_to_end();
+    }
+    verify(debugger)?;
+
+    if is_found {
+        return Ok(debugger.place());
+    }
+    Err(ExportError::PositionNotFound {
+        position: position.clone(),
+        there: available_positions(debugger, position),
+    })
+}
+
+/// Describes the positions of the same kind as a missing one. The debugger is at the end.
+fn available_positions(debugger: &Debugger, missing: &PositionSpec) -> String {
+    match missing {
+        PositionSpec::Marker(_) => {
+            let markers = debugger.marks().filter(|placed| placed.mark.kind == MarkKind::Marker);
+            let names: Vec<&str> = markers.map(|placed| &*placed.mark.text).collect();
+            if names.is_empty() {
+                "it has no markers".to_owned()
+            } else {
+                format!("its markers are {}", names.join(", "))
+            }
+        }
+        PositionSpec::Time(_) | PositionSpec::TimeOfDay(_) => {
+            let (first, last) = debugger.time_span();
+            format!("it covers {} to {}", first.to_rfc3339(), last.to_rfc3339())
+        }
+        _ => format!("it has {} cycles", debugger.target().scheduler().counts().cycles),
+    }
+}
+
+/// A playback at one of its stops.
+pub(super) struct Player<'a> {
+    playback: &'a Playback<'a>,
+    session: SandboxBackend,
+    is_first: bool,
 }
 
 impl Player<'_> {
-    fn observe(
-        &mut self,
-        replay: &Replayer,
-        next: Option<(Time, bool)>,
-        observer: &mut dyn FnMut(&PlaybackPoint<'_>) -> ControlFlow<()>,
-    ) -> ControlFlow<()> {
-        let from = self.last_observed.map_or(0, |input| input + 1);
-        let marks: Vec<&Mark> =
-            self.outline.marks.range(from..self.at + 1).flat_map(|(_, marks)| marks).collect();
-        let is_first_step = !self.has_started && next.is_none_or(|(_, is_command)| is_command);
-
-        self.timeline.observe(replay.scheduler(), self.outline.header.start, replay.now());
-        let point = PlaybackPoint {
-            timeline: &self.timeline,
-            outline: self.outline,
-            replay,
-            input: self.at,
-            marks,
-            next_at: next.map(|(at, _)| at),
-            is_before_steps: is_first_step,
-            is_setup: !self.has_started && !is_first_step,
-        };
-
-        self.last_observed = Some(self.at);
-        self.has_started |= is_first_step;
-        observer(&point)
-    }
-}
-
-/// The state of a replay at one position.
-#[derive(Debug)]
-pub struct PlaybackPoint<'a> {
-    outline: &'a Outline,
-    replay: &'a Replayer,
-    timeline: &'a TimelineBuilder,
-    /// The number of the last input.
-    pub input: u64,
-    /// Markers and notes since the previous position.
-    pub marks: Vec<&'a Mark>,
-    /// Time of the next input; `None` at the end.
-    pub next_at: Option<Time>,
-    /// Whether the first step is next: the cluster is loaded and nothing has been scheduled.
-    pub is_before_steps: bool,
-    /// Whether the initial cluster is still being loaded.
-    pub is_setup: bool,
-}
-
-impl PlaybackPoint<'_> {
-    /// Returns the scheduler.
-    pub fn scheduler(&self) -> &Scheduler {
-        self.replay.scheduler()
+    pub(super) const fn debugger(&self) -> &Debugger {
+        self.session.debugger()
     }
 
-    /// Returns the current replay time.
-    pub fn now(&self) -> Time {
-        self.replay.now()
+    pub(super) fn scheduler(&self) -> &Scheduler {
+        self.session.target().scheduler()
     }
 
-    /// Returns the time since the start of the recording.
-    pub fn elapsed(&self) -> Duration {
-        self.now() - self.outline.header.start
+    pub(super) fn is_last(&self) -> bool {
+        self.debugger().place() >= self.playback.to || !self.debugger().is_past()
     }
 
-    /// Whether this point is at or after a position. For a marker, whether it is at it.
-    pub(super) fn has_reached(&self, position: &PositionSpec) -> bool {
-        let start = self.outline.header.start;
-        match position {
-            PositionSpec::Marker(name) => self
-                .marks
-                .iter()
-                .any(|mark| matches!(mark, Mark::Marker(it) if it.eq_ignore_ascii_case(name))),
-            _ if self.is_setup => false,
-            PositionSpec::Start => true,
-            PositionSpec::End => self.next_at.is_none(),
-            PositionSpec::Cycle(number) => {
-                self.scheduler().counts().cycles >= *number && !self.scheduler().is_in_cycle()
-            }
-            PositionSpec::Input(number) => self.input >= *number,
-            PositionSpec::Elapsed(elapsed) => self.next_at.is_none_or(|next| next > start + *elapsed),
-            PositionSpec::Time(_) | PositionSpec::TimeOfDay(_) => position
-                .time_within((start, self.outline.last))
-                .is_some_and(|time| self.next_at.map_or(time <= self.now(), |next| next > time)),
-            PositionSpec::Percent(percent) => {
-                let starts = &self.outline.group_starts;
-                let next = starts.get(starts.len() * usize::from(*percent) / 100);
-                self.next_at.is_none() || next.is_some_and(|next| self.input + 1 >= *next)
-            }
+    pub(super) fn marks(&self) -> Vec<PlacedMark> {
+        self.debugger().marks_here()
+    }
+
+    /// Returns the recorded time until the next operation.
+    pub(super) fn duration(&self) -> Duration {
+        let now = self.session.target().now();
+        self.debugger().next_entry().map_or(Duration::ZERO, |next| next.summary.at.saturating_since(now))
+    }
+
+    /// Returns the captions of the frames that a video has at this stop: one for each view, and at least one.
+    pub(super) fn captions(&self) -> Vec<Caption> {
+        let mut captions: Vec<Caption> =
+            MarkGroup::split(&self.marks()).iter().map(Caption::of_group).collect();
+        if captions.is_empty() {
+            captions.push(Caption::of_marks(&[]));
+        }
+
+        if self.is_first {
+            self.add_earlier_changes(&mut captions[0]);
+        }
+        captions
+    }
+
+    /// Returns the caption of a single frame at this stop: that of the marker that `position` names, or else the first.
+    pub(super) fn caption_of(&self, position: &PositionSpec) -> Caption {
+        let is_named = |placed: &PlacedMark| matches!(position, PositionSpec::Marker(name) if placed.mark.text.eq_ignore_ascii_case(name));
+        let groups = MarkGroup::split(&self.marks());
+        let group = groups.into_iter().min_by_key(|group| !group.marks.iter().any(is_named));
+
+        let mut caption = Caption::of_group(&group.unwrap_or_default());
+        self.add_earlier_changes(&mut caption);
+        caption
+    }
+
+    fn add_earlier_changes(&self, caption: &mut Caption) {
+        if let Some(changes) = self.playback.earlier_changes_text() {
+            caption.text =
+                if caption.text.is_empty() { changes } else { format!("{} ({changes})", caption.text) };
         }
     }
 
-    /// Builds a session view of this position. `notice` is a sequence number and a message.
-    pub fn view(&self, run_state: RunState, speed: Speed, notice: Option<(u64, String)>) -> SessionView {
-        let scheduler = self.scheduler();
-        let now = self.now();
-        let timeline = Arc::new(self.timeline.timeline());
-        let index = timeline.end.position;
-        let inventory = Arc::new(self.outline.header.inventory());
-        let view =
-            SessionView::new(Str::from(self.outline.header.source.as_str()), Arc::new(scheduler.view()));
-
-        SessionView {
-            position: Position { index, end: index, ..view.position },
-            timeline,
-            // The keys of an export can open the inspector, but there is no session to query.
-            internals: Some(Arc::new(scheduler.internals())),
-            now,
-            run_state,
-            speed,
-            elapsed: self.elapsed(),
-            next_timeout: scheduler.next_timeout_reason().map(|(at, reason)| (at - now, reason)),
-            notice: notice.map(|(number, text)| Notice { number, level: NoticeLevel::Info, text }),
-            diagnoser: Some(Diagnoser::new(ClusterSnapshot::new(scheduler, Arc::clone(&inventory), now))),
-            input: Arc::new(InputView::of_objects(scheduler.objects(), inventory)),
-            ..view
+    /// Returns the session's view with the answers to a console's queries, and without a notice.
+    pub(super) fn view(&mut self, queries: &[AnalysisCommand]) -> SessionView {
+        // Several consoles share the session.
+        self.session.command(AnalysisCommand::StopInspecting);
+        for query in queries {
+            self.session.command(query.clone());
         }
+        SessionView { notice: None, note_view: None, ..self.session.view(0) }
+    }
+
+    fn advance(&mut self, enters_cycle: bool) {
+        if enters_cycle && self.debugger().next_entry().is_some_and(|next| next.op.is_cycle()) {
+            self.session.command(RunCommand::StepPhase);
+        } else {
+            self.session.command(NavigateCommand::Seek(SeekTo::Position(self.session.position().index + 1)));
+        }
+    }
+}
+
+/// The notice of a frame, and the view that it is about.
+#[derive(Clone, Debug)]
+pub(super) struct Caption {
+    /// Empty if there is no notice.
+    pub text: String,
+    pub level: NoticeLevel,
+    /// `None` for the view that follows the steps.
+    pub view: Option<SavedView>,
+}
+
+impl Caption {
+    pub(super) fn of_marks(marks: &[PlacedMark]) -> Self {
+        let has_gap = marks.iter().any(|placed| placed.is_gap);
+        let level = if has_gap { NoticeLevel::Warning } else { NoticeLevel::Info };
+        Self { text: marks_text(marks), level, view: None }
+    }
+
+    pub(super) fn of_group(group: &MarkGroup) -> Self {
+        Self { view: group.own_view().cloned(), ..Self::of_marks(&group.marks) }
     }
 }

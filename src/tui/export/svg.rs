@@ -3,21 +3,14 @@
 //! Each run of equally styled characters is one `text` element with a fixed length, so that columns stay
 //! aligned in any monospaced font.
 
-use std::io::BufRead;
-
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
 use unicode_width::UnicodeWidthStr as _;
 
-use schedscope_debugger::PositionSpec;
-use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_session::{RunState, Speed};
-
 use super::offscreen::{OffscreenConsole, RenderOptions};
-use super::{ExportError, Range, ansi, play_range, session_view};
-use crate::export::playback::Outline;
+use super::playback::{Playback, Stops};
+use super::{ExportError, ansi};
 use crate::theme::color::{ANSI16, ansi256_rgb};
-use crate::widgets::text::clean;
 
 /// The size of a cell, in pixels.
 const CELL: (u32, u32) = (9, 18);
@@ -30,32 +23,27 @@ const MARGIN: u32 = 9;
 
 type Rgb = (u8, u8, u8);
 
-/// Renders the console at a position in a recording as SVG.
-///
-/// # Errors
-/// Returns an error if the recording cannot be replayed or the position does not exist.
-pub fn svg(
-    outline: &Outline,
-    reader: impl BufRead,
-    registry: &Registry,
-    at: &PositionSpec,
-    options: &RenderOptions,
-) -> Result<String, ExportError> {
-    let range = Range { from: at.clone(), to: at.clone() };
-    let mut view = None;
-    play_range(outline, reader, registry, &range, &mut |point| {
-        view = Some(session_view(point, RunState::Paused, Speed::Times(1), &mut 0));
+/// Renders the console at the end of a playback as SVG.
+pub(super) fn svg(playback: &Playback<'_>, options: &RenderOptions) -> Result<String, ExportError> {
+    let position = &playback.range().to;
+    let title = format!("{} at {position}", playback.title());
+
+    let mut image = String::new();
+    playback.play(Stops::Operations, |player| {
+        if !player.is_last() {
+            return Ok(());
+        }
+
+        let caption = player.caption_of(position);
+        // The keys select another view than that of a note.
+        let of_note =
+            if options.keys.is_empty() { OffscreenConsole::of_note(player, &caption, options) } else { None };
+        let mut console = of_note.unwrap_or_else(|| OffscreenConsole::open(player, options, true));
+        console.set_caption(&caption);
+        image = draw(console.draw(), options, &title);
         Ok(())
     })?;
-    let Some(view) = view else {
-        return Err(ExportError::PositionNotFound {
-            position: at.clone(),
-            there: "it ends earlier".to_owned(),
-        });
-    };
-
-    let mut console = OffscreenConsole::new(view, options, true);
-    Ok(draw(console.draw(), options, &format!("{} at {at}", clean(&outline.header.source))))
+    Ok(image)
 }
 
 /// Renders a buffer as SVG.

@@ -10,6 +10,7 @@ use ratatui::text::{Line, Span};
 use schedscope_analysis::explain::DecisionMode;
 use schedscope_api::objects::Labels;
 use schedscope_api::{NamespacedName, Time};
+use schedscope_recording::SavedPane;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{CycleSummary, ObjectEvent, QueueMoveRecord};
 
@@ -39,7 +40,7 @@ enum Kind {
 }
 
 /// Which lines are shown.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::IntoStaticStr)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 enum Mode {
     /// Events, moves and the program's lines.
@@ -312,6 +313,14 @@ impl Pane for LogPane {
             self.is_following = self.is_at_end();
         }
         Outcome::changed_if(is_hit)
+    }
+
+    fn save(&self, _cx: &Cx<'_>) -> SavedPane {
+        SavedPane::in_mode(self.mode.as_str())
+    }
+
+    fn restore(&mut self, saved: &SavedPane, _cx: &Cx<'_>) {
+        self.mode = saved.mode.parse().unwrap_or_default();
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {

@@ -13,6 +13,7 @@ use ratatui::text::Line;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::Inspect;
+use schedscope_recording::SavedPane;
 use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
@@ -527,6 +528,14 @@ pub trait Pane {
 
     /// Switches to a list of resources, if the pane shows such lists.
     fn open_list(&mut self, _list: &ResourceList) {}
+
+    /// Returns the user's choices in this pane for a note, other than the selection and the filter.
+    fn save(&self, _cx: &Cx<'_>) -> SavedPane {
+        SavedPane::default()
+    }
+
+    /// Applies the result of [`Pane::save`] to a new pane. It comes from a file, so anything unknown is ignored.
+    fn restore(&mut self, _saved: &SavedPane, _cx: &Cx<'_>) {}
 
     /// Selects the subject's row. Returns false if there is no such row or the rows are still being built.
     fn reveal(&mut self, _subject: &Subject, _cx: &Cx<'_>) -> bool {

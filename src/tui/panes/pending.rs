@@ -19,6 +19,7 @@ use schedscope_api::objects::Labels;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Kind, NamespacedName, Time};
+use schedscope_recording::SavedPane;
 use schedscope_sandbox::edit::parse::workload_kind;
 use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView, Speed};
 
@@ -524,6 +525,20 @@ impl Pane for PendingPane {
 
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
         Outcome::changed_if(self.shown.as_ref().is_some_and(|(_, rows)| self.table.hit(position, rows)))
+    }
+
+    fn save(&self, _cx: &Cx<'_>) -> SavedPane {
+        SavedPane::in_mode(if self.is_unfolded { "unfolded" } else { "" })
+    }
+
+    fn restore(&mut self, saved: &SavedPane, _cx: &Cx<'_>) {
+        self.is_unfolded = saved.mode == "unfolded";
+    }
+
+    fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
+        self.sync(cx);
+        let (Subject::Pod(pod), Some((_, rows))) = (subject, &self.shown) else { return false };
+        self.table.reveal_matching(rows, |group| group.pods.first() == Some(pod))
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {

@@ -16,6 +16,7 @@ use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::timeline::{LANES_MAX, Point};
+use schedscope_recording::SavedPane;
 use schedscope_session::{NavigateCommand, SessionCommand, SessionView};
 
 use super::find::Find;
@@ -450,6 +451,17 @@ impl Pane for TimelinePane {
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
         let column = self.plot.contains(position).then(|| usize::from(position.x - self.plot.x));
         column.and_then(|column| self.positions.get(column).copied()).map_or(Outcome::Ignored, seek)
+    }
+
+    fn save(&self, _cx: &Cx<'_>) -> SavedPane {
+        let chosen = [("lanes", self.shows_lanes), ("other-axis", self.is_axis_switched)];
+        let words: Vec<&str> = chosen.iter().filter(|(_, is_on)| *is_on).map(|(word, _)| *word).collect();
+        SavedPane::in_mode(&words.join(" "))
+    }
+
+    fn restore(&mut self, saved: &SavedPane, _cx: &Cx<'_>) {
+        self.shows_lanes = saved.mode.contains("lanes");
+        self.is_axis_switched = saved.mode.contains("other-axis");
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {

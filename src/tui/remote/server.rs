@@ -479,6 +479,9 @@ impl<'a> Console<'a> {
                     let view = Arc::clone(&views.borrow_and_update());
                     self.limiter.record_view(self.shell.view(), &view, Instant::now());
                     self.shell.on_view(view);
+                    for query in self.shell.take_queries() {
+                        self.apply_effect(query)?;
+                    }
                     self.is_dirty = true;
                 }
                 Ok(()) = jobs.changed() => {

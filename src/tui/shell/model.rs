@@ -20,6 +20,7 @@ use crate::log_lines::LogLines;
 use crate::panes::{Cx, PaneId, Subject, pending};
 use crate::prepared::{JobPriority, Jobs};
 use crate::settings::Appearance;
+use crate::widgets::text;
 
 const NOTICE_TIME: Duration = Duration::from_secs(8);
 /// How long a problem is shown before a key press dismisses it or a deferred notice replaces it.
@@ -103,22 +104,10 @@ impl Model {
 
     /// Shows the warning, or else the marker and the note, with which a recording starts, since no step arrives at them.
     pub(super) fn introduce_recording(&mut self) {
-        if self.view.replay.is_none() {
-            return;
-        }
-        if let Some(warning) = self.view.notice.clone().filter(|notice| notice.level != NoticeLevel::Info) {
-            return self.notify(warning.level, warning.text);
-        }
-
-        // The first operation loads the cluster.
-        if self.view.position.index > 1 || self.notice.is_some() {
-            return;
-        }
-
-        let marks = self.view.timeline.marks.iter().take_while(|mark| mark.at.position <= 1);
-        let texts: Vec<&str> = marks.map(|mark| &*mark.text).collect();
-        if !texts.is_empty() {
-            self.notify(NoticeLevel::Info, texts.join(": "));
+        if self.view.replay.is_some()
+            && let Some(notice) = self.view.notice.clone()
+        {
+            self.notify(notice.level, notice.text);
         }
     }
 
@@ -144,7 +133,8 @@ impl Model {
     fn notice_end(&self) -> Option<Duration> {
         let notice = self.notice.as_ref()?;
         let is_brief = notice.is_dismissed || self.deferred_notice.is_some();
-        Some(notice.since.saturating_add(if is_brief { NOTICE_MIN_TIME } else { NOTICE_TIME }))
+        let time = if is_brief { NOTICE_MIN_TIME } else { NOTICE_TIME.max(text::reading_time(&notice.text)) };
+        Some(notice.since.saturating_add(time))
     }
 
     /// Returns when the screen next changes without input.

@@ -252,18 +252,22 @@ impl Workspace {
 
     pub(super) fn set_filter(&mut self, filter: Option<String>, model: &Model) {
         let index = self.focused().index();
-        self.panes[index].set_filter(filter.as_deref());
-        self.filters[index] = filter;
+        self.put_filter(self.focused(), filter);
         if self.focused() != PaneId::Details {
             self.following = if self.filters[index].is_some() { Following::Choice } else { Following::Focus };
         }
         self.follow_selection(model);
     }
 
+    /// Sets the filter of any pane, and returns the previous one.
+    pub(super) fn put_filter(&mut self, id: PaneId, filter: Option<String>) -> Option<String> {
+        self.panes[id.index()].set_filter(filter.as_deref());
+        std::mem::replace(&mut self.filters[id.index()], filter)
+    }
+
     /// Clears the filter of any pane, and returns whether it had one.
     pub(super) fn clear_filter(&mut self, id: PaneId) -> bool {
-        self.panes[id.index()].set_filter(None);
-        self.filters[id.index()].take().is_some()
+        self.put_filter(id, None).is_some()
     }
 
     pub(super) fn open_list(&mut self, list: &ResourceList, model: &Model) {

@@ -48,7 +48,8 @@ fn session(sandbox: Sandbox) -> SandboxBackend {
     session.command(SessionCommand::Edit(Edit::Cordon("no-such-node".into())));
     session.command(advance(100));
     session.command(RecordCommand::Mark("scale-up".to_owned()));
-    session.command(RecordCommand::Note("the new node has room for one replica; \u{202e}txet".to_owned()));
+    session
+        .command(RecordCommand::Note("the new node has room for one replica; \u{202e}txet".to_owned(), None));
     session.command(SessionCommand::Edit(Edit::AddNodes { like: "a".into(), count: 1 }));
     (0..2).for_each(|_| session.command(RunCommand::StepCycle));
     session.command(advance(120));

@@ -15,11 +15,13 @@ pub struct Cursor<K> {
     offset: usize,
     n_rows: usize,
     height: usize,
+    /// Whether `height` is known. A row that is selected earlier must not scroll the list.
+    is_drawn: bool,
 }
 
 impl<K> Default for Cursor<K> {
     fn default() -> Self {
-        Self { key: None, index: 0, offset: 0, n_rows: 0, height: 1 }
+        Self { key: None, index: 0, offset: 0, n_rows: 0, height: 1, is_drawn: false }
     }
 }
 
@@ -130,6 +132,7 @@ impl<K: Clone + PartialEq> Cursor<K> {
     /// Sets the number of visible rows and scrolls the selection into view.
     pub(crate) fn set_height(&mut self, height: usize) {
         self.height = height.max(1);
+        self.is_drawn = true;
         self.clamp();
     }
 
@@ -140,6 +143,10 @@ impl<K: Clone + PartialEq> Cursor<K> {
     }
 
     fn clamp(&mut self) {
+        if !self.is_drawn {
+            return;
+        }
+
         let lowest = (self.index + 1).saturating_sub(self.height);
         let last = self.n_rows.saturating_sub(self.height);
         self.offset = self.offset.clamp(lowest, self.index.max(lowest)).min(last);

@@ -178,6 +178,16 @@ impl<K: Clone + PartialEq> Table<K> {
         self.cursor.select_key(key, |at| rows[at].key())
     }
 
+    /// Selects the first matching row, unless the selected one matches. Returns whether there is one.
+    pub(crate) fn reveal_matching<T: Item<Key = K>>(
+        &mut self,
+        rows: &Rows<T>,
+        matches: impl Fn(&T) -> bool,
+    ) -> bool {
+        let found = self.selected(rows).into_iter().chain(rows.iter()).find(|row| matches(row));
+        found.is_some_and(|row| self.reveal(&row.key(), rows))
+    }
+
     /// Moves the selection or changes the order. Returns false for any other action.
     pub(crate) fn handle<T: Item<Key = K>>(&mut self, action: Action, rows: &Rows<T>) -> bool {
         self.handle_by(action, |at| rows[at].key())

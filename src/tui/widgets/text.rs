@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 use std::ops::Range;
+use std::time::Duration;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -303,6 +304,21 @@ fn available(buf: &Buffer, x: u16, y: u16, max_width: u16) -> u16 {
 /// Returns the text that is drawn in an area, row after row.
 pub(crate) fn drawn(buf: &Buffer, area: Rect) -> String {
     area.positions().filter_map(|position| buf.cell(position)).map(|cell| cell.symbol()).collect()
+}
+
+/// Returns how long it takes to notice a text and read it at 200 words a minute, up to two minutes.
+pub(crate) fn reading_time(text: &str) -> Duration {
+    const TO_NOTICE: Duration = Duration::from_secs(1);
+    const PER_WORD: Duration = Duration::from_millis(300);
+    const MAX_WORDS: usize = 400;
+    /// A long name, or a script without spaces, counts as several words.
+    const WORD_WIDTH: usize = 8;
+
+    let words = text.split_whitespace().take(MAX_WORDS);
+    match words.map(|word| width(word).div_ceil(WORD_WIDTH)).sum::<usize>() {
+        0 => Duration::ZERO,
+        n_words => TO_NOTICE + PER_WORD * u32::from(length(n_words.min(MAX_WORDS))),
+    }
 }
 
 #[cfg(test)]

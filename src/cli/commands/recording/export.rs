@@ -1,20 +1,20 @@
 //! `schedscope recording export`: exports a recording as asciicast, Markdown or SVG.
 
-use std::io::{BufWriter, ErrorKind, Write, stdout};
+use std::io::{BufWriter, ErrorKind, stdout};
 use std::path::PathBuf;
 
-use anyhow::{Context as _, bail};
+use anyhow::bail;
 use clap::{ArgGroup, Args};
 use schedscope_debugger::PositionSpec;
+use schedscope_debugger::recorded::RecordedSession;
 use schedscope_recording::ReplayError;
-use schedscope_recording::recorder::new_file;
 use schedscope_tui::commands::parse_duration;
-use schedscope_tui::export::animation::{AnimationOptions, animation};
-use schedscope_tui::export::cast::{CastOptions, CastVersion, cast};
-use schedscope_tui::export::markdown::{MarkdownOptions, markdown};
+use schedscope_tui::export::animation::AnimationOptions;
+use schedscope_tui::export::cast::{CastOptions, CastVersion};
+use schedscope_tui::export::format::Export;
+use schedscope_tui::export::markdown::MarkdownOptions;
 use schedscope_tui::export::offscreen::RenderOptions;
-use schedscope_tui::export::playback::Outline;
-use schedscope_tui::export::svg::svg;
+use schedscope_tui::export::playback::Playback;
 use schedscope_tui::export::{ExportError, Pacing, Range};
 use schedscope_tui::keymap::key::parse_keys;
 use schedscope_tui::layout::{MIN_HEIGHT, MIN_WIDTH};
@@ -22,7 +22,7 @@ use schedscope_tui::theme::load::BUILT_IN;
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 use crate::cli::exit_code;
-use crate::cli::output::print_notice;
+use crate::cli::output::{print_notice, progress};
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
 
@@ -77,7 +77,7 @@ pub struct ExportArgs {
     /// Minimum duration of each frame
     #[arg(long, value_name = "DURATION", default_value = "500ms", conflicts_with_all = ["markdown", "svg"])]
     pub frame_min: String,
-    /// Maximum duration of each frame
+    /// Maximum duration of each frame without a note
     #[arg(long, value_name = "DURATION", default_value = "2s", conflicts_with_all = ["markdown", "svg"])]
     pub frame_max: String,
     /// Version of the asciicast format
@@ -97,86 +97,53 @@ pub struct ExportArgs {
 /// Maximum number of console columns or rows.
 const SIZE_MAX: u16 = 1000;
 
-enum Export {
-    Animation(AnimationOptions),
-    Cast(CastOptions),
-    Markdown(MarkdownOptions),
-    Svg(PositionSpec, RenderOptions),
-}
-
 /// Exports the recording and returns the exit code.
 pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     let export = parse_export(args)?;
 
     let file = args.file.display();
     let source = RecordingSource::find(&args.file)?;
-    let open = || source.open();
-    let outline = match open().and_then(Outline::read) {
-        Ok(outline) => outline,
-        Err(error) => {
-            let error = ReplayError::Read(error);
-            print_notice(&format!("{file}: {error}"));
-            return Ok(exit_code::from_replay(&error));
+    let recorded = source.open().and_then(RecordedSession::read_intact).map_err(ReplayError::Read);
+    let outcome = progress::of_job("exporting", |job| {
+        let recorded = recorded?;
+        let range = if args.svg {
+            Range::new(args.at.clone(), args.at.clone())
+        } else {
+            Range::new(args.from.clone(), args.to.clone())
+        };
+        let playback = Playback::new(&recorded, &program.registry, range, job)?;
+        match &args.output {
+            Some(path) => export.write_file(&playback, path)?,
+            None => export.write(&playback, &mut BufWriter::new(stdout().lock()))?,
         }
-    };
-
-    let mut sink: Box<dyn Write> = match &args.output {
-        None => Box::new(BufWriter::new(stdout().lock())),
-        Some(path) => Box::new(BufWriter::new(new_file(path).with_context(|| path.display().to_string())?)),
-    };
-    let registry = &program.registry;
-    let outcome = open().map_err(ReplayError::Read).map_err(ExportError::Replay).and_then(|reader| {
-        match &export {
-            Export::Animation(options) => {
-                sink.write_all(animation(&outline, reader, registry, options)?.as_bytes())?;
-            }
-            Export::Cast(options) => cast(&outline, reader, registry, options, &mut sink)?,
-            Export::Markdown(options) => markdown(&outline, reader, registry, options, &mut sink)?,
-            Export::Svg(at, options) => {
-                sink.write_all(svg(&outline, reader, registry, at, options)?.as_bytes())?;
-            }
-        }
-        Ok(sink.flush()?)
+        Ok((playback.omitted_marks(), playback.truncation().map(str::to_owned)))
     });
-    drop(sink);
 
-    let error = match outcome {
-        Ok(()) => None,
-        // A closed pipe is not an error.
-        Err(ExportError::Write(error)) if error.kind() == ErrorKind::BrokenPipe => None,
-        Err(error) => Some(error),
-    };
-    let Some(error) = error else {
-        if let Some(cut) = &outline.cut {
-            print_notice(&format!("{file}: {cut}"));
-            return Ok(exit_code::TRUNCATED);
+    match outcome {
+        Ok((omitted, truncation)) => {
+            for line in omitted.iter().chain(&truncation) {
+                print_notice(&format!("{file}: {line}"));
+            }
+            Ok(if truncation.is_some() { exit_code::TRUNCATED } else { exit_code::OK })
         }
-        return Ok(exit_code::OK);
-    };
-
-    if let Some(path) = &args.output {
-        // Remove the incomplete output file.
-        std::fs::remove_file(path).with_context(|| path.display().to_string())?;
+        // A closed pipe is not an error.
+        Err(ExportError::Write(error)) if error.kind() == ErrorKind::BrokenPipe => Ok(exit_code::OK),
+        Err(ExportError::Replay(error)) => {
+            print_notice(&format!("{file}: {error}"));
+            Ok(exit_code::from_replay(&error))
+        }
+        Err(error) => bail!("{file}: {error}"),
     }
-    print_notice(&format!("{file}: {error}"));
-    Ok(match &error {
-        ExportError::Replay(error) => exit_code::from_replay(error),
-        ExportError::PositionNotFound { .. }
-        | ExportError::Backwards { .. }
-        | ExportError::TooManyFrames
-        | ExportError::Write(_) => exit_code::INVALID_INPUT,
-    })
 }
 
 fn parse_export(args: &ExportArgs) -> anyhow::Result<Export> {
-    let range = Range { from: args.from.clone(), to: args.to.clone() };
     if args.markdown {
-        return Ok(Export::Markdown(MarkdownOptions { range, nodes_max: args.nodes.max(1) }));
+        return Ok(Export::Markdown(MarkdownOptions { nodes_max: args.nodes.max(1) }));
     }
 
     let render = render_options(args)?;
     if args.svg {
-        return Ok(Export::Svg(args.at.clone(), render));
+        return Ok(Export::Svg(render));
     }
 
     let duration =
@@ -187,11 +154,11 @@ fn parse_export(args: &ExportArgs) -> anyhow::Result<Export> {
         frame_max: duration("--frame-max", &args.frame_max)?,
     };
     if args.animated_svg {
-        return Ok(Export::Animation(AnimationOptions { render, range, pacing }));
+        return Ok(Export::Animation(AnimationOptions { render, pacing }));
     }
 
     let version = if args.cast_version == 2 { CastVersion::V2 } else { CastVersion::V3 };
-    Ok(Export::Cast(CastOptions { render, range, version, pacing }))
+    Ok(Export::Cast(CastOptions { render, version, pacing }))
 }
 
 fn render_options(args: &ExportArgs) -> anyhow::Result<RenderOptions> {

@@ -28,6 +28,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
 use schedscope_api::NamespacedName;
+use schedscope_recording::SavedPane;
 use schedscope_session::{HistorySubject, NoticeLevel};
 
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -43,7 +44,8 @@ use search::Search;
 const WIDTH_MIN: usize = 12;
 
 /// The view of the subject that is shown.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 enum Mode {
     /// The summary and numbers.
     #[default]
@@ -411,6 +413,17 @@ impl Pane for DetailsPane {
         let lines = &self.rendered.get()?.lines;
         let all = || lines.iter().map(ToString::to_string).collect();
         Some(self.search.matching_text(lines).unwrap_or_else(all))
+    }
+
+    fn save(&self, _cx: &Cx<'_>) -> SavedPane {
+        let mode = if self.mode == Mode::Page { "" } else { self.mode.into() };
+        SavedPane { row: self.offset, ..SavedPane::in_mode(mode) }
+    }
+
+    fn restore(&mut self, saved: &SavedPane, cx: &Cx<'_>) {
+        self.last_subject = cx.selected.cloned();
+        self.mode = saved.mode.parse().unwrap_or_default();
+        self.offset = saved.row;
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {

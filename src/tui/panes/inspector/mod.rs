@@ -12,6 +12,8 @@ mod panel;
 mod queue;
 mod stepper;
 
+use schedscope_recording::SavedPane;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
@@ -42,6 +44,8 @@ const ROWS_KEPT: usize = 3;
 const CALLS: usize = 1;
 /// The names by which lessons refer to the panels, in their order.
 pub(crate) const PANEL_NAMES: [&str; 6] = ["state", "calls", "cache", "queue", "order", "framework"];
+/// The saved mode while the user steps through plugin calls.
+const IN_CALL: &str = "call";
 
 /// A panel with its selection.
 struct Slot {
@@ -460,6 +464,33 @@ impl Pane for InspectorPane {
             self.slots[index].has_moved = true;
         }
         Outcome::Changed
+    }
+
+    fn save(&self, _cx: &Cx<'_>) -> SavedPane {
+        let (mode, row) = match self.stepper {
+            CallStepper::At { stop, .. } => (IN_CALL, stop),
+            _ if self.is_chosen => {
+                (PANEL_NAMES[self.focus], self.slots[self.focus].cursor.index().unwrap_or(0))
+            }
+            _ => return SavedPane::default(),
+        };
+        SavedPane { row, ..SavedPane::in_mode(mode) }
+    }
+
+    fn restore(&mut self, saved: &SavedPane, cx: &Cx<'_>) {
+        if let Some(index) = PANEL_NAMES.iter().position(|name| *name == saved.mode) {
+            self.choose(index);
+
+            // The rows are not known until the session has answered the pane's query.
+            let slot = &mut self.slots[index];
+            slot.cursor.sync(saved.row + 1, |row| row);
+            slot.cursor.select(saved.row, |row| row);
+            slot.has_moved = true;
+        } else if saved.mode == IN_CALL
+            && let Some(trace) = &cx.view.scheduler.cycle
+        {
+            self.stepper = CallStepper::At { cycle: trace.number, stop: saved.row };
+        }
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {

@@ -1,5 +1,7 @@
 //! The nodes pane, which is either the map or the table.
 
+use schedscope_recording::SavedPane;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::Line;
@@ -71,6 +73,14 @@ impl Pane for MapOrTable {
 
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
         self.shown_mut().hit(position, cx)
+    }
+
+    fn save(&self, _cx: &Cx<'_>) -> SavedPane {
+        SavedPane::in_mode(if self.is_table { "table" } else { "" })
+    }
+
+    fn restore(&mut self, saved: &SavedPane, _cx: &Cx<'_>) {
+        self.is_table = saved.mode == "table";
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {

@@ -48,7 +48,7 @@ const N_HEAD: u16 = 2;
 const SHARED_HEIGHT_MIN: u16 = N_HEAD + 2;
 
 /// Which form of a score is shown.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::IntoStaticStr)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 enum Points {
     /// The normalized score times the plugin's weight. These add up to the total.

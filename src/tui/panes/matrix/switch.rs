@@ -4,9 +4,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::Line;
 
+use schedscope_recording::SavedPane;
 use schedscope_session::RunState;
 
-use super::MatrixPane;
+use super::{MatrixPane, Points};
 use crate::action::{Action, Context};
 use crate::panes::map::{Grouping, NodeMap};
 use crate::panes::{CellKind, Content, Cx, Outcome, Pane, PaneId, Subject};
@@ -133,6 +134,31 @@ impl Pane for MatrixOrMap {
 
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
         self.shown_mut().hit(position, cx)
+    }
+
+    fn save(&self, cx: &Cx<'_>) -> SavedPane {
+        let Some(trace) = &cx.view.scheduler.cycle else { return SavedPane::default() };
+        let is_chosen = self.matrix.settings.chosen.is_some_and(|(cycle, _)| cycle == trace.number)
+            || self.choice == Choice::Matrix(trace.number);
+
+        SavedPane::in_mode(match self.matrix.kind(trace) {
+            _ if self.choice == Choice::Map => "map",
+            CellKind::Filter if is_chosen => "filter",
+            CellKind::Score if self.matrix.points != Points::default() => self.matrix.points.as_str(),
+            CellKind::Filter | CellKind::Score => "",
+        })
+    }
+
+    fn restore(&mut self, saved: &SavedPane, cx: &Cx<'_>) {
+        let Some(trace) = &cx.view.scheduler.cycle else { return };
+        match saved.mode.as_str() {
+            "map" => self.choice = Choice::Map,
+            "filter" => {
+                self.choice = Choice::Matrix(trace.number);
+                self.matrix.settings.chosen = Some((trace.number, CellKind::Filter));
+            }
+            points => self.matrix.points = points.parse().unwrap_or_default(),
+        }
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {

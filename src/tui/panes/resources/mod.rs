@@ -10,6 +10,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::Line;
 
 use schedscope_api::{Kind, NamespacedName};
+use schedscope_recording::SavedPane;
 
 use super::informers::put_details_below;
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -163,6 +164,19 @@ impl Pane for ResourcesPane {
 
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
         Outcome::changed_if(self.rows.get().is_some_and(|prepared| self.table.hit(position, &prepared.1)))
+    }
+
+    fn save(&self, _cx: &Cx<'_>) -> SavedPane {
+        SavedPane::in_mode(&self.list.path())
+    }
+
+    fn restore(&mut self, saved: &SavedPane, _cx: &Cx<'_>) {
+        self.list = ResourceList::from_path(&saved.mode).unwrap_or_default();
+    }
+
+    fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
+        let Some(prepared) = self.sync(Freshness::Any, cx) else { return false };
+        self.table.reveal_matching(&prepared.1, |row| row.record().subject.as_ref() == Some(subject))
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {
