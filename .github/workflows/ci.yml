@@ -46,6 +46,12 @@ jobs:
           key: go-programs-${{ runner.arch }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('.ci/run', 'tests/**/peer/**') }}
       - name: Update the package lists, from which promtool is downloaded
         run: sudo apt-get update
+      # The runner has Chromium and ChromeDriver. Ubuntu's package of Selenium would add a second browser.
+      - name: Install Selenium
+        run: |
+          python3 -m venv "$RUNNER_TEMP/selenium"
+          "$RUNNER_TEMP/selenium/bin/pip" install 'selenium==4.*'
+          echo "SCHEDSCOPE_SELENIUM_PYTHON=$RUNNER_TEMP/selenium/bin/python" >>"$GITHUB_ENV"
       - run: .ci/run
 
   # Not part of .ci/run, because it needs the network and its result changes without a commit.

@@ -109,9 +109,10 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         ("Prepare a recording for a bug report", "recording redact session.rec shared.rec.zst"),
     ]),
     ("recording export", &[
+        ("Write a web page that steps through a recording", "recording export preemption-pdb -o preemption.html"),
         ("Write a report of the first three cycles", "recording export preemption-pdb --markdown --to 3"),
-        ("Take a screenshot after the first cycle", "recording export session.rec --svg --at 1 -o cycle.svg"),
-        ("Make an animation for a web page", "recording export gang-permit --animated-svg -o gang.svg"),
+        ("Take a screenshot after the first cycle", "recording export session.rec --at 1 -o cycle.svg"),
+        ("Make an animation for a README", "recording export gang-permit --animated-svg -o gang.svg"),
     ]),
     ("recording save", &[
         ("Save the last 15 minutes of a running scheduler", "recording save --since 15m -o incident.rec.zst"),

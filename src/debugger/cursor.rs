@@ -5,6 +5,7 @@
 
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Time};
+use schedscope_recording::input_group::InputGroupKind;
 use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::pod_group_trace::GroupStep;
@@ -124,23 +125,19 @@ impl Cursor {
         self.history.position().saturating_sub(usize::from(self.mid_cycle.is_none()))
     }
 
-    /// Applies an operation, after storing the phases that have been stepped on a copy.
-    pub fn apply(&mut self, op: Operation) -> OperationResult {
-        if let Some(MidCycle { target, n_phases }) = self.mid_cycle.take() {
-            // A fork has discarded the predictions, so another pod may be first in its queue.
-            let scheduler = target.scheduler();
-            let pop = match scheduler.newest_trace() {
-                Some(predicted) if scheduler.observed_periods().is_observing() => {
-                    Some(Operation::Pop(predicted.pod_key()))
-                }
-                _ => None,
-            };
-            for phase in pop.into_iter().chain(std::iter::repeat(Operation::StepPhase)).take(n_phases) {
-                self.history.apply(phase);
-            }
-        }
+    /// Discards the copy that has stepped into a cycle, and returns the operations that repeat its phases.
+    pub fn take_stepped_phases(&mut self) -> Vec<Operation> {
+        let Some(MidCycle { target, n_phases }) = self.mid_cycle.take() else { return Vec::new() };
 
-        self.history.apply(op)
+        // A fork has discarded the predictions, so another pod may be first in its queue.
+        let scheduler = target.scheduler();
+        let pop = match scheduler.newest_trace() {
+            Some(predicted) if scheduler.observed_periods().is_observing() => {
+                Some(Operation::Pop(predicted.pod_key()))
+            }
+            _ => None,
+        };
+        pop.into_iter().chain(std::iter::repeat(Operation::StepPhase)).take(n_phases).collect()
     }
 
     /// Truncates the branch at a divergence, because the rest of the recording is meaningless.
@@ -338,7 +335,10 @@ impl Cursor {
             Some(mid_cycle) => mid_cycle.n_phases,
             None => {
                 let last = self.history.find_back(self.history.position(), |entry| !entry.op.is_clock_only());
-                let Some(to) = last else { return self.back_to_start() };
+                let to = match last {
+                    Some(to) if to >= self.loaded_position() => to,
+                    _ => return self.back_to_start(),
+                };
                 let copy = self.history.seek(to).then(|| self.copy_for_next_cycle()).flatten();
                 copy.map_or(0, |mut copy| step_until(&mut copy, |_, _| false).0)
             }
@@ -351,7 +351,7 @@ impl Cursor {
 
     pub fn back_cycle(&mut self) -> bool {
         // The operation that was stepped into can be the rest of a cycle that began with single phases.
-        if self.mid_cycle.take().is_some() && !self.target().scheduler().is_in_cycle() {
+        if self.mid_cycle.take().is_some() && is_cycle_over(self.target().scheduler()) {
             return true;
         }
 
@@ -397,9 +397,19 @@ impl Cursor {
         self.seek_in(self.history.branch(), to + 1).then_some(op)
     }
 
+    /// Returns the first position at which the initial cluster is loaded.
+    pub(crate) fn loaded_position(&self) -> usize {
+        let start = self.history.start();
+        let first_group = self.history.entry(start).and_then(|entry| entry.op.input_group());
+        let is_loading = first_group
+            .is_some_and(|group| matches!(group.kind, InputGroupKind::Load | InputGroupKind::Restore));
+        start + usize::from(is_loading)
+    }
+
     fn back_to_start(&mut self) -> bool {
-        let is_elsewhere = self.mid_cycle.is_some() || self.history.position() > self.history.start();
-        self.seek_in(self.history.branch(), self.history.start());
+        let start = self.loaded_position().min(self.history.position());
+        let is_elsewhere = self.mid_cycle.is_some() || self.history.position() > start;
+        self.seek_in(self.history.branch(), start);
         is_elsewhere
     }
 
@@ -525,12 +535,16 @@ impl Cursor {
         stepping_copy(self.history.machine(), self.history.next_entry().filter(|entry| entry.op.is_cycle())?)
     }
 
-    /// Steps `n_phases` phases into the next cycle. Returns false if there is no cycle to run.
+    /// Steps `n_phases` phases into the next cycle. Returns false if there is no cycle, or that would finish it.
     fn step_into_cycle(&mut self, n_phases: usize) -> bool {
         let Some(mut copy) = self.copy_for_next_cycle() else { return false };
         for _ in 0..n_phases {
             copy.step_phase();
         }
+        if is_cycle_over(copy.scheduler()) {
+            return false;
+        }
+
         self.mid_cycle = Some(MidCycle { target: copy.into(), n_phases });
         true
     }

@@ -320,6 +320,10 @@ impl Debugger {
 
     /// Applies an operation, ignoring breakpoints. Starts a new branch if it differs from the next stored one.
     pub fn apply(&mut self, op: Operation) -> OperationResult {
+        let Place { position, phases } = self.place();
+        let marks_by_phase: Vec<Vec<PlacedMark>> =
+            (1..=phases).map(|phases| self.marks.at(Place { position, phases }, self.history())).collect();
+
         if self.history().is_recorded() {
             let result =
                 self.cursor.history.apply(Operation::Fork(Some(SharedInputLog::new(InputLog::default()))));
@@ -327,7 +331,15 @@ impl Debugger {
                 return result;
             }
         }
-        self.cursor.apply(op)
+
+        // The new branch repeats the phases that were stepped on a copy, so it gets their marks too.
+        for (phase, marks) in self.cursor.take_stepped_phases().into_iter().zip(marks_by_phase) {
+            self.cursor.history.apply(phase);
+            for PlacedMark { mark, .. } in marks {
+                self.mark(mark.kind, &mark.text, mark.view);
+            }
+        }
+        self.cursor.history.apply(op)
     }
 
     /// Applies an operation. Returns whether a breakpoint was hit.

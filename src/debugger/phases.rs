@@ -5,6 +5,7 @@
 
 use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
 use crate::breakpoints::Condition;
@@ -29,7 +30,10 @@ pub(crate) fn stepping_copy(target: &Target, entry: &StoredOperation<Target>) ->
             sandbox
         }
     };
-    sandbox.can_step().then_some(sandbox)
+
+    // After a binding cycle has been stepped until it must wait, the next cycle operation only releases it.
+    let only_releases = sandbox.scheduler().has_stepped_binding_cycle() && is_cycle_over(sandbox.scheduler());
+    (sandbox.can_step() && !only_releases).then_some(sandbox)
 }
 
 /// Like `stepping_copy`, but only if `entry` is a whole cycle that may belong to a pod group.
@@ -38,9 +42,19 @@ pub(crate) fn group_stepping_copy(target: &Target, entry: &StoredOperation<Targe
     if has_groups && entry.op.is_cycle() { stepping_copy(target, entry) } else { None }
 }
 
-/// Whether the scheduling cycle and any stepped binding cycle have finished.
+/// Whether the scheduling cycle has finished, and any stepped binding cycle has finished or must wait.
 pub(crate) fn is_cycle_over(scheduler: &Scheduler) -> bool {
-    !scheduler.is_in_cycle() && !scheduler.has_stepped_binding_cycle()
+    if scheduler.is_in_cycle() {
+        return false;
+    }
+    if !scheduler.has_stepped_binding_cycle() {
+        return true;
+    }
+
+    // Only its plugins know whether a binding cycle is blocked. If it is, the next phase pops another pod.
+    let mut probe = scheduler.clone();
+    probe.handle(scheduler.now(), Input::Command(Command::NextPhase));
+    probe.is_in_cycle()
 }
 
 /// Runs phases until the cycle is over or `should_stop` returns true. It is called after each phase, with the

@@ -1,7 +1,6 @@
 //! Searches the history for a marker, a pod's next scheduling cycle, a failure, a preemption or a text.
 
 use schedscope_api::NamespacedName;
-use schedscope_recording::input_group::InputGroupKind;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::CycleSummary;
 
@@ -93,10 +92,6 @@ fn resolve(cursor: &mut Cursor, spec: &PositionSpec) -> Option<usize> {
     let start = history.start();
     let end = history.end();
 
-    let first_group = history.entry(start).and_then(|entry| entry.op.input_group());
-    let is_loading =
-        first_group.is_some_and(|group| matches!(group.kind, InputGroupKind::Load | InputGroupKind::Restore));
-
     let position = match spec {
         PositionSpec::Start | PositionSpec::Cycle(0) => start,
         PositionSpec::End => end,
@@ -121,7 +116,7 @@ fn resolve(cursor: &mut Cursor, spec: &PositionSpec) -> Option<usize> {
         PositionSpec::Cycle(number) => cursor.position_after_cycle(*number)?,
     };
 
-    Some(position.max(start + usize::from(is_loading)))
+    Some(position.max(cursor.loaded_position()))
 }
 
 /// Returns whether a backward search that ended at `found` has passed operations that have no summary yet.

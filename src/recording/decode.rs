@@ -197,7 +197,8 @@ pub(super) fn sets_operating(line: &[u8]) -> Option<bool> {
 
 const fn group_kind(input: &[u8]) -> InputGroupKind {
     match input {
-        b"added" | b"operate" => InputGroupKind::Load,
+        b"added" => InputGroupKind::Load,
+        b"operate" | b"configure" | b"setWeight" => InputGroupKind::Reconfigure,
         b"scheduleOne" => InputGroupKind::Cycle,
         b"nextPhase" | b"pop" => InputGroupKind::Phase,
         b"timeout" => InputGroupKind::Timeout,

@@ -38,7 +38,12 @@ impl InputGroup {
     /// Creates an empty group for `first`, which is input number `number` of the session.
     pub const fn starting_with(number: u64, at: Time, first: &Input) -> Self {
         let kind = InputGroupKind::from_input(first);
-        Self { number, at, kind: if number == 1 { kind } else { kind.after_start() }, records: Vec::new() }
+        Self {
+            number,
+            at,
+            kind: if number == 1 { kind.at_start() } else { kind.after_start() },
+            records: Vec::new(),
+        }
     }
 
     /// Whether the next input belongs to this group.
@@ -50,7 +55,7 @@ impl InputGroup {
     pub fn continues_with_kind(&self, at: Time, kind: InputGroupKind) -> bool {
         match self.kind {
             InputGroupKind::Load => {
-                kind == InputGroupKind::Load && at.saturating_since(self.at) < MAX_LOAD_PAUSE
+                kind.at_start() == InputGroupKind::Load && at.saturating_since(self.at) < MAX_LOAD_PAUSE
             }
             InputGroupKind::Restore => false,
             _ => kind.after_start() == InputGroupKind::Other && self.at == at,

@@ -59,6 +59,8 @@ pub enum InputGroupKind {
     Cycle,
     /// One phase of a scheduling cycle.
     Phase,
+    /// Another configuration, or the end of observing. The scheduler may then forget its last cycle.
+    Reconfigure,
     /// A timeout only.
     Timeout,
     /// A cluster change, a response, or any other command.
@@ -66,15 +68,24 @@ pub enum InputGroupKind {
 }
 
 impl InputGroupKind {
-    /// Returns the kind of group that `input` starts if it is the first of its session.
+    /// Returns the kind of group that `input` starts, before [`Self::at_start`] or [`Self::after_start`].
     pub(crate) const fn from_input(input: &Input) -> Self {
         match input {
-            Input::Added(_) | Input::Command(Command::Operate) => Self::Load,
+            Input::Added(_) => Self::Load,
+            Input::Command(Command::Operate | Command::Configure { .. } | Command::SetWeight { .. }) => {
+                Self::Reconfigure
+            }
             Input::Command(Command::ScheduleOne) => Self::Cycle,
             Input::Command(Command::NextPhase | Command::Pop(_) | Command::Reevaluate(_)) => Self::Phase,
             Input::Timeout => Self::Timeout,
             _ => Self::Other,
         }
+    }
+
+    /// Returns the kind of group that the input starts if it is the first of its session.
+    #[must_use]
+    pub const fn at_start(self) -> Self {
+        if matches!(self, Self::Reconfigure) { Self::Load } else { self }
     }
 
     /// Returns the kind of group that the same input starts later in a session.

@@ -76,6 +76,8 @@ pub struct Sandbox {
     /// Watch events of the last capture.
     last_events: Vec<WatchEvent>,
     input_log: Option<SharedInputLog>,
+    /// The number of inputs that the scheduler has received from this sandbox.
+    n_inputs: u64,
     change_feed: ChangeFeed,
     inventory: Arc<Inventory>,
     /// The namespace of applied objects that have none, if it is not `default`.
@@ -204,6 +206,7 @@ impl Sandbox {
             capture: None,
             last_events: Vec::new(),
             input_log: None,
+            n_inputs: 0,
             change_feed: ChangeFeed::default(),
             inventory: Arc::default(),
             manifest_namespace: None,
@@ -584,6 +587,7 @@ impl Sandbox {
     }
 
     fn handle(&mut self, input: Input) {
+        self.n_inputs += 1;
         let mut log = self.input_log.as_mut().filter(|log| log.is_active);
         self.effects.extend(handle_input(&mut self.scheduler, self.now, input, log.as_mut_slice()));
     }
@@ -786,7 +790,15 @@ impl Sandbox {
     /// # Errors
     /// Returns an error if the edit is invalid. The cluster is unchanged in that case.
     pub fn edit(&mut self, edit: &Edit) -> Result<EditOutcome, EditError> {
+        let n_inputs = self.n_inputs;
         let outcome = edit::apply::apply(self, edit)?;
+
+        // A position in a recording is a number of inputs, so without one a rewind could not undo this change.
+        // While no timer is due, a timeout decides nothing.
+        let is_timer_due = || self.scheduler.next_timeout_reason().is_some_and(|(at, _)| at <= self.now);
+        if self.input_log.is_some() && self.n_inputs == n_inputs && !is_timer_due() {
+            self.input(Input::Timeout);
+        }
         self.log_change(|| edit.recorded_text(&outcome));
         Ok(outcome)
     }

@@ -14,6 +14,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 
 use crate::editor::{EditorCommand, Responder};
+use crate::export::Exporter;
 use crate::sandbox::explained::HistorySubject;
 
 /// A command for a session. Each group converts into it with [`From`].
@@ -176,6 +177,8 @@ pub enum RecordCommand {
     /// Saves the session so far as a recording. For a very long session, saves only the last minutes.
     /// A replay is saved as a whole, with the marks that were added.
     Save(RecordTo),
+    /// Exports the whole of the current branch.
+    Export(Exporter),
     /// Adds a marker at the current position.
     Mark(String),
     /// Adds a note at the current position, with what the console shows.

@@ -82,6 +82,8 @@ pub enum CommandError {
     WriteRecording { file: Str, source: RecorderError },
     #[error("canceled: nothing was saved to {file}")]
     SaveCanceled { file: Str },
+    #[error("cannot export the session: {0}")]
+    Export(String),
 
     #[error("this is a sandbox: nothing is live")]
     NotLive,

@@ -36,6 +36,7 @@ mod command;
 mod cores;
 mod editor;
 mod error;
+mod export;
 mod fetcher;
 pub mod flight;
 mod handle;
@@ -58,6 +59,7 @@ pub use command::{
 pub use cores::on_all_cores;
 pub use editor::{EditorCommand, Responder, Response};
 pub use error::CommandError;
+pub use export::{ExportSource, Exporter};
 pub use fetcher::{Fetched, Fetcher};
 pub use handle::SessionHandle;
 pub use input::{InputView, LoadMessages};

@@ -1,7 +1,8 @@
 //! Starts, stops and saves recordings while a session runs.
 
-use std::io::BufWriter;
+use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
 
 use schedscope_api::Str;
 use schedscope_debugger::recorded::RecordedSession;
@@ -14,6 +15,7 @@ use schedscope_recording::{Compression, DIGEST_VERSION, Header, Masking};
 use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_scheduler::Scheduler;
 
+use crate::causes::lock;
 use crate::command::RecordTo;
 use crate::error::CommandError;
 use crate::reply::Reply;
@@ -53,6 +55,10 @@ impl RecordingControl {
     pub const fn with_redaction(mut self, is_redacted: bool) -> Self {
         self.is_redacted = is_redacted;
         self
+    }
+
+    pub(crate) const fn is_redacted(&self) -> bool {
+        self.is_redacted
     }
 
     fn header(&self) -> Result<&Header, CommandError> {
@@ -114,6 +120,23 @@ impl RecordingControl {
         }
     }
 
+    /// Returns the whole of the current branch as a file would have it, without touching a disk.
+    pub(crate) fn in_memory(&self, debugger: &Debugger) -> Result<RecordedSession, CommandError> {
+        let history = SavedHistory::new(debugger, debugger.history().end()).ok_or(CommandError::NoHistory)?;
+        let start = history.start();
+        let (header, options) = self.settings(start, Compression::Zstd)?;
+
+        let memory = SharedBytes::default();
+        let (recorder, mut log) = Recorder::start(Box::new(memory.clone()), &header, options)?;
+        log.resume(start.now(), start.scheduler(), None);
+        history.write(log).map_err(|Canceled| CommandError::Canceled)?;
+        recorder.finish()?;
+
+        let bytes = lock(&memory.0);
+        RecordedSession::read_intact(bytes.as_slice())
+            .map_err(|error| CommandError::Export(error.to_string()))
+    }
+
     /// Saves a recording that was read from a file. Removes the new file unless it is complete.
     pub(crate) fn save_copy(
         &self,
@@ -144,14 +167,36 @@ impl RecordingControl {
     }
 
     fn create(&self, path: &Path, start: &Target) -> Result<(Recorder, InputLog), CommandError> {
+        let (header, options) = self.settings(start, Compression::from_file_name(&path.to_string_lossy()))?;
+        Ok(Recorder::create_from(path, &header, options, start.now(), start.scheduler())?)
+    }
+
+    fn settings(
+        &self,
+        start: &Target,
+        compression: Compression,
+    ) -> Result<(Header, RecorderOptions), CommandError> {
         let options = RecorderOptions {
-            compression: Compression::from_file_name(&path.to_string_lossy()),
+            compression,
             masking: self.masking.clone(),
             redact_with: self.is_redacted.then(|| start.scheduler().registry().clone()),
             ..RecorderOptions::default()
         };
-        let header = self.header()?.clone().with_coverage(start.inventory());
-        Ok(Recorder::create_from(path, &header, options, start.now(), start.scheduler())?)
+        Ok((self.header()?.clone().with_coverage(start.inventory()), options))
+    }
+}
+
+/// Collects what the recorder's thread writes.
+#[derive(Clone, Default)]
+struct SharedBytes(Arc<Mutex<Vec<u8>>>);
+
+impl Write for SharedBytes {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        lock(&self.0).write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 

@@ -1,6 +1,7 @@
 //! Command replies and session events, and their formatting.
 
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use schedscope_analysis::StopReason;
@@ -73,6 +74,7 @@ pub enum Reply {
     Recording { file: Str },
     RecordingStopped { file: Str, n_inputs: Option<u64> },
     Saved { file: Str, n_inputs: u64 },
+    Exported { path: PathBuf, n_branches: usize, is_redacted: bool },
 
     LiveQueueEmpty,
     LiveStopped(Stop),
@@ -254,6 +256,15 @@ impl fmt::Display for Reply {
             Self::Recording { file } => write!(f, "recording to {file}"),
             Self::RecordingStopped { file, n_inputs: Some(n) } => write!(f, "recorded {n} inputs to {file}"),
             Self::RecordingStopped { file, n_inputs: None } => write!(f, "the recording {file} is complete"),
+            Self::Exported { path, n_branches, is_redacted } => {
+                let part = if *n_branches > 1 {
+                    format!("one of {n_branches} branches")
+                } else {
+                    "the session".to_owned()
+                };
+                let redaction = if *is_redacted { ", with pseudonyms and without notes" } else { "" };
+                write!(f, "exported {part} to {}{redaction}", path.display())
+            }
             Self::Saved { file, n_inputs } => write!(f, "saved {n_inputs} inputs to {file}"),
 
             Self::LiveQueueEmpty => f.write_str(NO_POD),

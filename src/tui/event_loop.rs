@@ -16,6 +16,7 @@ use schedscope_sandbox::edit::EditTarget;
 use schedscope_session::{NoticeLevel, SessionCommand, SessionHandle};
 
 use crate::exit::{ExitReason, TuiError};
+use crate::export::format::export_command;
 use crate::log_lines::LogRing;
 use crate::panes::Subject;
 use crate::prepared::JobPriority;
@@ -310,11 +311,14 @@ impl Console {
             },
             ShellEffect::Edit(target) => self.edit = Some(target),
             ShellEffect::Export(name) => match screenshot::save(&mut self.shell, name.as_deref()) {
-                Ok(path) => {
-                    self.shell.notify(NoticeLevel::Info, format!("exported the screen to {}", path.display()))
-                }
+                Ok(path) => self
+                    .shell
+                    .notify(NoticeLevel::Info, format!("exported the screen as it is to {}", path.display())),
                 Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
+            ShellEffect::ExportSession(request) => {
+                self.send(export_command(request, self.shell.theme().clone()))
+            }
             ShellEffect::Copy(text) => self.terminal.copy(&text)?,
             ShellEffect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
             ShellEffect::Redraw => self.terminal.invalidate(),

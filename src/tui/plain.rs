@@ -28,6 +28,7 @@ use crate::event_loop::editor::Editor;
 use crate::event_loop::files;
 use crate::event_loop::sequences::typed_text;
 use crate::exit::{ExitReason, TuiError};
+use crate::export::format::export_command;
 use crate::log_lines::LogRing;
 use crate::mode;
 use crate::overlays::plan_prompt;
@@ -37,6 +38,7 @@ use crate::panes::{PaneId, Subject};
 use crate::shell::{ExpectedInput, Shell, ShellEffect};
 use crate::signals::{Signal, Signals, suspend};
 use crate::suggest::nearest;
+use crate::theme::{ColorDepth, Theme};
 use crate::widgets::glyphs::ASCII;
 use crate::widgets::text::clean;
 use crate::{chrome, glossary, input};
@@ -341,7 +343,12 @@ impl Plain {
                 Err(error) => print(&error.to_string())?,
             },
             ShellEffect::Edit(target) => return self.edit(target).await,
-            ShellEffect::Export(_) => print("Plain mode has no screen to export.")?,
+            ShellEffect::Export(_) => print(
+                "Plain mode has no screen to export. Name an .html, .md or .cast file for the session.",
+            )?,
+            ShellEffect::ExportSession(request) => {
+                return self.send(export_command(request, Theme::dark(ColorDepth::TrueColor))).await;
+            }
             ShellEffect::Copy(text) => print(&text)?,
             ShellEffect::Quit => return Ok(Some(ExitReason::Quit)),
             ShellEffect::Mouse(_) | ShellEffect::Redraw | ShellEffect::Suspend => {}

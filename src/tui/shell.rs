@@ -32,6 +32,7 @@ use crate::action::{Action, Context};
 use crate::chrome::SessionRole;
 use crate::commands::{CommandCx, ConsoleFeatures, FileKind, LessonCommand, ParsedCommand, Setting};
 use crate::console_view::ConsoleView;
+use crate::export::ExportRequest;
 use crate::keymap::key::Code;
 use crate::keymap::{Key, KeyTarget, Keymap};
 use crate::lessons::{Course, CourseStep};
@@ -48,7 +49,7 @@ use crate::overlays::plan_prompt::{self, PlanPrompt};
 use crate::overlays::{Contents, Overlay, OverlayCx, OverlayOutcome};
 use crate::panes::inspector::InspectorPane;
 use crate::panes::matrix::MatrixOrMap;
-use crate::panes::{Outcome, Pane, PaneId, Request, Subject};
+use crate::panes::{Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::prepared::{Job, Jobs};
 use crate::resource_list::ResourceList;
 use crate::settings::Appearance;
@@ -101,6 +102,8 @@ pub enum ShellEffect {
     Edit(EditTarget),
     /// Save the screen as an SVG image, at this path or under an unused name.
     Export(Option<String>),
+    /// Export the current branch of the session.
+    ExportSession(ExportRequest),
     /// Copy text to the clipboard.
     Copy(String),
     /// Enable or disable mouse capture.
@@ -196,11 +199,25 @@ impl Shell {
         self.screen.places.iter().map(|place| place.area).reduce(Rect::union).unwrap_or_default()
     }
 
-    /// Draws the screen again at its current size, and returns it with its theme.
-    pub(crate) fn screenshot(&mut self) -> (Buffer, Theme) {
+    /// Draws the screen again at its current size.
+    pub(crate) fn screenshot(&mut self) -> Buffer {
         let mut buf = Buffer::empty(self.screen.area);
         self.draw(&mut buf);
-        (buf, self.model.appearance.theme.clone())
+        buf
+    }
+
+    pub(crate) const fn theme(&self) -> &Theme {
+        &self.model.appearance.theme
+    }
+
+    /// Calls `read` on a pane, if the last frame has it.
+    pub(crate) fn read_pane<T>(
+        &mut self,
+        id: PaneId,
+        read: impl FnOnce(&dyn Pane, &Cx<'_>) -> T,
+    ) -> Option<T> {
+        let is_visible = self.workspace.visible.contains(&id);
+        is_visible.then(|| self.workspace.with_pane(id, &self.model, |pane, cx| read(pane, cx)))
     }
 
     /// Advances the console's clock, which never goes backward. Returns true if a [`Shell::deadline`] has
@@ -802,6 +819,7 @@ impl Shell {
             ParsedCommand::LoadFile(kind, path) => self.effects.push(ShellEffect::LoadFile(kind, path)),
             ParsedCommand::Edit(target) => self.effects.push(ShellEffect::Edit(target)),
             ParsedCommand::Export(path) => self.effects.push(ShellEffect::Export(path)),
+            ParsedCommand::ExportSession(request) => self.effects.push(ShellEffect::ExportSession(request)),
             ParsedCommand::Note(text) => self.add_note(text),
             ParsedCommand::Open(subject) => self.open_details(subject),
             ParsedCommand::Show(id) => self.go_to_pane(id),

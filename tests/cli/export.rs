@@ -51,6 +51,29 @@ fn recording_exports_as_asciicast_markdown_and_svg() {
 }
 
 #[test]
+fn extension_of_the_output_selects_the_format() {
+    let dir = recorded();
+    for (name, start) in
+        [("a.html", "<!DOCTYPE html>"), ("a.MD", "# shop"), ("a.cast", "{"), ("a.svg", "<svg")]
+    {
+        let done = dir.run(&["recording", "export", "a.rec", "--to", "1", "-o", name]);
+        assert_eq!((done.code, &*done.stderr), (0, ""));
+        assert!(fs::read_to_string(dir.path().join(name)).unwrap().starts_with(start), "{name}");
+    }
+
+    let done = dir.run(&["recording", "export", "a.rec", "--cast", "-o", "b.html"]);
+    assert!(done.code == 2 && done.stderr.contains("omit the flag"), "{done:?}");
+}
+
+#[test]
+fn built_in_recordings_replace_no_file() {
+    let dir = TestDir::with(&[("index.html", "mine")]);
+    let done = dir.run(&["recording", "export", "--built-in", "-o", "."]);
+    assert!(done.code == 2 && done.stderr.contains("not empty"), "{done:?}");
+    assert_eq!(fs::read_to_string(dir.path().join("index.html")).unwrap(), "mine");
+}
+
+#[test]
 fn animation_shows_one_cycle_at_a_time_and_the_first_without_css() {
     use schedscope_sandbox::testkit::sandboxes::{node, pod};
     let pods: String = (1..=3).map(|n| pod(&format!("web-{n}"), "1", "", "")).collect();
@@ -99,7 +122,9 @@ fn failed_export_reports_an_error_and_leaves_no_file() {
     assert_fails(&["a.rec", "--svg", "--at", "soon"], 2, "has no marker \"soon\"");
     assert_fails(&["a.rec", "--svg", "--at", "101%"], 2, "\"101%\" is not a position: expected 12 or");
     assert_fails(&["a.rec", "--svg", "--theme", "pink"], 2, "unknown theme \"pink\"");
-    assert_fails(&["a.rec"], 2, "<--cast|--markdown|--svg|--animated-svg>");
+    assert_fails(&["a.rec"], 2, "name an .html, .md, .cast or .svg file with -o");
+    assert_fails(&["a.rec", "--html", "--at", "1"], 2, "--at is only for an SVG screenshot");
+    assert_fails(&["a.rec", "--markdown", "--ascii"], 2, "cannot be used with Markdown");
     assert_fails(&["a.rec", "--cast", "--svg"], 2, "cannot be used with");
     assert_fails(&["shop.yaml", "--cast"], 2, "it is not a recording");
     let mut bytes = fs::read(dir.path().join("a.rec")).unwrap();

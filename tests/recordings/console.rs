@@ -8,11 +8,12 @@ use ratatui::layout::Rect;
 use schedscope_recording::Masking;
 use schedscope_recording::recorder::RecorderOptions;
 use schedscope_session::{Backend, RecordingControl, SandboxBackend};
+use schedscope_tui::export::format::export_command;
 use schedscope_tui::keymap::Key;
 use schedscope_tui::keymap::key::Code;
 use schedscope_tui::settings::Appearance;
 use schedscope_tui::shell::{Shell, ShellEffect};
-use schedscope_tui::theme::ColorDepth;
+use schedscope_tui::theme::{ColorDepth, Theme};
 
 use super::header;
 use super::player::open_replay;
@@ -34,8 +35,10 @@ impl Console {
 
     /// Opens a console that can save its session.
     fn saving(mut backend: SandboxBackend) -> Self {
-        backend.set_source(header().source.as_str().into());
-        backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
+        let recorded = backend.debugger().annotated_recording();
+        let header = recorded.map_or_else(header, |it| it.header);
+        backend.set_source(header.source.as_str().into());
+        backend.set_recording_control(RecordingControl::new(header, Masking::default(), None));
         Self::with_backend(backend)
     }
 
@@ -92,7 +95,13 @@ impl Console {
 
     fn apply(&mut self, effects: Vec<ShellEffect>) {
         for effect in effects {
-            let ShellEffect::Session(command) = effect else { continue };
+            let command = match effect {
+                ShellEffect::Session(command) => command,
+                ShellEffect::ExportSession(request) => {
+                    export_command(request, Theme::dark(ColorDepth::TrueColor))
+                }
+                _ => continue,
+            };
             self.backend.command(command);
             self.shell.on_view(Arc::new(self.backend.view(0)));
 

@@ -16,6 +16,9 @@ use schedscope_session::live::history::{HistoryCommand, HistoryView};
 use schedscope_session::{
     AnalysisCommand, BackTo, EditorCommand, NavigateCommand, RecordCommand, RecordTo, Responder, RunCommand,
 };
+use schedscope_tui::export::format::export_command;
+use schedscope_tui::export::{ExportRequest, Format, Range};
+use schedscope_tui::theme::{ColorDepth, Theme};
 
 use super::checked;
 use super::live_cluster::Cluster;
@@ -362,4 +365,18 @@ fn note_at_a_past_position_is_saved_with_the_whole_history() {
     let (report, outcome) = checked(&std::fs::read(path).unwrap());
     assert!(outcome.is_ok(), "{outcome:?}");
     assert_eq!((report.inputs, report.marks), (5, 1));
+}
+
+#[test]
+fn live_history_is_exported_without_leaving_the_cluster() {
+    let mut cluster = two_pods();
+    cluster.step();
+
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("live.html");
+    let request = ExportRequest { path: path.clone(), format: Format::Html, range: Range::default() };
+    let view = cluster.send(export_command(request, Theme::dark(ColorDepth::TrueColor)));
+
+    assert!(notice(&view).starts_with("exported the session") && view.shown.is_none(), "{}", notice(&view));
+    assert!(std::fs::read_to_string(path).unwrap().contains("default/one predicted for"));
 }

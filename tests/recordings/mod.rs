@@ -1,5 +1,6 @@
 //! Tests for recordings: round trips, deterministic replay and corruption detection.
 
+mod browser;
 mod bundled;
 mod console;
 mod corruption;
@@ -17,6 +18,7 @@ mod live_history;
 mod notes;
 mod observed_console;
 mod outages;
+mod page;
 mod player;
 mod privacy;
 mod recorder;

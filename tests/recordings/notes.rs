@@ -16,10 +16,10 @@ use super::session::Session;
 use super::{checked, records};
 
 /// A note on branch 0, and after a rewind a change and a note on branch 1.
-const TWO_BRANCHES: &str =
+pub const TWO_BRANCHES: &str =
     "n n n :mark_before :mark_--note_first-try :goto_1 :weight_NodeResourcesFit_5 n :mark_--note_second-try";
 
-fn authored(keys: &str) -> Vec<u8> {
+pub fn authored(keys: &str) -> Vec<u8> {
     Console::record(&sample::source().text, |console| _ = console.press(keys))
 }
 
@@ -215,6 +215,7 @@ fn every_export_lists_the_changes_in_and_before_its_range() {
 
     let mut exports = vec![exported(&recording, &Export::Svg(render_options()), end.clone()).unwrap()];
     for range in [Range::default(), end] {
+        exports.push(super::page::page(&recording, range.clone()).unwrap());
         exports.push(report(&recording, 5, range.clone()));
         exports.push(asciicast(&recording, CastVersion::V3, range.clone()).unwrap());
         exports.push(exported(&recording, &animation, range).unwrap());
@@ -259,4 +260,36 @@ fn note_of_fifty_words_is_shown_for_at_least_fifteen_seconds() {
     let svg = exported(&recording, &animation, Range::default()).unwrap();
     let millis = svg.split_once("g{animation:").unwrap().1.split_once("ms").unwrap().0;
     assert!(millis.parse::<u64>().unwrap() > 15_000, "{millis}");
+}
+
+#[test]
+fn change_that_the_scheduler_does_not_see_is_only_on_its_own_branch() {
+    let undone = report(&authored("n :fault_bind_fail n :goto_1 :cordon_c-4 n"), 5, Range::default());
+    assert!(undone.contains("cordoned c-4") && !undone.contains("the fault"), "{undone}");
+
+    let mut replay = Console::replay(&authored("n n :goto_1 :fault_bind_fail n"));
+    assert_has(&replay.run("branch"), &["injected the fault bind fail"]);
+}
+
+#[test]
+fn note_inside_a_past_cycle_is_kept_by_a_change_at_that_phase() {
+    let text = report(&authored("n n b s s s :mark_--note_announced :cordon_b-1 n"), 5, Range::default());
+    assert_in_order(&text, &["## Cycle 2", "### Filter", "announced", "cordoned b-1"]);
+    assert!(!text.contains("another branch"), "{text}");
+}
+
+#[test]
+fn copy_of_a_truncated_recording_is_truncated() {
+    let recording = authored("n n :mark_last n");
+    let mut replay = Console::replay(&recording[..recording.len() - 40]);
+
+    let directory = tempfile::tempdir().unwrap();
+    for name in ["a.rec", "a.rec.zst"] {
+        let path = directory.path().join(name);
+        replay.run(&format!("save-last {}", path.display()));
+        assert_in_order(
+            &report(&std::fs::read(path).unwrap(), 5, Range::default()),
+            &["is incomplete", "last", "Cycle 3"],
+        );
+    }
 }

@@ -429,3 +429,10 @@ fn a_decision_from_an_armed_period_is_stepped_in_the_recorded_cycle() {
     assert_has(&console.input(":goto end\n:explain ours\ns"), &["cycle 3 · default/ours", "[Pop]"]);
     assert_eq!(console.backend.position().n_branches, 1);
 }
+
+#[test]
+fn cycle_at_which_an_observed_recording_is_forked_is_exported() {
+    let mut console = Console::replay(&recording(observed_cluster()));
+    console.press(":goto_2 :fork");
+    assert_has(&super::page::export_from(&mut console, "a.md", ""), &["## Cycle 1", "## Cycle 2"]);
+}

@@ -186,7 +186,8 @@ impl RecordedSession {
 
         match &self.ending {
             Ending::Complete(reason) => writer.end(reason)?,
-            Ending::Truncated(_) | Ending::Corrupt(_) => writer.end("the original is incomplete")?,
+            // Without an end record, the copy is known to be incomplete too.
+            Ending::Truncated(_) | Ending::Corrupt(_) => writer.flush()?,
         }
         Ok(writer.inputs())
     }
@@ -288,7 +289,7 @@ impl InputGrouper {
             }
             self.branches.push(RecordedBranch { parent: Some(parent), groups: Vec::new() });
         }
-        let kind = if self.position().1 == 0 { kind } else { kind.after_start() };
+        let kind = if self.position().1 == 0 { kind.at_start() } else { kind.after_start() };
         self.open = Some(InputGroup { number: self.number, at, kind, records: Vec::new() });
     }
 

@@ -251,23 +251,14 @@ impl Edit {
         }
     }
 
-    /// Like [`Self::past_tense`], for a recording that others will read: it has no directories and no typed patches.
+    /// Like [`Self::past_tense`], for a recording that others will read: it has no directories.
     pub(crate) fn recorded_text(&self, outcome: &EditOutcome) -> String {
-        const MAX_LISTED: usize = 8;
         let file_name = |path: &str| path.rsplit(['/', '\\']).next().unwrap_or_default().to_owned();
 
         match (self, outcome) {
             (Self::Apply { .. }, EditOutcome::Applied(summary)) => summary.without_notes().to_string(),
             (Self::Apply { source, .. }, _) => format!("applied {}", file_name(source)),
             (Self::Configure { source, .. }, _) => format!("applied configuration {}", file_name(source)),
-            (Self::Batch { edits, .. }, _) => {
-                let mut parts: Vec<String> =
-                    edits.iter().take(MAX_LISTED).map(|edit| edit.recorded_text(outcome)).collect();
-                if edits.len() > MAX_LISTED {
-                    parts.push(format!("and {} more", edits.len() - MAX_LISTED));
-                }
-                parts.join(", ")
-            }
             _ => self.past_tense(),
         }
     }
@@ -293,6 +284,7 @@ impl Edit {
             Self::Scale { workload, replicas } => ("scale", format!("{workload} to {replicas}")),
             Self::RestartWorkload(workload) => ("restart", workload.to_string()),
             Self::DeleteWorkload { kind, key } => ("delete", object(kind.as_str(), key)),
+            Self::SetControllers(list) if list == "none" => ("switch", "the controllers off".to_owned()),
             Self::SetControllers(_) => ("start", "the controllers".to_owned()),
             Self::SwitchController { controller, is_enabled } => {
                 ("switch", format!("{controller} {}", on_or_off(*is_enabled)))

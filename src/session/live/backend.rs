@@ -520,6 +520,7 @@ impl LiveBackend {
                 self.forward(HistoryCommand::StartRecording(to))
             }
             RecordCommand::Save(to) => self.forward(HistoryCommand::Save(to)),
+            RecordCommand::Export(_) => self.forward(HistoryCommand::Session(command.into())),
             RecordCommand::Stop => self.forward(HistoryCommand::StopRecording),
             RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name, None)),
             RecordCommand::Note(text, view) => Ok(self.mark(MarkKind::Note, text, view)),

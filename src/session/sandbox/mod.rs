@@ -38,6 +38,7 @@ use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
 use crate::command::{AnalysisCommand, RecordCommand, RunCommand, SessionCommand, SessionPreset, Speed};
 use crate::error::CommandError;
+use crate::export::{ExportSource, Exporter};
 use crate::input::{InputView, LoadMessages};
 use crate::recording::RecordingControl;
 use crate::reply::Reply;
@@ -424,6 +425,7 @@ impl SandboxBackend {
                 self.check_recordable()?;
                 self.recording.save(&self.debugger, self.debugger.place().n_started(), &to, &self.job)
             }
+            RecordCommand::Export(exporter) => self.export(&exporter),
             RecordCommand::Stop => {
                 let sandbox = self.debugger.sandbox().ok_or(CommandError::NotRecording)?;
                 let mut log = sandbox.input_log().ok_or(CommandError::NotRecording)?;
@@ -432,6 +434,27 @@ impl SandboxBackend {
             RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name, None)),
             RecordCommand::Note(text, view) => Ok(self.mark(MarkKind::Note, text, view)),
         }
+    }
+
+    fn export(&self, exporter: &Exporter) -> Result<Reply, CommandError> {
+        let position = self.position();
+        if !position.is_recorded {
+            self.check_recordable()?;
+        }
+
+        let (recorded, branch) = match self.debugger.annotated_recording() {
+            Some(recorded) => (recorded, position.branch),
+            None => (self.recording.in_memory(&self.debugger)?, 0),
+        };
+        let registry = self.target().scheduler().registry();
+        let source = ExportSource { recorded: &recorded, branch, registry, job: &self.job };
+
+        let path = exporter.run(source).map_err(|error| CommandError::Export(error.to_string()))?;
+        Ok(Reply::Exported {
+            path,
+            n_branches: position.n_branches,
+            is_redacted: self.recording.is_redacted(),
+        })
     }
 
     /// Fails in a replay, and in the sandbox of a lesson, which the session's header does not describe.
@@ -689,6 +712,7 @@ fn job_label(command: &SessionCommand) -> Option<String> {
         SessionCommand::Debug(DebugCommand::RunBackTo(condition)) => format!("rewinding to {condition}"),
         SessionCommand::Run(RunCommand::Advance(_)) => "advancing time".to_owned(),
         SessionCommand::Record(RecordCommand::Save(_)) => "saving".to_owned(),
+        SessionCommand::Record(RecordCommand::Export(_)) => "exporting".to_owned(),
         _ => return None,
     })
 }

@@ -7,6 +7,7 @@ use schedscope_session::SessionCommand;
 
 use crate::action::Action;
 use crate::console_view::ConsoleView;
+use crate::export::ExportRequest;
 use crate::panes::map::Grouping;
 use crate::panes::{PaneId, Subject};
 use crate::resource_list::{ResourceKind, ResourceList};
@@ -44,6 +45,8 @@ pub enum ParsedCommand {
     Group(Grouping),
     /// Saves the screen as an SVG image, at this path or under an unused name.
     Export(Option<String>),
+    /// Export the current branch of the session.
+    ExportSession(ExportRequest),
     /// Add a note with this text and the current view.
     Note(String),
     /// Changes the theme.

@@ -22,10 +22,10 @@ pub(super) struct SaveError {
 
 /// Writes the screen to a new file, by default the first unused `schedscope-N.svg`, and returns its path.
 pub(super) fn save(shell: &mut Shell, name: Option<&str>) -> Result<PathBuf, SaveError> {
-    let (screen, theme) = shell.screenshot();
+    let screen = shell.screenshot();
     let columns = screen.area.width;
     let rows = screen.area.height;
-    let options = RenderOptions { columns, rows, theme, is_ascii: false, keys: Vec::new() };
+    let options = RenderOptions { columns, rows, ..RenderOptions::new(shell.theme().clone()) };
     let image = svg::draw(&screen, &options, &clean(&shell.view().source));
     let path = name.map_or_else(unused_path, typed_path);
     let file = secret_file::options().create_new(true).open(&path);

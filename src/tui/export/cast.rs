@@ -16,7 +16,7 @@ use schedscope_session::{RunState, SessionView, Speed};
 
 use super::offscreen::{OffscreenConsole, RenderOptions};
 use super::playback::{Playback, Player, Stops};
-use super::svg::hex;
+use super::runs::hex;
 use super::{ExportError, Pacing, ansi, outcome_text};
 use crate::theme::color::ANSI16;
 use crate::widgets::text::clean;

@@ -4,9 +4,13 @@ use std::io::{BufWriter, Write};
 use std::path::Path;
 
 use schedscope_recording::recorder::{new_file, remove_partial_file};
+use schedscope_session::{Exporter, RecordCommand, SessionCommand};
 
 use super::playback::Playback;
-use super::{ExportError, animation, cast, markdown, offscreen, svg};
+use super::{
+    ExportError, ExportRequest, Format, Pacing, Range, animation, cast, html, markdown, offscreen, svg,
+};
+use crate::theme::Theme;
 
 /// A format with its options.
 #[derive(Clone, Debug)]
@@ -15,6 +19,8 @@ pub enum Export {
     Animation(animation::AnimationOptions),
     /// An asciicast.
     Cast(cast::CastOptions),
+    /// A web page that steps.
+    Html(html::PageOptions),
     /// A report of the cycles.
     Markdown(markdown::MarkdownOptions),
     /// An SVG of the last position.
@@ -22,6 +28,19 @@ pub enum Export {
 }
 
 impl Export {
+    /// Creates an export with the default of each option that only its format has.
+    pub fn new(format: Format, render: offscreen::RenderOptions, pacing: Pacing) -> Self {
+        match format {
+            Format::Animation => Self::Animation(animation::AnimationOptions { render, pacing }),
+            Format::Cast => Self::Cast(cast::CastOptions { render, pacing, version: cast::CastVersion::V3 }),
+            Format::Html => Self::Html(html::PageOptions { render, pacing }),
+            Format::Markdown => {
+                Self::Markdown(markdown::MarkdownOptions { nodes_max: markdown::DEFAULT_NODES })
+            }
+            Format::Svg => Self::Svg(render),
+        }
+    }
+
     /// Writes a playback in this format, and flushes `out`.
     ///
     /// # Errors
@@ -30,6 +49,7 @@ impl Export {
         match self {
             Self::Animation(options) => out.write_all(animation::animation(playback, options)?.as_bytes())?,
             Self::Cast(options) => cast::cast(playback, options, out)?,
+            Self::Html(options) => out.write_all(html::page(playback, options)?.as_bytes())?,
             Self::Markdown(options) => markdown::markdown(playback, options, out)?,
             Self::Svg(options) => out.write_all(svg::svg(playback, options)?.as_bytes())?,
         }
@@ -45,4 +65,17 @@ impl Export {
         let written = self.write(playback, &mut BufWriter::new(file));
         written.inspect_err(|_| remove_partial_file(path))
     }
+}
+
+/// Returns the command with which a session exports itself, as a job that shows its progress.
+pub fn export_command(request: ExportRequest, theme: Theme) -> SessionCommand {
+    let ExportRequest { path, format, range } = request;
+    let export = Export::new(format, offscreen::RenderOptions::new(theme), Pacing::default());
+
+    let exporter = Exporter::new(path.clone(), move |source| {
+        let range = Range { branch: Some(source.branch), ..range.clone() };
+        let playback = Playback::new(source.recorded, source.registry, range, source.job)?;
+        Ok(export.write_file(&playback, &path)?)
+    });
+    RecordCommand::Export(exporter).into()
 }

@@ -20,6 +20,9 @@ use schedscope_scheduler::view::{ObjectEvent, View};
 use super::playback::{Playback, Player, Stops};
 use super::{ExportError, Range, outcome_text};
 
+/// The default of [`MarkdownOptions::nodes_max`].
+pub const DEFAULT_NODES: usize = 20;
+
 const OBSERVING: &str =
     "The scheduler only observes from here on: every cycle is a prediction, and nothing was written.";
 const OPERATING: &str = "The scheduler applies its decisions from here on.";

@@ -1,10 +1,10 @@
-//! Exports a recording: the console rendered off-screen as asciicast ([`cast`]) or SVG ([`svg`],
-//! [`animation`]), or the cycle traces as a report ([`markdown`]).
+//! Exports a recording: the console rendered off-screen as a web page ([`html`]), asciicast ([`cast`]) or SVG
+//! ([`svg`], [`animation`]), or the cycle traces as a report ([`markdown`]).
 //!
 //! The output depends only on the recording and the options, not on a clock, the environment or a terminal.
 //! The same recording produces the same bytes everywhere.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use schedscope_api::Duration;
 use schedscope_debugger::PositionSpec;
@@ -18,14 +18,66 @@ pub mod animation;
 pub mod ansi;
 pub mod cast;
 pub mod format;
+pub mod html;
 pub mod markdown;
 pub mod offscreen;
 pub mod playback;
+mod runs;
 pub mod svg;
 
 pub use schedscope_recording::ReplayError;
 
 const MAX_FRAMES: usize = 300;
+
+/// The kind of file that an export writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// A web page that steps.
+    Html,
+    /// A report of the cycles.
+    Markdown,
+    /// An asciicast.
+    Cast,
+    /// An SVG of one position.
+    Svg,
+    /// An SVG that plays by itself.
+    Animation,
+}
+
+impl Format {
+    /// Returns the format that a file's extension stands for. An SVG of a part of the recording is animated.
+    pub fn of_file(path: &Path, range: &Range) -> Option<Self> {
+        Some(match path.extension()?.to_str()?.to_ascii_lowercase().as_str() {
+            "html" | "htm" => Self::Html,
+            "md" | "markdown" => Self::Markdown,
+            "cast" => Self::Cast,
+            "svg" if *range == Range::default() => Self::Svg,
+            "svg" => Self::Animation,
+            _ => return None,
+        })
+    }
+
+    /// Returns the usual extension, without a dot.
+    pub const fn extension(self) -> &'static str {
+        match self {
+            Self::Html => "html",
+            Self::Markdown => "md",
+            Self::Cast => "cast",
+            Self::Svg | Self::Animation => "svg",
+        }
+    }
+}
+
+/// The arguments of `:export` for a session.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExportRequest {
+    /// The new file.
+    pub path: PathBuf,
+    /// Its format.
+    pub format: Format,
+    /// The part of the current branch.
+    pub range: Range,
+}
 
 /// An error from exporting a recording.
 #[derive(Debug, thiserror::Error)]
@@ -55,6 +107,12 @@ pub enum ExportError {
     /// The range is too long for an animation.
     #[error("an animation has at most {MAX_FRAMES} frames: select a part with --from and --to")]
     TooManyFrames,
+    /// The range is too long for a web page.
+    #[error("too long for one page, which holds about 200 scheduling cycles: select a part with {flags}")]
+    PageTooLong {
+        /// The flags that select a range, with values that fit if such are known.
+        flags: String,
+    },
     /// The scan of the recording cannot be started.
     #[error(transparent)]
     Scan(#[from] SpawnError),

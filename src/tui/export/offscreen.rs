@@ -11,13 +11,13 @@ use schedscope_session::{AnalysisCommand, SessionCommand, SessionView};
 
 use super::playback::{Caption, Player};
 use crate::keymap::Key;
-use crate::panes::PaneId;
+use crate::panes::{Cx, Pane, PaneId};
 use crate::settings::Appearance;
 use crate::shell::{Shell, ShellEffect};
 use crate::theme::{Role, Theme, Variant};
 
 /// Options for off-screen rendering.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct RenderOptions {
     /// Width in columns.
     pub columns: u16,
@@ -32,6 +32,11 @@ pub struct RenderOptions {
 }
 
 impl RenderOptions {
+    /// Returns the options of a console with 120 columns and 36 rows.
+    pub const fn new(theme: Theme) -> Self {
+        Self { columns: 120, rows: 36, theme, is_ascii: false, keys: Vec::new() }
+    }
+
     /// Returns the default foreground and background colors.
     pub(super) fn colors(&self) -> ((u8, u8, u8), (u8, u8, u8)) {
         let style = self.theme.style(Role::Screen);
@@ -138,6 +143,11 @@ impl OffscreenConsole {
 
     pub(super) fn deadline(&self) -> Option<Duration> {
         self.shell.deadline()
+    }
+
+    /// Calls `read` on the matrix, if the last frame has it and no dialog covers it.
+    pub(super) fn read_matrix<T>(&mut self, read: impl FnOnce(&dyn Pane, &Cx<'_>) -> T) -> Option<T> {
+        if self.shell.has_overlay() { None } else { self.shell.read_pane(PaneId::Matrix, read) }
     }
 
     pub(super) fn draw(&mut self) -> &Buffer {

@@ -1,12 +1,14 @@
 //! Plays a part of a recording in the session that `replay` opens, so that an export shows what the console shows.
 
+use std::collections::BTreeSet;
+
 use schedscope_api::{Duration, Str};
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::marks::{MarkGroup, PlacedMark};
 use schedscope_debugger::recorded::scan::ScanResult;
 use schedscope_debugger::recorded::{Ending, RecordedSession};
 use schedscope_debugger::search::{SeekResult, SeekTo};
-use schedscope_debugger::{Debugger, Place, PositionSpec, StepSize};
+use schedscope_debugger::{Debugger, Operation, Place, PositionSpec, StepSize};
 use schedscope_recording::{Divergence, Header, MarkKind, ReplayError, SavedView};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
@@ -35,6 +37,10 @@ pub struct Playback<'a> {
     branch: usize,
     from: Place,
     to: Place,
+    /// The number of cycles that have started at `from`.
+    first_cycle: u64,
+    /// The operations from there to `to`.
+    operations: Vec<Operation>,
     /// The marks of the whole branch, in order.
     marks: Vec<PlacedMark>,
 }
@@ -46,6 +52,8 @@ pub(super) enum Stops {
     Traces,
     /// The console at the same places.
     Operations,
+    /// The console also after each phase.
+    Phases,
 }
 
 impl<'a> Playback<'a> {
@@ -69,13 +77,28 @@ impl<'a> Playback<'a> {
         let branch = debugger.position().branch;
         let from = locate(&mut debugger, &range.from)?;
         let is_on_branch = debugger.position().branch == branch;
+        let first_cycle = debugger.target().scheduler().counts().cycles;
         let to = locate(&mut debugger, &range.to)?;
         if to < from || !is_on_branch {
             return Err(ExportError::Backwards { from: range.from, to: range.to });
         }
 
+        let entries =
+            (from.position..to.n_started()).filter_map(|position| debugger.history().entry(position));
+        let operations = entries.map(|entry| entry.op.clone()).collect();
         let marks = debugger.marks().cloned().collect();
-        Ok(Self { recorded, registry, job: job.clone(), range, branch, from, to, marks })
+        Ok(Self {
+            recorded,
+            registry,
+            job: job.clone(),
+            range,
+            branch,
+            from,
+            to,
+            first_cycle,
+            operations,
+            marks,
+        })
     }
 
     pub(super) const fn header(&self) -> &Header {
@@ -84,6 +107,14 @@ impl<'a> Playback<'a> {
 
     pub(super) const fn range(&self) -> &Range {
         &self.range
+    }
+
+    pub(super) const fn first_cycle(&self) -> u64 {
+        self.first_cycle
+    }
+
+    pub(super) fn operations(&self) -> &[Operation] {
+        &self.operations
     }
 
     /// Returns the name of the cluster, without control characters.
@@ -101,8 +132,12 @@ impl<'a> Playback<'a> {
 
     /// Returns a sentence about the markers and notes of other branches, if there are any.
     pub fn omitted_marks(&self) -> Option<String> {
-        let count = |marks: &[PlacedMark]| marks.iter().filter(|placed| placed.is_destination()).count();
-        let omitted = match count(&self.recorded.marks) - count(&self.marks) {
+        // A branch that starts inside a cycle repeats the marks of its phases.
+        let included: BTreeSet<&Str> = self.marks.iter().map(|placed| &placed.mark.text).collect();
+        let is_omitted =
+            |placed: &&PlacedMark| placed.is_destination() && !included.contains(&placed.mark.text);
+
+        let omitted = match self.recorded.marks.iter().filter(is_omitted).count() {
             0 => return None,
             1 => "1 marker or note of another branch".to_owned(),
             n => format!("{n} markers and notes of other branches"),
@@ -147,7 +182,7 @@ impl<'a> Playback<'a> {
             self.job.report(SCAN_UNITS + played, SCAN_UNITS + PLAY_UNITS)?;
             verify(player.debugger())?;
 
-            let is_stop = place.phases == 0 || !player.marks().is_empty();
+            let is_stop = stops == Stops::Phases || place.phases == 0 || !player.marks().is_empty();
             if is_stop && place >= self.from {
                 visit(&mut player)?;
                 player.is_first = false;
@@ -156,7 +191,7 @@ impl<'a> Playback<'a> {
                 return Ok(());
             }
 
-            player.advance(self.has_mark_in_cycle_after(place));
+            player.advance(stops == Stops::Phases || self.has_mark_in_cycle_after(place));
         }
     }
 

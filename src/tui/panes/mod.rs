@@ -512,6 +512,11 @@ pub trait Pane {
         None
     }
 
+    /// Returns the cells of the matrix that were last drawn. Where areas overlap, the first applies.
+    fn cells(&self) -> Vec<(Rect, Subject)> {
+        Vec::new()
+    }
+
     /// Handles a mouse click at `position`, which lies in the area last drawn.
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome;
 

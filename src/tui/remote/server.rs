@@ -528,7 +528,7 @@ impl<'a> Console<'a> {
         match effect {
             ShellEffect::Session(command) => self.send_command(command),
             // The client's files are not available here, and the client must not access the server's files.
-            ShellEffect::LoadFile(..) | ShellEffect::Export(_) => {
+            ShellEffect::LoadFile(..) | ShellEffect::Export(_) | ShellEffect::ExportSession(_) => {
                 self.shell.notify(NoticeLevel::Error, "files cannot be read or written over the socket");
             }
             // An editor would give the client a shell on the server.

@@ -22,7 +22,7 @@ pub enum RecordingCommand {
     Diff(DiffArgs),
     /// Replace the names in a recording with pseudonyms, and verify that no decision changes
     Redact(RedactArgs),
-    /// Export a recording as asciicast, Markdown or SVG
+    /// Export a recording as a web page, asciicast, Markdown or SVG
     Export(Box<ExportArgs>),
 }
 

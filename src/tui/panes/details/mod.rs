@@ -458,6 +458,17 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
     }
 }
 
+/// Draws the whole page of a subject in this many columns, without a frame.
+pub(crate) fn draw_page(subject: &Subject, width: u16, cx: &Cx<'_>) -> Buffer {
+    let lines = page_of(subject, cx).lines(width.into(), cx);
+
+    let mut buf = Buffer::empty(Rect::new(0, 0, width, text::length(lines.len())));
+    for (line, y) in lines.iter().zip(0..buf.area.height) {
+        text::put_line(&mut buf, 0, y, width, line, cx.glyphs);
+    }
+    buf
+}
+
 fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
     let mut page = Page::default();
     match subject {

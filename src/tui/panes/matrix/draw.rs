@@ -48,7 +48,7 @@ pub(super) struct Geometry {
     /// The number of columns scrolled off to the left.
     pub(super) first: usize,
     /// The visible columns as `(column, x, width)`.
-    columns: Vec<(usize, u16, u16)>,
+    pub(super) columns: Vec<(usize, u16, u16)>,
     headers: Vec<String>,
     /// The x position and width of the verdict or total, or `None` if it does not fit.
     tail: Option<(u16, u16)>,
@@ -192,7 +192,8 @@ impl Drawer<'_> {
         }
 
         let hides_right = first + columns.len() < order.len();
-        let rest = area.right().saturating_sub(x + RULE);
+        // If the columns fill their space, the tail needs the margin too.
+        let rest = area.right().saturating_sub(x + RULE).max(if has_tail { tail_width } else { 0 });
         let load_width =
             if hides_right { 0 } else { rest.saturating_sub(good_tail + 1).min(load::MAX_WIDTH) };
         let load = (load_width >= load::MIN_WIDTH).then(|| (area.right() - 1 - load_width, load_width));

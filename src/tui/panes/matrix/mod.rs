@@ -105,6 +105,7 @@ pub struct MatrixPane {
     drawn: Option<Geometry>,
     /// Where the rows of the rejected nodes were drawn below the scores.
     rejected_area: Rect,
+    rejected_drawn: Option<Geometry>,
     cache: Prepared<Settings, Cache>,
     pending_selection: Option<PendingSelection>,
     /// Whether the cycle is a prediction.
@@ -188,8 +189,8 @@ impl Cache {
     }
 
     /// Returns the plugin name of each column.
-    fn plugins(&self) -> Vec<&'static str> {
-        match self.options.kind {
+    fn plugins(&self, kind: CellKind) -> Vec<&'static str> {
+        match kind {
             CellKind::Filter => self.trace.filter.iter().flat_map(|filter| filter.plugins.clone()).collect(),
             CellKind::Score => self
                 .trace
@@ -199,6 +200,36 @@ impl Cache {
                 .map(|scores| scores.plugin)
                 .collect(),
         }
+    }
+
+    /// Returns the cells of the rows that were drawn in an area. The rest of a rejected node's row stands for its rejection.
+    fn cells(
+        &self,
+        kind: CellKind,
+        rows: &[MatrixRow],
+        area: Rect,
+        geometry: &Geometry,
+    ) -> Vec<(Rect, Subject)> {
+        let plugins = self.plugins(kind);
+
+        let mut cells = Vec::new();
+        for (row, line) in rows.iter().zip(area.rows()) {
+            let (MatrixRow::Node(index) | MatrixRow::Class { index, .. }) = *row;
+            let cell = |plugin: &str| Subject::Cell {
+                node: node_name(&self.trace, kind, index),
+                plugin: plugin.into(),
+                kind,
+            };
+
+            for &(column, x, width) in &geometry.columns {
+                cells.extend(plugins.get(column).map(|plugin| (Rect { x, width, ..line }, cell(plugin))));
+            }
+            let verdict = self.trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index));
+            if let (CellKind::Filter, Some(NodeVerdict::Rejected(status))) = (kind, verdict) {
+                cells.push((line, cell(status.plugin())));
+            }
+        }
+        cells
     }
 
     fn key(&self, index: usize) -> RowKey {
@@ -304,7 +335,7 @@ impl MatrixPane {
     }
 
     fn plugins(&self) -> Vec<&'static str> {
-        self.cache.get().map(|cache| cache.plugins()).unwrap_or_default()
+        self.cache.get().map(|cache| cache.plugins(cache.options.kind)).unwrap_or_default()
     }
 
     /// Returns the index of the selected node, or of the selected class's representative.
@@ -457,8 +488,10 @@ impl MatrixPane {
         let hint = cx.focused.then_some(hint.as_str());
         let has_all_columns = self.has_all_columns();
         let drawer = Drawer { trace, options, stats, model, points, has_all_columns, hint, cx };
-        drawer.render(section, buf, &drawer.geometry(section, N_HEAD, None, 0), &Cursor::default(), None);
+        let geometry = drawer.geometry(section, N_HEAD, None, 0);
+        drawer.render(section, buf, &geometry, &Cursor::default(), None);
 
+        self.rejected_drawn = Some(geometry);
         self.rejected_area = Rect { y: section.y + N_HEAD, height: height.saturating_sub(N_HEAD), ..section };
         Rect { height: for_scores, ..area }
     }
@@ -695,6 +728,17 @@ impl Pane for MatrixPane {
             explain::cycle_status_line(trace, decision)
         };
         Some(self.settings.query.error.clone().into_iter().chain([head]).chain(rows).collect())
+    }
+
+    fn cells(&self) -> Vec<(Rect, Subject)> {
+        let (Some(cache), Some(geometry)) = (self.cache.get(), &self.drawn) else { return Vec::new() };
+
+        let rows = cache.model.rows.get(self.cursor.offset()..).unwrap_or_default();
+        let mut cells = cache.cells(cache.options.kind, rows, self.area, geometry);
+        if let (Some((_, model)), Some(geometry)) = (&cache.rejected, &self.rejected_drawn) {
+            cells.extend(cache.cells(CellKind::Filter, &model.rows, self.rejected_area, geometry));
+        }
+        cells
     }
 
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {

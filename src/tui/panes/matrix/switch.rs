@@ -132,6 +132,10 @@ impl Pane for MatrixOrMap {
         self.shown().accessible_text()
     }
 
+    fn cells(&self) -> Vec<(Rect, Subject)> {
+        self.shown().cells()
+    }
+
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
         self.shown_mut().hit(position, cx)
     }
