@@ -689,10 +689,10 @@ impl Sandbox {
             workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
         }
 
-        // Clients also write Leases and Events, which the scheduler does not see.
-        let is_change = result.is_ok() && self.api.has_events();
+        let n_inputs = self.n_inputs;
         self.settle();
-        if is_change {
+        // Clients also write Leases and Events, which the scheduler does not see.
+        if result.is_ok() && self.n_inputs > n_inputs {
             self.log_change(|| request.text());
         }
         result

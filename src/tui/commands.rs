@@ -167,7 +167,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "mark" "NAME | --note TEXT" [] "Add a marker or a note at this position" => history::mark;
     "record" "[FILE|stop]" [File] "Start or stop recording, or save the past" => history::record;
     "save-last" of "record" "[FILE]" [File] "Save the session as a recording" => history::save_last;
-    "export" "[FILE] [--from POSITION] [--to POSITION]" [File] "Export the session as .html, .md or .cast, or the screen as .svg" => console::export;
+    "export" "[FILE] [--from POSITION] [--to POSITION]" [File] "Save the session (.html, .md, .cast) or screen (.svg)" => console::export;
     "edit" "[KIND/NAME | config | workload [POD]]" [Editable] "Edit in $EDITOR, and retry on a new branch"
         => editor::edit;
     "create" "pod | node NAME [cpu=.. memory=..]" [Word] if Sandbox "Create a pod or a node" => edit::create;

@@ -61,8 +61,18 @@ impl Export {
     /// # Errors
     /// Also returns an error if the file exists or cannot be created.
     pub fn write_file(&self, playback: &Playback<'_>, path: &Path) -> Result<(), ExportError> {
-        let file = new_file(path).map_err(|error| ExportError::Create { path: path.to_owned(), error })?;
-        let written = self.write(playback, &mut BufWriter::new(file));
+        let create = || new_file(path).map_err(|error| ExportError::Create { path: path.to_owned(), error });
+        let file = create()?;
+
+        let written = if let Self::Html(options) = self {
+            // A page takes long to draw, and quitting meanwhile must not leave an empty file in the way.
+            drop(file);
+            remove_partial_file(path);
+            let page = html::page(playback, options)?;
+            create()?.write_all(page.as_bytes()).map_err(ExportError::Write)
+        } else {
+            self.write(playback, &mut BufWriter::new(file))
+        };
         written.inspect_err(|_| remove_partial_file(path))
     }
 }
