@@ -95,10 +95,7 @@ impl<R: BufRead> BranchReader<R> {
     }
 
     /// Opens the branch that consists of these ranges of inputs.
-    ///
-    /// # Errors
-    /// Returns an error if the header cannot be read.
-    pub fn new(reader: R, branch: Vec<RangeInclusive<u64>>) -> Result<Self, ReadError> {
+    pub(crate) fn new(reader: R, branch: Vec<RangeInclusive<u64>>) -> Result<Self, ReadError> {
         let reader = RecordingReader::new(reader)?;
         Ok(Self { reader, branch, inputs_read: 0, is_on_branch: true, next_input: None })
     }

@@ -42,7 +42,7 @@ pub struct InputView {
 
 impl InputView {
     /// Reviews a cluster as a whole, without evaluating any pod.
-    pub fn of_objects(objects: &ObjectStore, inventory: Arc<Inventory>) -> Self {
+    pub(crate) fn of_objects(objects: &ObjectStore, inventory: Arc<Inventory>) -> Self {
         Self { warnings: cluster_warnings(objects, &inventory), inventory, ..Self::default() }
     }
 

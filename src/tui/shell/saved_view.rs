@@ -27,7 +27,9 @@ pub(super) fn save(workspace: &mut Workspace, model: &Model) -> SavedView {
     if !follows_cycle && let Some(subject) = &workspace.selected {
         saved.selection = words(subject);
     }
-    if let (Some(Subject::Node(_)), Some(topic)) = (&workspace.selected, &workspace.preview.subject) {
+
+    let is_node_selected = matches!(workspace.selected, Some(Subject::Node(_)));
+    if is_node_selected && let Some(topic) = &workspace.preview.subject {
         saved.topic = words(topic);
     }
 
