@@ -1,4 +1,4 @@
-//! The admission webhooks without which no pod is created.
+//! The admission webhooks that decide whether a pod is created or evicted.
 //!
 //! See <https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/>.
 
@@ -19,7 +19,28 @@ pub const CONFIGURATIONS: [(&str, &str); 2] = [
 ];
 const NAME_LABEL: &str = "kubernetes.io/metadata.name";
 
-/// A webhook that is called for new pods, and whose `failurePolicy` rejects them if it does not answer.
+/// A request about a pod for which the API server calls webhooks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum PodRequest {
+    /// `CREATE` of `pods`.
+    #[default]
+    Creation,
+    /// `CREATE` of `pods/eviction`.
+    Eviction,
+}
+
+impl PodRequest {
+    /// Returns the entries of a rule's `resources` that match the request. A single `*` matches no subresource.
+    const fn resources(self) -> [&'static str; 4] {
+        match self {
+            Self::Creation => ["pods", "*", "pods/*", "*/*"],
+            Self::Eviction => ["pods/eviction", "*/eviction", "pods/*", "*/*"],
+        }
+    }
+}
+
+/// A webhook that is called for one kind of request. Of those for new pods, only the ones that fail closed are loaded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodWebhook {
@@ -28,6 +49,12 @@ pub struct PodWebhook {
     pub configuration: (&'static str, Str),
     /// Its name in that configuration.
     pub name: Str,
+    /// What it is called for.
+    #[serde(default)]
+    pub request: PodRequest,
+    /// Whether it has `failurePolicy: Ignore`, so that the request succeeds if it does not answer.
+    #[serde(default)]
+    pub fails_open: bool,
     /// Its Service, or `None` if it is called by URL.
     pub service: Option<NamespacedName>,
     /// Whether `matchConditions` may exempt a pod that the selectors match.
@@ -37,16 +64,27 @@ pub struct PodWebhook {
 }
 
 impl PodWebhook {
-    /// Whether the selectors match a pod. `matchConditions` are not evaluated.
-    pub fn selects(&self, pod: &Pod, objects: &ObjectStore) -> bool {
+    /// Whether it is called for a request about a pod. `matchConditions` are not evaluated.
+    pub fn intercepts(&self, request: PodRequest, pod: &Pod, objects: &ObjectStore) -> bool {
+        if request != self.request {
+            return false;
+        }
+
         let namespace = &pod.metadata.namespace;
         let object = objects.namespaces.get(&NamespacedName::cluster(namespace.clone()));
         let mut labels = object.map(|it| it.metadata.labels.clone()).unwrap_or_default();
         labels.insert(NAME_LABEL.into(), namespace.clone());
+
+        // The object of an eviction is the Eviction, to which kubectl gives no labels.
+        let object_labels = match request {
+            PodRequest::Creation => &pod.metadata.labels,
+            PodRequest::Eviction => &Labels::default(),
+        };
+
         let matches = |selector, labels: &Labels| {
             Selector::from_label_selector(Some(selector)).is_ok_and(|selector| selector.matches(labels))
         };
-        matches(&self.namespace_selector, &labels) && matches(&self.object_selector, &pod.metadata.labels)
+        matches(&self.namespace_selector, &labels) && matches(&self.object_selector, object_labels)
     }
 }
 
@@ -72,8 +110,13 @@ pub(crate) struct Configuration {
 
 impl Configuration {
     pub(crate) fn for_pods(self, kind: &'static str, name: &str) -> Vec<Arc<PodWebhook>> {
-        let webhooks = self.webhooks.into_iter().flatten();
-        webhooks.filter_map(|webhook| webhook.for_pods((kind, name.into()))).map(Arc::new).collect()
+        let mut found = Vec::new();
+        for webhook in self.webhooks.iter().flatten() {
+            for request in [PodRequest::Creation, PodRequest::Eviction] {
+                found.extend(webhook.for_request(request, (kind, name.into())).map(Arc::new));
+            }
+        }
+        found
     }
 }
 
@@ -113,30 +156,36 @@ struct Rule {
 }
 
 impl Rule {
-    fn matches_new_pods(&self) -> bool {
-        let has = |list: &[String], values: &[&str]| {
-            list.iter().any(|it| it == "*" || values.contains(&it.as_str()))
-        };
-        has(&self.api_groups, &[""])
-            && has(&self.api_versions, &["v1"])
-            && has(&self.operations, &["CREATE"])
-            && has(&self.resources, &["pods", "pods/*", "*/*"])
+    fn matches(&self, request: PodRequest) -> bool {
+        let has = |list: &[String], values: &[&str]| list.iter().any(|it| values.contains(&it.as_str()));
+
+        has(&self.api_groups, &["", "*"])
+            && has(&self.api_versions, &["v1", "*"])
+            && has(&self.operations, &["CREATE", "*"])
+            && has(&self.resources, &request.resources())
             && self.scope.as_deref() != Some("Cluster")
     }
 }
 
 impl Webhook {
-    /// Returns `None` if pods are created without the webhook.
-    fn for_pods(self, configuration: (&'static str, Str)) -> Option<PodWebhook> {
-        let is_required =
-            self.failure_policy.as_deref() != Some("Ignore") && self.rules.iter().any(Rule::matches_new_pods);
-        is_required.then(|| PodWebhook {
+    fn for_request(&self, request: PodRequest, configuration: (&'static str, Str)) -> Option<PodWebhook> {
+        let fails_open = self.failure_policy.as_deref() == Some("Ignore");
+        // The running pods show that a webhook admits their kind. Nothing shows that it allows their eviction.
+        let is_harmless = fails_open && request == PodRequest::Creation;
+        if is_harmless || !self.rules.iter().any(|rule| rule.matches(request)) {
+            return None;
+        }
+
+        let service = self.client_config.service.as_ref();
+        Some(PodWebhook {
             configuration,
-            name: self.name,
-            service: self.client_config.service.map(|it| NamespacedName::new(it.namespace, it.name)),
+            name: self.name.clone(),
+            request,
+            fails_open,
+            service: service.map(|it| NamespacedName::new(it.namespace.clone(), it.name.clone())),
             has_match_conditions: !self.match_conditions.is_empty(),
-            namespace_selector: self.namespace_selector.unwrap_or_default(),
-            object_selector: self.object_selector.unwrap_or_default(),
+            namespace_selector: self.namespace_selector.clone().unwrap_or_default(),
+            object_selector: self.object_selector.clone().unwrap_or_default(),
         })
     }
 }

@@ -4,6 +4,19 @@ use schedscope_sandbox::testkit::sandboxes::{node, pod};
 use serde_json::{Value, json};
 
 use super::TestDir;
+use super::remedies::run;
+
+/// Returns a dump of `tests/data/audit`.
+pub(super) fn dump(name: &str) -> String {
+    std::fs::read_to_string(format!("{}/tests/data/audit/{name}.yaml", env!("CARGO_MANIFEST_DIR"))).unwrap()
+}
+
+/// Runs a command on a cluster, and returns its JSON.
+#[track_caller]
+pub(super) fn report(command: &str, cluster: &str) -> Value {
+    let done = run(&format!("{command} -o json"), cluster);
+    serde_json::from_str(&done.stdout).unwrap_or_else(|_| panic!("{done:?}"))
+}
 
 /// Returns two nodes, each with one pod of a controller of this kind, and `rest`.
 fn cluster(kind: &str, rest: &str) -> TestDir {

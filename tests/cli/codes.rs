@@ -6,9 +6,9 @@ use strum::VariantNames;
 /// The derived names of each type. A variant that takes its code from a field is listed by its own name.
 const DERIVED: &[(&str, &[&str])] = &[
     ("audit::DisruptionKind", audit::DisruptionKind::VARIANTS),
-    ("audit::Harm", audit::Harm::VARIANTS),
+    ("audit::Harm", whatif::Harm::VARIANTS),
     ("audit::Pin", audit::Pin::VARIANTS),
-    ("audit::Weakness", audit::Weakness::VARIANTS),
+    ("audit::Weakness", whatif::Weakness::VARIANTS),
     ("autoscaling::Arrival", autoscaling::Arrival::VARIANTS),
     ("autoscaling::PoolReason", autoscaling::PoolReason::VARIANTS),
     ("autoscaling::ScaleDownBlocker", autoscaling::ScaleDownBlocker::VARIANTS),

@@ -4,6 +4,7 @@ mod analysis;
 mod assumptions;
 mod audit;
 mod autoscalers;
+mod certainty;
 mod codes;
 mod config;
 mod dump;

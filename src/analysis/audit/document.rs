@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use schedscope_api::shell::ShellCommand;
 
 use super::disruption::DisruptionKind;
-use super::problem::Harm;
 use super::removal::RemovalPlan;
 use super::report::{AuditReport, Exposure};
 use super::text;
 use crate::document::{Column, Detail, Document, Table};
 use crate::explain::listed;
 use crate::placement::UnmetRule;
+use crate::whatif::Harm;
 use crate::whatif::document::tone;
 
 /// Maximum number of workloads per finding, unless the document is full.
@@ -42,7 +42,7 @@ pub fn write(out: &mut Document, report: &AuditReport, line: CommandLine<'_>) {
 
     out.list("Unmet placement rules:", report.unmet_rules.iter().map(UnmetRule::line));
     write_removal(out, &report.removal, line);
-    out.list("Notes:", text::notes(report).into_iter().map(str::to_owned));
+    out.list("Notes:", text::notes(report));
 }
 
 /// Adds how many checks of each kind have each worst result.

@@ -2,7 +2,6 @@
 
 mod disruption;
 pub mod document;
-mod problem;
 mod query;
 mod removal;
 mod report;
@@ -10,7 +9,6 @@ pub mod text;
 mod workers;
 
 pub use disruption::{Disruption, DisruptionKind};
-pub use problem::{Harm, Problem, Weakness};
 pub use query::AuditQuery;
 pub use removal::{Pin, RemovalPlan};
 pub use report::{AuditFinding, AuditReport, Check, Exposure};

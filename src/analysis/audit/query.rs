@@ -8,7 +8,6 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 
 use super::disruption::{Disruption, DisruptionKind};
-use super::problem::{Harm, Problem, Weakness};
 use super::removal::RemovalPlan;
 use super::report::{AuditFinding, AuditReport, Check};
 use super::workers::{self, Workers, lock};
@@ -16,7 +15,7 @@ use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 use crate::causes::ClusterState;
 use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
-use crate::whatif::{MAX_BACKLOG, Run, Sampling, Verdict, WhatIfReport, simulate};
+use crate::whatif::{Harm, MAX_BACKLOG, Problem, Run, Sampling, Verdict, Weakness, WhatIfReport, simulate};
 
 /// Simulates every [`Disruption`] from the same state. Progress is in percent.
 #[derive(Clone, Copy, Debug)]
@@ -143,6 +142,15 @@ pub(super) fn what_if(
     }
 }
 
+/// Returns the problems in a report, worst first. There are some unless its answer is yes.
+pub(super) fn problems_of(report: &WhatIfReport) -> Vec<Problem> {
+    if report.verdict().is_positive() || !report.problems.is_empty() {
+        return report.problems.clone();
+    }
+    let reason = report.warnings.headline().unwrap_or_else(|| crate::whatif::text::summary(report));
+    vec![Problem::new(Harm::Unknown, None, Weakness::Inconclusive(reason))]
+}
+
 fn check(
     cluster: &Sandbox,
     disruption: &Disruption,
@@ -150,10 +158,11 @@ fn check(
     progress: &Progress,
 ) -> Result<(Check, Warnings), Canceled> {
     let (verdict, problems, report) = match what_if(cluster, disruption.edit(), sampling, progress)? {
-        Ok((report, _)) => (report.verdict(), Problem::all(&report), report),
+        Ok((report, _)) => (report.verdict(), problems_of(&report), report),
         Err(problem) => (Verdict::Unknown, vec![problem], WhatIfReport::default()),
     };
-    let WhatIfReport { runs, growth, warnings, .. } = report;
+    let WhatIfReport { runs, growth, drain, warnings, .. } = report;
+    let webhooks = drain.iter().flat_map(|it| it.webhooks()).cloned().collect();
     let waiting = growth.waiting.into_keys().collect();
-    Ok((Check { disruption: disruption.clone(), verdict, runs, problems, waiting }, warnings))
+    Ok((Check { disruption: disruption.clone(), verdict, runs, problems, waiting, webhooks }, warnings))
 }

@@ -13,15 +13,16 @@ use schedscope_sandbox::edit::{DrainMode, Edit, NodeSelection};
 use schedscope_sandbox::job::Canceled;
 
 use super::disruption::DisruptionKind;
-use super::problem::{Harm, Problem, Weakness};
-use super::query::{AuditQuery, Progress, what_if};
+use super::query::{AuditQuery, Progress, problems_of, what_if};
 use super::report::Check;
 use super::workers;
 use crate::autoscaling::{Estimator, ScaleDownBlocker};
 use crate::causes::ClusterState;
 use crate::explain::resource_uses;
 use crate::findings::ComponentState;
-use crate::whatif::{PodOutcome, Sampling, Verdict, autoscaler_annotations, has_host_data};
+use crate::whatif::{
+    Harm, PodOutcome, Problem, Sampling, Verdict, Weakness, autoscaler_annotations, has_host_data,
+};
 
 /// Why a node is not among those that can be removed.
 #[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
@@ -235,7 +236,7 @@ fn attempt(
     let waiting =
         waiting.map(|(it, pool)| Problem::new(Harm::Disrupted, Some(it), Weakness::NewNode(pool.clone())));
 
-    let Some(problem) = Problem::all(&report).into_iter().next().or(displaced).or(waiting) else {
+    let Some(problem) = problems_of(&report).into_iter().next().or(displaced).or(waiting) else {
         return Ok(Ok((report.verdict(), end)));
     };
     let pods = report.pods.iter().filter(|effect| problem.workload.as_ref() == Some(&effect.workload));

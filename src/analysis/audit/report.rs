@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use schedscope_api::Str;
+
 use super::disruption::{Disruption, DisruptionKind};
-use super::problem::{Harm, Problem};
 use super::removal::RemovalPlan;
 use crate::causes::WorkloadName;
 use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
-use crate::whatif::{Runs, Verdict};
+use crate::whatif::{Harm, Problem, Runs, Verdict};
 
 /// The result of the what-if for one disruption.
 #[derive(Clone, Debug, PartialEq)]
@@ -24,31 +25,24 @@ pub struct Check {
     pub problems: Vec<Problem>,
     /// The workloads with a pod that waits for a new node.
     pub waiting: Vec<WorkloadName>,
+    /// The webhooks that are assumed to allow the evictions.
+    pub webhooks: Vec<Str>,
 }
 
 impl Check {
-    /// Returns the worst harm. What a what-if without a verdict shows may not happen in the cluster.
+    /// Returns the worst harm that is not in doubt, or `None` if the check passes.
     pub fn harm(&self) -> Option<Harm> {
-        self.problems
-            .first()
-            .map(|worst| if self.verdict == Verdict::Unknown { Harm::Unknown } else { worst.harm })
-    }
-
-    /// Whether the verdict is known and is the same in all runs.
-    pub fn is_certain(&self) -> bool {
-        self.verdict != Verdict::Unknown && self.runs.agree()
+        self.problems.iter().map(|it| if it.doubt().is_some() { Harm::Unknown } else { it.harm }).min()
     }
 }
 
 /// The disruptions that harm one workload in the same way.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Exposure {
-    /// The problem in the first disruption.
+    /// The problem in the first disruption, with its highest certainty in any.
     pub problem: Problem,
     /// The disruptions, sorted. There is at least one.
     pub disruptions: Vec<Disruption>,
-    /// Whether any of their checks [is certain](Check::is_certain).
-    pub is_certain: bool,
 }
 
 /// The workloads that suffer the same harm for the same kind of weakness.
@@ -66,15 +60,15 @@ impl AuditFinding {
             for problem in check.problems.iter().filter(|it| !it.weakness.is_due_to_control_plane()) {
                 let group = groups.entry((problem.harm, problem.weakness.code())).or_default();
                 let namespace = problem.workload.as_ref().map(|it| &it.key.namespace);
-                let exposure = group.entry((namespace, &problem.workload)).or_insert_with(|| Exposure {
-                    problem: problem.clone(),
-                    disruptions: Vec::new(),
-                    is_certain: false,
-                });
+                let exposure = group
+                    .entry((namespace, &problem.workload))
+                    .or_insert_with(|| Exposure { problem: problem.clone(), disruptions: Vec::new() });
                 if exposure.disruptions.last() != Some(&check.disruption) {
                     exposure.disruptions.push(check.disruption.clone());
                 }
-                exposure.is_certain |= check.is_certain();
+                if problem.certainty < exposure.problem.certainty {
+                    exposure.problem.certainty = problem.certainty.clone();
+                }
             }
         }
 

@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::disruption::DisruptionKind;
-use super::problem::{Harm, Problem, Weakness};
 use super::removal::{Pin, RemovalPlan};
 use super::report::{AuditFinding, AuditReport, Exposure};
 use crate::explain::{counted, listed};
-use crate::whatif::Verdict;
 use crate::whatif::text::{blocker_advice, blocker_message, component_message, setback_message};
+use crate::whatif::{Certainty, Harm, Problem, Verdict, Weakness};
 
 /// Maximum number of nodes or zones in a sentence.
 const MAX_TARGETS: usize = 3;
@@ -65,8 +64,13 @@ fn waiting_sentence(report: &AuditReport) -> Option<String> {
 }
 
 /// Returns what the audit has left out or done in addition.
-pub fn notes(report: &AuditReport) -> Vec<&'static str> {
+pub fn notes(report: &AuditReport) -> Vec<String> {
+    let webhooks: BTreeSet<_> = report.checks.iter().flat_map(|check| &check.webhooks).collect();
+    let names = listed(&Vec::from_iter(&webhooks), MAX_TARGETS);
+    let of_webhooks = format!("Webhooks can refuse evictions, and are assumed to allow them: {names}.");
+
     let notes = [
+        (!webhooks.is_empty(), &*of_webhooks),
         (
             report.checks.iter().any(|check| check.runs.total == 1 && check.problems.is_empty()),
             "A check that passes its first run is not repeated in other orders. audit --exhaustive repeats all.",
@@ -77,7 +81,7 @@ pub fn notes(report: &AuditReport) -> Vec<&'static str> {
             "No zone outage was simulated, because the nodes are labeled with fewer than two zones.",
         ),
     ];
-    notes.into_iter().filter_map(|(applies, note)| applies.then_some(note)).collect()
+    notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note.to_owned()).collect()
 }
 
 /// Returns the title of a finding, such as `Blocks a drain (budget-allows-none, 2 workloads)`.
@@ -126,8 +130,14 @@ pub fn occasions(exposure: &Exposure) -> String {
     let parts = parts
         .iter()
         .map(|(event, targets)| format!("{event} {}", listed(targets, MAX_TARGETS).replace(" and ", " or ")));
-    let is_doubtful = !exposure.is_certain && exposure.problem.harm != Harm::Unknown;
-    Vec::from_iter(parts).join("; ") + if is_doubtful { " (not certain)" } else { "" }
+    let occasions = Vec::from_iter(parts).join("; ");
+
+    match &exposure.problem.certainty {
+        _ if exposure.problem.harm == Harm::Unknown => occasions,
+        Certainty::Certain => occasions,
+        Certainty::InSomeRuns => format!("{occasions} (not certain)"),
+        Certainty::Doubted(warning) => format!("{occasions} (not certain: {})", warning.summary()),
+    }
 }
 
 /// Returns why a problem occurs.
@@ -149,6 +159,7 @@ pub fn explanation(problem: &Problem) -> String {
         Weakness::Returns => {
             "A replacement tolerates the cordon or names the node, and returns to it.".to_owned()
         }
+        Weakness::RolloutStalls => "The rollout does not finish.".to_owned(),
         Weakness::NotSimulated => "The pod's controller or scheduler is not simulated.".to_owned(),
         Weakness::Inconclusive(reason) => format!("Inconclusive: {}.", reason.trim_end_matches('.')),
     };

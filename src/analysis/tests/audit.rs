@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
-use schedscope_analysis::audit::{AuditQuery, AuditReport, DisruptionKind, Harm, Pin, text};
-use schedscope_analysis::whatif::{Impact, PodOutcome, Verdict};
+use schedscope_analysis::audit::{AuditQuery, AuditReport, DisruptionKind, Pin, text};
+use schedscope_analysis::whatif::{Harm, Impact, PodOutcome, Verdict};
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::testkit::node;

@@ -18,6 +18,7 @@ use schedscope_scheduler::plugins::names;
 use super::assumption::{Action, Assumption};
 use super::dependencies::{Admission, Dependencies, Dependency, Lift, Need, claim_keys};
 use super::doubt::{Doubt, doubts};
+use super::evidence::Evidence;
 use super::features::Feature;
 use super::gaps::{GapEvidence, Gaps};
 use super::list::{Findings, Warnings};
@@ -116,6 +117,17 @@ impl<'a> Answer<'a> {
 
     /// Returns the warnings for an answer whose verdict depends on these actions of the simulation.
     pub(crate) fn warnings_after(&self, actions: &[Action<'_>]) -> Warnings {
+        let Evidence { mut warnings, unschedulable, .. } = self.evidence(actions);
+
+        // The question is whether all pods get a node, so one that certainly does not decides it.
+        if self.has(Aspect::Certain) || !unschedulable.is_empty() {
+            warnings.set_conclusive();
+        }
+        warnings
+    }
+
+    /// Returns what the input shows against the outcomes of the pods, and against these actions of the simulation.
+    pub(crate) fn evidence(&self, actions: &[Action<'_>]) -> Evidence<'a> {
         let inventory = self.sandbox.inventory();
         let snapshot = self.sandbox.as_loaded();
         let scheduler = snapshot.as_ref().map(|snapshot| &snapshot.scheduler);
@@ -143,21 +155,20 @@ impl<'a> Answer<'a> {
         let explicit = actions.iter().flat_map(|it| it.assumptions(objects, inventory));
         let assumptions: BTreeSet<Assumption> = explicit.chain(self.implied_assumptions()).collect();
         let unwatched = review.unwatched_needs(&assumptions);
-        let mut doubted = Vec::new();
+        let mut doubted = BTreeMap::new();
         // Handwritten manifests define the whole cluster, so there is no evidence against them.
         if let Some(snapshot) = &snapshot {
             doubted = doubts(&assumptions, snapshot, self.sandbox);
             review.findings.assumptions = assumptions;
         }
 
-        let lacks_node_groups = Unwatched::NodeGroups.unread_in(inventory).next().is_some();
-        let may_gain_nodes = lacks_node_groups && unwatched.contains(&Unwatched::NodeGroups)
-            || doubted.iter().any(|doubt| matches!(doubt.assumption, Assumption::NoNodeAdded(_)));
-        let mut is_certain = self.has(Aspect::Certain);
+        let mut unschedulable = BTreeSet::new();
         for (pod, outcome) in &self.pods {
-            is_certain |= review.check_pod(pod, *outcome) && !may_gain_nodes;
+            if review.check_pod(pod, *outcome) {
+                unschedulable.insert(pod.key());
+            }
         }
-        review.add_doubts(doubted);
+        review.add_doubts(doubted.values().cloned().collect());
         review.check_owners();
         review.check_aspects();
 
@@ -184,7 +195,8 @@ impl<'a> Answer<'a> {
                 findings.add_general(Severity::Inconclusive, WarningSubject::NotSimulated(added));
             }
         }
-        findings.finish(is_certain)
+
+        Evidence { sandbox: self.sandbox, warnings: findings.finish(), doubted, unschedulable }
     }
 
     /// Returns what an answer takes for granted by stating that a pod without a node gets one, whatever its actions.
@@ -345,7 +357,7 @@ impl<'a> Review<'a> {
     }
 
     /// Adds the doubts, except for those that another finding reports or explains.
-    fn add_doubts(&mut self, doubts: Vec<Doubt>) {
+    fn add_doubts(&mut self, doubts: BTreeSet<Doubt>) {
         let lacks_pods = self.gaps.of_kind(Kind::Pod, None).is_some_and(GapEvidence::is_strong);
         let is_explained = self.is_contradicted || lacks_pods;
         let is_reported = |doubt: &Doubt| {

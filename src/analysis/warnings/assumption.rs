@@ -6,7 +6,7 @@ use std::sync::Arc;
 use schedscope_api::autoscaling::GroupId;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Pod, PodDisruptionBudget};
-use schedscope_api::webhooks::PodWebhook;
+use schedscope_api::webhooks::{PodRequest, PodWebhook};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
 use super::dependencies::claim_keys;
@@ -30,7 +30,7 @@ pub(crate) enum Action<'a> {
     CountsPods,
     /// It gave up an eviction because this budget never allows one. An operator's resource may own it or its pods.
     StopsAt(&'a PodDisruptionBudget, Option<&'a WorkloadName>),
-    /// It rejected a pod because this webhook had no serving pod.
+    /// It rejected a pod or an eviction because this webhook had no serving pod.
     FailsToCall(&'a PodWebhook),
     /// It left a pod Pending that another node could take. It may be unknown whether this pool adds one.
     LeavesPending(Option<&'a GroupId>),
@@ -82,8 +82,11 @@ impl Action<'_> {
             Self::Creates(pod) => {
                 let controller =
                     pod.metadata.controller().map(|_| Assumption::ControllerActs(PodSource::of(pod)));
-                let webhooks =
-                    inventory.pod_webhooks.values().flatten().filter(|it| it.selects(pod, objects));
+                let webhooks = inventory
+                    .pod_webhooks
+                    .values()
+                    .flatten()
+                    .filter(|it| it.intercepts(PodRequest::Creation, pod, objects));
                 let webhooks = webhooks.map(|webhook| Assumption::WebhookAnswers(webhook.name.clone()));
                 webhooks
                     .chain(controller)

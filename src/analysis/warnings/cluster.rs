@@ -37,5 +37,5 @@ pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warning
         );
     }
 
-    findings.finish(true)
+    findings.finish()
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use schedscope_api::autoscaling::GroupId;
 use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::{Coverage, Unprocessed};
-use schedscope_api::objects::{Pod, PodReadiness};
+use schedscope_api::objects::{Pod, PodReadiness, Service};
 use schedscope_api::startup::StartupError;
 use schedscope_api::webhooks::{CONFIGURATIONS, unreachable_webhook};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
@@ -33,7 +33,7 @@ const MAX_MOUNT_EVENT_AGE: Duration = Duration::from_secs(15 * 60);
 /// An assumption, and what the input shows against it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Doubt {
-    pub(super) assumption: Assumption,
+    assumption: Assumption,
     evidence: Observation,
 }
 
@@ -78,30 +78,29 @@ enum Observation {
     Autoscaler(GroupId),
 }
 
-/// Returns the doubts about assumptions, one for each piece of evidence.
+/// Returns the doubts about assumptions. Those with the same evidence share the doubt about the first.
 pub(super) fn doubts(
     assumptions: &BTreeSet<Assumption>,
     loaded: &LoadedState,
     sandbox: &Sandbox,
-) -> Vec<Doubt> {
+) -> BTreeMap<Assumption, Doubt> {
     let cluster = ClusterState {
         scheduler: &loaded.scheduler,
         inventory: &loaded.inventory,
         ..ClusterState::of(sandbox)
     };
 
-    let mut found: BTreeMap<Observation, &Assumption> = BTreeMap::new();
     let last_created = LazyCell::new(|| last_created(loaded.scheduler.objects()));
+
+    let mut first_doubted: BTreeMap<Observation, &Assumption> = BTreeMap::new();
+    let mut doubts = BTreeMap::new();
     for assumption in assumptions {
         if let Some(evidence) = evidence_against(assumption, cluster, &|| *last_created) {
-            found.entry(evidence).or_insert(assumption);
+            let first = *first_doubted.entry(evidence.clone()).or_insert(assumption);
+            doubts.insert(assumption.clone(), Doubt { assumption: first.clone(), evidence });
         }
     }
-
-    found
-        .into_iter()
-        .map(|(evidence, assumption)| Doubt { assumption: assumption.clone(), evidence })
-        .collect()
+    doubts
 }
 
 fn evidence_against(
@@ -228,11 +227,24 @@ fn webhook_may_not_fail(cluster: ClusterState<'_>, name: &Str) -> Option<Observa
     let is_complete = |kind| inventory.coverage(kind).is_complete_in(&key.namespace);
     let is_seen = match objects.services.get(key) {
         Some(service) => {
-            is_complete("Pod") || objects.pods_in(&key.namespace).any(|pod| service.selects(pod))
+            is_complete("Pod")
+                || objects.pods_in(&key.namespace).any(|pod| service.selects(pod))
+                || is_scaled_to_zero(cluster, service)
         }
         None => is_complete("Service"),
     };
     (!is_seen).then(|| Observation::UnseenWebhook(key.clone()))
+}
+
+/// Whether the input has a workload behind a Service that explains its lack of pods.
+fn is_scaled_to_zero(cluster: ClusterState<'_>, service: &Service) -> bool {
+    cluster.workloads.iter().map(|it| it.workload).any(|workload| {
+        let labels = &workload.template().metadata.labels;
+        workload.metadata.namespace == service.metadata.namespace
+            && workload.metadata.controller().is_none()
+            && workload.replicas() == Some(0)
+            && service.spec.selector.iter().all(|(key, value)| labels.get(key) == Some(value))
+    })
 }
 
 /// Whether there are pods, and each reports that it is not ready.

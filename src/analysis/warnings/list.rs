@@ -68,7 +68,12 @@ impl Warnings {
 
     /// Whether the verdict of the answer depends on something that is missing or not simulated.
     pub fn is_inconclusive(&self) -> bool {
-        self.iter().any(|warning| warning.severity == Severity::Inconclusive)
+        self.inconclusive().next().is_some()
+    }
+
+    /// Returns the warnings that make the answer inconclusive.
+    pub(crate) fn inconclusive(&self) -> impl Iterator<Item = &Warning> {
+        self.iter().filter(|warning| warning.severity == Severity::Inconclusive)
     }
 
     /// Whether the answer would be inconclusive even if its source had read every kind.
@@ -125,6 +130,7 @@ impl Warnings {
         for warning in &mut self.warnings {
             warning.severity = warning.subject.when_certain(warning.severity);
         }
+        sort(&mut self.warnings);
     }
 
     /// Replaces the names of the affected pods, such as those that only the simulation has.
@@ -273,8 +279,8 @@ impl Findings {
         });
     }
 
-    /// Merges the findings. If the verdict `is_certain`, no warning makes it inconclusive.
-    pub fn finish(self, is_certain: bool) -> Warnings {
+    /// Merges the findings.
+    pub fn finish(self) -> Warnings {
         let mut warnings = Vec::new();
         let mut absent: BTreeMap<Severity, (Vec<Kind>, BTreeSet<NamespacedName>)> = BTreeMap::new();
         for (subject, mut findings) in self.found {
@@ -295,7 +301,6 @@ impl Findings {
                 findings.iter().filter(|finding| finding.pod.is_some()).map(|finding| finding.effect);
             let effect = effects.reduce(|a, b| if a == b { a } else { GapEffect::MayDiffer });
             let effect = effect.unwrap_or(GapEffect::MayDiffer);
-            let severity = if is_certain { subject.when_certain(severity) } else { severity };
             warnings.push(Warning {
                 severity,
                 subject,

@@ -10,7 +10,7 @@
 //! - the verdict that the cluster's scheduler recorded for the pod (`recorded`).
 //!
 //! An answer is inconclusive only if there is evidence against something that its verdict depends on, or if that was
-//! not read. Its [`Checked`] verdict is then unknown.
+//! not read. Its [`Checked`] verdict is then unknown. An answer with several findings checks each one (`evidence`).
 //!
 //! For example, a simulated drain starts a replacement pod on `node-2`. That is an `Action::UsesKubelet`, which requires
 //! `Assumption::KubeletRuns`. If the input shows that `node-2` is not ready, there is a [`Doubt`] about that assumption.
@@ -22,6 +22,7 @@ mod checked;
 mod cluster;
 pub(crate) mod dependencies;
 mod doubt;
+mod evidence;
 mod features;
 pub(crate) mod gaps;
 mod list;
@@ -35,6 +36,7 @@ pub(crate) use assumption::Action;
 pub use checked::Checked;
 pub use cluster::cluster_warnings;
 pub use doubt::Doubt;
+pub(crate) use evidence::{Evidence, Premise};
 pub use features::Feature;
 pub use gaps::GapEvidence;
 pub use list::Warnings;

@@ -115,6 +115,10 @@ pub struct Unread {
 }
 
 impl Unread {
+    pub(super) fn includes(&self, group: Unwatched) -> bool {
+        self.kinds.iter().any(|kind| kind.group == group)
+    }
+
     pub(super) const fn code(&self) -> &'static str {
         match self.reason {
             UnreadReason::NotRead => "kind-not-read",

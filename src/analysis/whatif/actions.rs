@@ -11,7 +11,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::store::eviction::counts_as_ready;
 use schedscope_sandbox::store::node_state::is_out_of_service;
 
-use super::budgets::budgets_of;
+use super::budgets::{Blocker, budgets_of};
 use super::effect::{PodEffect, PodOutcome};
 use super::report::{Verdict, WhatIfReport};
 use crate::autoscaling::Arrival;
@@ -89,23 +89,36 @@ fn consumed_budgets(report: &WhatIfReport, start: &Sandbox, end: &Sandbox) -> BT
 
 fn failures<'a>(report: &'a WhatIfReport, end: &'a Sandbox) -> Vec<Action<'a>> {
     let blocked = report.drain.iter().flat_map(|drain| &drain.blocked);
-    let mut actions: Vec<Action<'a>> = blocked
-        .filter_map(|group| group.blocker.permanent_refusal())
-        .map(|it| Action::StopsAt(&it.budget, it.operator.as_ref()))
-        .collect();
+    let mut actions: Vec<Action<'a>> = blocked.filter_map(|group| refused_eviction(&group.blocker)).collect();
     actions.extend(report.unavailable_webhooks().into_iter().map(Action::FailsToCall));
-
-    let pending = || report.pods.iter().filter(|effect| effect.outcome == PodOutcome::Pending);
-    let answer = |effect: &PodEffect| report.growth.refused.get(&effect.workload);
-    let gets_no_node = |effect: &PodEffect| {
-        let pod = end.api().objects().pods.get(effect.current());
-        matches!(&effect.cause, Some(Cause::VolumeTopology { volume, .. }) if canonical(&volume.key) != ZONE)
-            || pod.is_some_and(|pod| is_controlled_by(pod, "DaemonSet"))
-            || answer(effect).is_some_and(|it| it.arrival == Arrival::CannotCome)
-    };
-
-    if pending().next().is_some() && !pending().any(gets_no_node) {
-        actions.push(Action::LeavesPending(pending().find_map(answer).map(|it| &it.pool)));
-    }
+    actions.extend(report.pods.iter().filter_map(|effect| left_pending(effect, report, end)));
     actions
+}
+
+/// Returns the action behind a blocker, unless it follows from the objects or from scheduling.
+pub(super) fn refused_eviction(blocker: &Blocker) -> Option<Action<'_>> {
+    if let Blocker::EvictionWebhook(webhook) = blocker {
+        return Some(Action::FailsToCall(webhook));
+    }
+    let refusal = blocker.permanent_refusal()?;
+    Some(Action::StopsAt(&refusal.budget, refusal.operator.as_ref()))
+}
+
+/// Returns the action of leaving a pod Pending, unless no new node can take it.
+pub(super) fn left_pending<'a>(
+    effect: &PodEffect,
+    report: &'a WhatIfReport,
+    end: &Sandbox,
+) -> Option<Action<'a>> {
+    if effect.outcome != PodOutcome::Pending {
+        return None;
+    }
+
+    let pod = end.api().objects().pods.get(effect.current());
+    let answer = report.growth.refused.get(&effect.workload);
+    let gets_no_node = matches!(&effect.cause, Some(Cause::VolumeTopology { volume, .. }) if canonical(&volume.key) != ZONE)
+        || pod.is_some_and(|pod| is_controlled_by(pod, "DaemonSet"))
+        || answer.is_some_and(|it| it.arrival == Arrival::CannotCome);
+
+    (!gets_no_node).then(|| Action::LeavesPending(answer.map(|it| &it.pool)))
 }

@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use schedscope_api::conversion::api_group;
 use schedscope_api::objects::{Pod, PodDisruptionBudget};
+use schedscope_api::webhooks::PodWebhook;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::manager::disruption::effective_budget_status;
 use schedscope_sandbox::store::SandboxApi;
-use schedscope_sandbox::store::eviction::{self, counts_as_ready, covering, covers};
+use schedscope_sandbox::store::denial::Denial;
+use schedscope_sandbox::store::eviction::{self, EvictionError, counts_as_ready, covering, covers};
 use schedscope_sandbox::workloads::Owner;
 
 use crate::causes::WorkloadName;
@@ -42,6 +44,8 @@ pub enum Blocker {
     },
     /// The pod is already terminating, and these finalizers prevent its deletion.
     Finalizers(Vec<Str>),
+    /// This webhook for evictions fails closed, and has no ready pod.
+    EvictionWebhook(Arc<PodWebhook>),
 }
 
 /// A budget that refuses an eviction for as long as nothing else changes.
@@ -90,7 +94,7 @@ impl Blocker {
         match self {
             Self::Budget(refusal) => vec![refusal.budget.metadata.key()],
             Self::MultipleBudgets(budgets) => budgets.clone(),
-            Self::NodeUnreachable { .. } | Self::Finalizers(_) => Vec::new(),
+            Self::NodeUnreachable { .. } | Self::Finalizers(_) | Self::EvictionWebhook(_) => Vec::new(),
         }
     }
 
@@ -124,7 +128,11 @@ pub(super) fn budgets_of<'a>(api: &'a SandboxApi, pod: &'a Pod) -> Vec<&'a Arc<P
 /// and are not running again.
 pub(super) fn refusal(sandbox: &Sandbox, pod: &Pod, unavailable: &[&Arc<Pod>]) -> Option<Blocker> {
     let api = sandbox.api();
-    eviction::check(api, pod).err()?;
+    let error = eviction::check(api, pod).err()?;
+    if let EvictionError::Webhook(Denial::WebhookUnavailable { webhook, .. }) = error {
+        return (!pod.is_terminating()).then_some(Blocker::EvictionWebhook(webhook));
+    }
+
     let budgets = budgets_of(api, pod);
     let &[budget] = budgets.as_slice() else {
         return Some(Blocker::MultipleBudgets(budgets.iter().map(|it| it.metadata.key()).collect()));

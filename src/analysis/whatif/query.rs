@@ -19,11 +19,13 @@ use schedscope_sandbox::variation::Variation;
 use super::actions::{actions, successes};
 use super::availability::compare_runs;
 use super::budgets::{budgets_of, violations};
+use super::certainty;
 use super::changes::Changes;
 use super::comparison::Comparison;
 use super::drain::{DrainNote, upgrade_report};
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::growth::{Growth, GrowthScope};
+use super::problem::{Problem, Weakness};
 use super::readiness::ServingPods;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
@@ -35,7 +37,7 @@ use crate::causes::{Cause, ClusterState, Diagnosis, diagnose_causes};
 use crate::findings::ComponentState;
 use crate::placement::UnmetRule;
 use crate::rollout::{Rollout, rollouts, working_copy};
-use crate::warnings::{Action, Answer, Aspect, StatedOutcome, Warnings};
+use crate::warnings::{Answer, Aspect, StatedOutcome, Warnings};
 
 /// Maximum number of different pods whose cause is determined. Each takes a full evaluation.
 const MAX_DIAGNOSES: usize = 100;
@@ -98,14 +100,18 @@ pub(crate) fn simulate(
         Experiment { base, components, start, serving: &ServingPods::default(), changes, job }
             .worst_sample(sampling)
     };
-    let (mut report, mut end) = sample(ahead.as_ref().unwrap_or(&start))?;
+    let mut worst = sample(ahead.as_ref().unwrap_or(&start))?;
     // A pod that preempts may have been ahead of the backlog in the queue, and have found room.
-    if ahead.is_some() && report.totals[1].preempted > 0 {
-        (report, end) = sample(&start)?;
+    if ahead.is_some() && worst.report.totals[1].preempted > 0 {
+        worst = sample(&start)?;
     }
 
+    let WorstRun { mut report, end, problems_by_run } = worst;
     add_causes(&start, &end, &mut report.pods, job)?;
-    report.warnings = warnings(&report, &answer(&report, &end), &actions(&report, &start, &end));
+    let evidence = answer(&report, &end).evidence(&actions(&report, &start, &end));
+    certainty::assess(&mut report, &problems_by_run, evidence, &end);
+    use_known_names(&mut report.warnings, &report.pods);
+
     if sampling == Sampling::Screening
         && report.simulated_verdict().is_positive()
         && !report.verdict().is_positive()
@@ -113,6 +119,14 @@ pub(crate) fn simulate(
         return simulate(base, changes.edits.to_vec(), Sampling::All, job);
     }
     Ok((report, end))
+}
+
+/// The first run with the worst verdict.
+struct WorstRun {
+    report: WhatIfReport,
+    end: Sandbox,
+    /// The problems of this run and of all others.
+    problems_by_run: Vec<Vec<Problem>>,
 }
 
 /// A validated query, which can be run with different variations.
@@ -128,7 +142,7 @@ struct Experiment<'a> {
 
 impl Experiment<'_> {
     /// Runs the variations, and returns the first sample with the worst verdict.
-    fn worst_sample(&self, sampling: Sampling) -> Result<(WhatIfReport, Sandbox), AnalysisError> {
+    fn worst_sample(&self, sampling: Sampling) -> Result<WorstRun, AnalysisError> {
         let (mut worst, mut end) = self.sample(Variation::default())?;
         // In the first run, pods use their whole grace periods.
         let max_duration = self.changes.drain.max_duration(self.start.now(), &end.observed.terminations);
@@ -136,6 +150,7 @@ impl Experiment<'_> {
 
         let mut verdicts = vec![(Variation::default(), worst.simulated_verdict())];
         let mut workloads = vec![(Variation::default(), worst.workloads.clone())];
+        let mut problems_by_run = vec![worst.problems.clone()];
         let mut unmet_rules = Vec::new();
         count_unmet_rules(&mut unmet_rules, &worst.rollouts, &end.sandbox);
 
@@ -145,6 +160,7 @@ impl Experiment<'_> {
                 let (report, run) = self.sample(variation)?;
                 verdicts.push((variation, report.simulated_verdict()));
                 workloads.push((variation, report.workloads.clone()));
+                problems_by_run.push(report.problems.clone());
                 count_unmet_rules(&mut unmet_rules, &report.rollouts, &run.sandbox);
                 if report.simulated_verdict() < worst.simulated_verdict() {
                     worst = report;
@@ -162,7 +178,7 @@ impl Experiment<'_> {
         {
             self.changes.drain.add_duration(drain, max_duration);
         }
-        Ok((worst, end.sandbox))
+        Ok(WorstRun { report: worst, end: end.sandbox, problems_by_run })
     }
 
     /// Returns the report of one variation, without causes and warnings, and the run with the changes.
@@ -242,7 +258,7 @@ impl Experiment<'_> {
             edits: Arc::clone(edits),
             ..WhatIfReport::default()
         };
-        Ok((report, changed))
+        Ok((WhatIfReport { problems: Problem::all(&report), ..report }, changed))
     }
 }
 
@@ -283,14 +299,16 @@ pub(crate) fn warnings_on_success(report: &WhatIfReport, start: &Sandbox, end: &
     let mut answer = answer(report, end);
     answer.pods.retain(|(_, outcome)| *outcome == StatedOutcome::Scheduled);
     answer.aspects.retain(|aspect| matches!(aspect, Aspect::Evictions | Aspect::Replicas));
-    warnings(report, &answer, &successes(report, start, end))
+
+    let mut warnings = answer.warnings_after(&successes(report, start, end));
+    use_known_names(&mut warnings, &report.pods);
+    warnings
 }
 
-fn warnings(report: &WhatIfReport, answer: &Answer<'_>, actions: &[Action<'_>]) -> Warnings {
-    let mut warnings = answer.warnings_after(actions);
-    let effects: BTreeMap<_, _> = report.pods.iter().map(|effect| (effect.current(), effect)).collect();
+/// Replaces the names that only the simulation has.
+fn use_known_names(warnings: &mut Warnings, effects: &[PodEffect]) {
+    let effects: BTreeMap<_, _> = effects.iter().map(|effect| (effect.current(), effect)).collect();
     warnings.rename_pods(|pod| effects.get(pod).map_or_else(|| pod.clone(), |it| it.known_name()));
-    warnings
 }
 
 /// Schedules a large backlog once for all runs, except the pods that share a workload or a budget with a pod of the
@@ -435,13 +453,17 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
         _ => None,
     }));
 
-    let mut blockers = report.drain.iter().flat_map(|drain| &drain.blocked).map(|group| &group.blocker);
-    let is_certain = blockers.any(|it| it.is_independent_of_scheduling() && !it.may_yield_to_cordon())
-        || !report.rejected.is_empty() && report.unavailable_webhooks().is_empty()
-        || report.components.iter().any(|state| state.outage.is_some()) && report.cannot_recover()
-        || report.count(PodOutcome::Lost) + report.count(PodOutcome::Preempted) > 0;
-    if is_certain {
+    if report.problems.first().is_some_and(|worst| is_independent_of_scheduling(worst, report)) {
         aspects.push(Aspect::Certain);
     }
     Answer { sandbox: end, pods: pods.collect(), aspects }
+}
+
+fn is_independent_of_scheduling(problem: &Problem, report: &WhatIfReport) -> bool {
+    match &problem.weakness {
+        Weakness::Blocker(blocker) => blocker.is_independent_of_scheduling(),
+        Weakness::ControlPlane(_) | Weakness::Rejected(_) | Weakness::Preempted => true,
+        Weakness::RolloutStalls => !report.rejected.is_empty(),
+        _ => report.with_outcome(PodOutcome::Lost).any(|it| problem.workload.as_ref() == Some(&it.workload)),
+    }
 }

@@ -15,12 +15,13 @@ use super::drain::{DrainReport, UpgradeProgress};
 use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
 use super::measures::Totals;
+use super::problem::{Harm, Problem};
 use super::runs::Runs;
 use super::start_notes::StartNote;
 use crate::findings::{ComponentState, Outage};
 use crate::placement::UnmetRule;
-use crate::rollout::{Rollout, RolloutState};
-use crate::warnings::{Checked, Warnings};
+use crate::rollout::Rollout;
+use crate::warnings::{Checked, Warning, Warnings};
 
 /// The answer to a what-if query. The variants are ordered by severity, worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
@@ -87,6 +88,8 @@ pub struct WhatIfReport {
     pub components: Vec<ComponentState>,
     /// The workloads that lose a pod, sorted by impact and name.
     pub workloads: Vec<Availability>,
+    /// What the verdict follows from, worst first.
+    pub problems: Vec<Problem>,
     /// The affected pods, sorted by outcome, workload and name.
     pub pods: Vec<PodEffect>,
     /// Set if a change is a drain.
@@ -111,6 +114,8 @@ pub struct WhatIfReport {
     pub totals: [Totals; 2],
     /// Why the result may not hold in the cluster.
     pub warnings: Warnings,
+    /// Evidence against an assumption on which no problem depends, so that there may be more of them.
+    pub other_doubt: Option<Warning>,
 }
 
 impl WhatIfReport {
@@ -141,62 +146,73 @@ impl WhatIfReport {
     }
 
     /// Whether fewer of the Pending pods are scheduled. The verdict of a drain is only about running pods.
-    pub(crate) fn displaces_pods(&self) -> bool {
+    pub(super) fn displaces_pods(&self) -> bool {
         self.drain.is_none() && self.count(PodOutcome::Displaced) > self.count(PodOutcome::Scheduled)
     }
 
     /// Returns the webhooks that keep pods from being created, sorted by name.
     pub(super) fn unavailable_webhooks(&self) -> Vec<&PodWebhook> {
-        let webhooks = self.rejected.iter().filter_map(|rejection| match rejection.error.denial()? {
-            Denial::WebhookUnavailable { webhook, .. } => Some((&webhook.name, &**webhook)),
-            _ => None,
-        });
+        let webhooks = self.rejected.iter().filter_map(unavailable_webhook).map(|it| (&it.name, it));
         BTreeMap::from_iter(webhooks).into_values().collect()
     }
 
     /// Whether the changes take the control plane down, or remove pods that nothing can replace.
-    pub(crate) fn cannot_recover(&self) -> bool {
+    pub(super) fn cannot_recover(&self) -> bool {
         let mut outages = self.components.iter().filter_map(|state| state.outage);
         let loses_pods = self.pods.iter().any(PodEffect::is_harmful);
         outages.any(|outage| outage == Outage::LosesInstances || loses_pods)
-            || loses_pods && !self.unavailable_webhooks().is_empty()
     }
 
-    /// Whether the changes do harm for which no workload's lack of ready replicas accounts.
-    fn has_unmeasured_harm(&self) -> bool {
-        let short = self.workloads.iter().filter(|it| it.ready.after() < it.required);
-        let short: BTreeSet<_> = short.map(|it| (&it.workload.kind, &it.workload.key)).collect();
-        let is_unmeasured = |effect: &PodEffect| {
-            matches!(effect.outcome, PodOutcome::Preempted | PodOutcome::Returns)
-                || !short.contains(&(&effect.workload.kind, &effect.workload.key))
-        };
-        self.pods.iter().any(|effect| effect.is_harmful() && is_unmeasured(effect))
-            || self.other_rejections().any(|it| !short.contains(&(&it.workload.kind, &it.workload.key)))
-            || self.displaces_pods()
-    }
-
-    /// Whether a drain is blocked wherever pods are scheduled.
-    pub(super) fn is_certainly_blocked(&self) -> bool {
-        self.drain.iter().flat_map(|drain| &drain.blocked).any(|it| it.blocker.is_independent_of_scheduling())
-    }
-
-    /// Whether the verdict is known, is the same in all runs, and depends on no pod that may fail to start.
+    /// Whether the verdict is known, is the same in all runs, and can be no worse for a reason that the input shows.
     pub fn is_certain(&self) -> bool {
         self.runs.agree()
             && self.verdict() != Verdict::Unknown
+            && self.possible_verdict().is_none()
+            && self.risk_of_worse().is_none()
             && !self.start_notes.iter().any(StartNote::is_risk)
+            && (self.verdict() == Verdict::Blocked
+                || self.drain.iter().all(|it| it.webhooks().next().is_none()))
     }
 
     /// Whether a workload's availability is known and is the same in all runs. If they differ in the verdict or in any
     /// workload, the change can take more courses than they cover, so their agreement about the others may be chance.
     pub fn is_certain_about(&self, workload: &Availability) -> bool {
+        let is_doubted = match self.problem_of(workload) {
+            Some(problem) => problem.doubt().is_some(),
+            None => self.other_doubt.is_some() || self.checked_verdict().is_none(),
+        };
+        // What keeps all of its pods from being ready may also affect their replacements.
+        let recovers_by_assumption = workload.ready.before == 0 && workload.ready.after() > 0;
+
         self.runs.agree()
-            && self.checked_verdict().is_some()
+            && !is_doubted
+            && !recovers_by_assumption
             && !workload.has_unknown_recovery
-// What keeps all of its pods from being ready may also affect their replacements.
-&& (workload.ready.before > 0 || workload.ready.after() == 0)
             && !self.start_notes.iter().any(StartNote::is_risk)
             && self.workloads.iter().all(|it| it.in_other_runs.is_none())
+    }
+
+    /// Returns the problem that a workload's lack of ready pods is.
+    pub(super) fn problem_of(&self, availability: &Availability) -> Option<&Problem> {
+        let is_measured = |it: &&Problem| matches!(it.harm, Harm::Down | Harm::Downtime | Harm::Degraded);
+        self.problems
+            .iter()
+            .filter(is_measured)
+            .find(|it| it.workload.as_ref() == Some(&availability.workload))
+    }
+
+    /// Returns the worse verdict that applies if the problems in doubt occur too, unless the verdict is unknown.
+    pub fn possible_verdict(&self) -> Option<Verdict> {
+        let simulated = self.simulated_verdict();
+        (simulated < self.checked_verdict()?).then_some(simulated)
+    }
+
+    /// Returns a doubt about the recovery of the workloads, if the verdict is negative but relies on that.
+    pub(super) fn risk_of_worse(&self) -> Option<&Warning> {
+        match self.verdict() {
+            Verdict::Downtime | Verdict::Degraded => self.other_doubt.as_ref(),
+            _ => None,
+        }
     }
 
     /// Returns the verdict for the cluster, which is unknown if there is evidence against what it depends on.
@@ -204,34 +220,26 @@ impl WhatIfReport {
         self.checked_verdict().unwrap_or(Verdict::Unknown)
     }
 
-    /// Returns the verdict of the simulation, or `None` if there is evidence against what it depends on.
+    /// Returns the worst verdict against which there is no evidence, or `None` if there is none.
     pub fn checked_verdict(&self) -> Option<Verdict> {
-        Checked::new(self.simulated_verdict(), &self.warnings).verdict()
+        let undoubted = self.problems.iter().find(|problem| problem.doubt().is_none());
+        let verdict = undoubted.map_or_else(|| self.simulated_verdict(), |problem| problem.verdict);
+        Checked::new(verdict, &self.warnings).verdict()
     }
 
     /// Returns the first verdict that applies to the simulation, in the order of [`Verdict`].
     pub(super) fn simulated_verdict(&self) -> Verdict {
+        if let Some(worst) = self.problems.first() {
+            return worst.verdict;
+        }
+
         let has = |outcome| self.count(outcome) > 0;
         let worst = self.workloads.iter().map(Availability::impact).min().unwrap_or(Impact::Serving);
         let deletes_mirror = self.start_notes.iter().any(|it| matches!(it, StartNote::StaticPod(_)));
         let is_unchanged =
             |effect: &PodEffect| matches!(effect.outcome, PodOutcome::StillPending | PodOutcome::Added);
 
-        if self.is_certainly_blocked() || has(PodOutcome::Blocked) && !has(PodOutcome::NotEvaluated) {
-            Verdict::Blocked
-        } else if worst == Impact::Down || self.has_unmeasured_harm() || self.cannot_recover() {
-            Verdict::Unsafe
-        } else if self.rollouts.iter().any(Rollout::fails) {
-            Verdict::Stalls
-        } else if worst == Impact::Downtime {
-            Verdict::Downtime
-        } else if worst == Impact::Degraded {
-            Verdict::Degraded
-        } else if has(PodOutcome::ReplacementUnknown)
-            || has(PodOutcome::NotEvaluated)
-            || self.upgrade().is_some_and(|upgrade| upgrade.stops_at().is_some())
-            || self.rollouts.iter().any(|rollout| rollout.state == RolloutState::Unknown)
-        {
+        if self.upgrade().is_some_and(|upgrade| upgrade.stops_at().is_some()) {
             Verdict::Unknown
         } else if worst == Impact::BriefDowntime {
             Verdict::BriefDowntime
@@ -244,5 +252,13 @@ impl WhatIfReport {
         } else {
             Verdict::Safe
         }
+    }
+}
+
+/// Returns the webhook that causes a rejection by having no ready pod.
+pub(super) fn unavailable_webhook(rejection: &CreateRejection) -> Option<&PodWebhook> {
+    match rejection.error.denial()? {
+        Denial::WebhookUnavailable { webhook, .. } => Some(webhook),
+        _ => None,
     }
 }

@@ -1,19 +1,22 @@
 //! The first line of a what-if report. It is not sanitized.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::time::format_age;
 
 use super::availability::{Availability, Impact};
-use super::drain::{DrainNote, DrainReport};
+use super::budgets::Blocker;
+use super::drain::{DrainNote, DrainReport, UpgradeProgress};
 use super::effect::PodOutcome;
 use super::growth::Growth;
+use super::problem::{Harm, Problem};
 use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that, time_range};
 use crate::explain::{counted, first_and_more, listed};
 use crate::findings::Outage;
 use crate::rollout::{Replicas, Rollout, RolloutState};
+use crate::warnings::Warning;
 
 /// The width that two rows of 80 columns hold, if the first one ends before a long name.
 const MAX_FIRST_SENTENCE: usize = 140;
@@ -30,32 +33,78 @@ pub fn summary(report: &WhatIfReport) -> String {
     lines.find(first_sentence_fits).unwrap_or_else(|| worded(report, 1, ". "))
 }
 
+/// The clauses that give the reasons for a verdict, worst first.
+#[derive(Default)]
+struct Reasons {
+    /// If the verdict is unknown, these are all reasons.
+    stated: Vec<String>,
+    doubted: Vec<String>,
+}
+
+impl Reasons {
+    fn of(report: &WhatIfReport, max_names: usize) -> Self {
+        let is_doubted = |problem: &Problem| report.checked_verdict().is_some() && problem.doubt().is_some();
+        let are_all_doubted = |verdict| {
+            let first_stated = report.problems.iter().find(|it| it.verdict == verdict && !is_doubted(it));
+            first_stated.is_none() && report.problems.iter().any(|it| it.verdict == verdict)
+        };
+        let verdict = report.simulated_verdict();
+        let mut reasons = Self::default();
+
+        if let Some(drain) = &report.drain {
+            let list = reasons.list(are_all_doubted(Verdict::Blocked));
+            list.extend(report.upgrade().and_then(stop_clause));
+            list.extend((verdict == Verdict::Blocked).then(|| blocked_clause(drain)));
+        }
+
+        let mut rollouts = rollout_clause(&report.rollouts, verdict);
+        if verdict == Verdict::Stalls || are_all_doubted(Verdict::Stalls) {
+            reasons.list(are_all_doubted(Verdict::Stalls)).extend(rollouts.take());
+        }
+        reasons.stated.extend(component_clauses(report));
+
+        let (doubted, stated): (Vec<_>, Vec<_>) =
+            report.workloads.iter().partition(|it| report.problem_of(it).is_some_and(is_doubted));
+        reasons.stated.extend(workload_clauses(&stated, max_names));
+        reasons.doubted.extend(workload_clauses(&doubted, max_names));
+        reasons.stated.extend(rollouts);
+
+        if let Some(upgrade) = report.upgrade().filter(|it| it.stops_at().is_none()) {
+            reasons.stated.push(format!("the upgrade replaces {}", share(upgrade)));
+        }
+        reasons
+    }
+
+    const fn list(&mut self, is_doubted: bool) -> &mut Vec<String> {
+        if is_doubted { &mut self.doubted } else { &mut self.stated }
+    }
+}
+
+fn share(upgrade: &UpgradeProgress) -> String {
+    format!("{} of {}", upgrade.n_replaced, counted(upgrade.nodes.len(), "node"))
+}
+
+fn stop_clause(upgrade: &UpgradeProgress) -> Option<String> {
+    Some(format!("the upgrade stops at node {}, after {}", upgrade.stops_at()?, share(upgrade)))
+}
+
+/// Returns the sentence for the reasons that are in doubt, or else for a doubt about the recovery.
+fn doubt_sentence(report: &WhatIfReport, reasons: &[String]) -> Option<String> {
+    if reasons.is_empty() && report.possible_verdict().is_none() {
+        return Some(format!("It may be worse ({})", report.risk_of_worse()?.summary()));
+    }
+
+    let problems = report.problems.iter().filter(|it| it.harm != Harm::Unknown);
+    let doubts: BTreeSet<String> = problems.filter_map(Problem::doubt).map(Warning::summary).collect();
+    let reasons = if reasons.is_empty() { "a new pod does not run".to_owned() } else { reasons.join("; ") };
+    Some(format!("Not certain ({}): {reasons}", Vec::from_iter(doubts).join(", ")))
+}
+
 /// Returns the summary with at most `max_names` workloads in a reason, and a `separator` between the reasons.
 fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
-    let verdict = report.simulated_verdict();
-    let mut reasons = [component_clauses(report), workload_clauses(&report.workloads, max_names)].concat();
-    if let Some(rollouts) = rollout_clause(&report.rollouts, verdict) {
-        reasons.insert(if verdict == Verdict::Stalls { 0 } else { reasons.len() }, rollouts);
-    }
+    let reasons = Reasons::of(report, max_names);
 
-    let mut sentences = match &report.drain {
-        Some(drain) if verdict == Verdict::Blocked => {
-            let mut sentences = blocked_sentences(report, drain);
-            reasons.insert(0, sentences.remove(0));
-            sentences
-        }
-        _ => vec![listed(&clauses(report), usize::MAX)],
-    };
-
-    if let Some(upgrade) = report.upgrade() {
-        let share = format!("{} of {}", upgrade.n_replaced, counted(upgrade.nodes.len(), "node"));
-        match upgrade.stops_at() {
-            Some(node) => reasons.insert(0, format!("the upgrade stops at node {node}, after {share}")),
-            None => reasons.push(format!("the upgrade replaces {share}")),
-        }
-    }
-
-    sentences.insert(0, reasons.join(separator));
+    let mut sentences = vec![reasons.stated.join(separator), pods_sentence(report)];
     sentences.retain(|sentence| !sentence.is_empty());
     if sentences.is_empty() {
         let is_empty_drain = report.drain.as_ref().is_some_and(|drain| drain.n_evictions == 0);
@@ -63,6 +112,7 @@ fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
             .push(if is_empty_drain { "no pod has to be evicted" } else { "no pod is affected" }.to_owned());
     }
 
+    sentences.splice(1..1, doubt_sentence(report, &reasons.doubted));
     sentences.extend(waiting_sentence(&report.growth));
     sentences.extend(unmet_sentence(report));
     if report.checked_verdict().is_none()
@@ -122,6 +172,10 @@ fn verdict_line(report: &WhatIfReport, reason: &str) -> String {
         verdict => verdict.label(),
     };
 
+    if let Some(possible) = report.possible_verdict() {
+        return format!("{word}, possibly {}: {reason}.", possible.label());
+    }
+
     let Runs { total, n_worst, depends_on, .. } = report.runs;
     if total == 1 {
         return format!("{word} in 1 run, which is too large to repeat: {reason}.");
@@ -163,12 +217,12 @@ fn component_clauses(report: &WhatIfReport) -> Vec<String> {
 }
 
 /// Returns one clause for each way in which workloads do not simply keep serving, worst first.
-fn workload_clauses(workloads: &[Availability], max_names: usize) -> Vec<String> {
+fn workload_clauses(workloads: &[&Availability], max_names: usize) -> Vec<String> {
     let mut clauses = Vec::<String>::new();
     let mut last_subject = Vec::new();
 
     let mut add = |matches: fn(&Availability) -> bool, predicate: fn(&[&Availability]) -> String| {
-        let group: Vec<&Availability> = workloads.iter().filter(|it| matches(it)).collect();
+        let group: Vec<&Availability> = workloads.iter().copied().filter(|it| matches(it)).collect();
         let name = |it: &&Availability| format!("{} in {}", it.workload, it.workload.key.namespace);
         if group.is_empty() {
             return;
@@ -286,34 +340,38 @@ fn failure(rollout: &Rollout) -> String {
     }
 }
 
-fn blocked_sentences(report: &WhatIfReport, drain: &DrainReport) -> Vec<String> {
-    let n_blocked = report.count(PodOutcome::Blocked);
-    let total = drain.n_evictions;
-    let by_budgets = drain.blocked.iter().filter(|group| !group.blocker.budgets().is_empty());
-    let n_refused: usize = by_budgets.map(|group| group.pods.len()).sum();
-
-    let part = |n: usize, one: &str, several: &str| {
-        (n > 0)
-            .then(|| format!("{n} of {} {}", counted(total, "eviction"), if n == 1 { one } else { several }))
-    };
-    let parts = [
-        part(n_refused, "is refused by a PodDisruptionBudget", "are refused by a PodDisruptionBudget"),
-        part(n_blocked.saturating_sub(n_refused), "never finishes", "never finish"),
-    ];
-    let mut sentences = vec![listed(&parts.into_iter().flatten().collect::<Vec<_>>(), MAX_NAMES)];
-
-    let others = clauses(report);
-    match report.count(PodOutcome::Moved) {
-        1 if n_blocked + 1 == total && others.len() == 1 => {
-            sentences.push("The other pod is rescheduled".to_owned())
-        }
-        n @ 2.. if n_blocked + n == total && others.len() == 1 => {
-            sentences.push(format!("The other {n} pods are rescheduled"));
-        }
-        _ if others.is_empty() => {}
-        _ => sentences.push(listed(&others, usize::MAX)),
+fn blocked_clause(drain: &DrainReport) -> String {
+    let mut counts: BTreeMap<(&str, &str), usize> = BTreeMap::new();
+    for group in &drain.blocked {
+        let predicates = match group.blocker {
+            Blocker::Budget(_) | Blocker::MultipleBudgets(_) => {
+                ("is refused by a PodDisruptionBudget", "are refused by a PodDisruptionBudget")
+            }
+            Blocker::EvictionWebhook(_) => ("needs a webhook that is down", "need a webhook that is down"),
+            Blocker::NodeUnreachable { .. } | Blocker::Finalizers(_) => ("never finishes", "never finish"),
+        };
+        *counts.entry(predicates).or_default() += group.pods.len();
     }
-    sentences
+
+    let total = counted(drain.n_evictions, "eviction");
+    let part = |((one, several), n)| format!("{n} of {total} {}", if n == 1 { one } else { several });
+    listed(&counts.into_iter().map(part).collect::<Vec<_>>(), MAX_NAMES)
+}
+
+/// Counts the pods that do not block a drain, by outcome. The result is empty if there are none.
+fn pods_sentence(report: &WhatIfReport) -> String {
+    let clauses = clauses(report);
+    let n_moved = report.count(PodOutcome::Moved);
+    let n_evictions = report.drain.as_ref().map_or(0, |drain| drain.n_evictions);
+
+    let do_all_others_move = report.simulated_verdict() == Verdict::Blocked
+        && clauses.len() == 1
+        && report.count(PodOutcome::Blocked) + n_moved == n_evictions;
+    match n_moved {
+        1 if do_all_others_move => "The other pod is rescheduled".to_owned(),
+        2.. if do_all_others_move => format!("The other {n_moved} pods are rescheduled"),
+        _ => listed(&clauses, usize::MAX),
+    }
 }
 
 /// Returns one clause per outcome that occurs, worst first. The blocked pods are not included.

@@ -181,6 +181,10 @@ pub fn blocker_message(blocker: &Blocker) -> String {
             "Node {node} is unreachable. No kubelet confirms the deletion, so the pod stays Terminating{}.",
             if *is_stateful { ", and a StatefulSet does not replace it" } else { "" }
         ),
+        Blocker::EvictionWebhook(webhook) => format!(
+            "Webhook {} has to allow each eviction (failurePolicy: Fail), and has no ready pod.",
+            webhook.name
+        ),
         Blocker::Finalizers(finalizers) => {
             format!("The pod is Terminating, and finalizers prevent its deletion: {}.", names(finalizers))
         }
@@ -270,6 +274,13 @@ pub fn blocker_advice(blocker: &Blocker) -> String {
              node.kubernetes.io/out-of-service=nodeshutdown:NoExecute. With --skip-wait-for-delete-timeout, kubectl \
              stops waiting, but the pods remain."
         }
+        Blocker::EvictionWebhook(webhook) => {
+            let (kind, name) = &webhook.configuration;
+            return format!(
+                "Keep a pod of Service {} ready on another node. If its application was uninstalled, delete {kind} {name}.",
+                names(webhook.service.as_slice())
+            );
+        }
         Blocker::Finalizers(_) => {
             "Check the controller that owns the finalizer. The drain continues once that has finished its cleanup."
         }
@@ -311,6 +322,13 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
         DrainNote::Finalizers => {
             format!("kubectl waits until a controller removes the finalizers of {names}.")
         }
+        DrainNote::EvictionWebhook(webhook) => {
+            format!("Webhook {webhook} can refuse evictions, and is assumed to allow that of {names}.")
+        }
+        DrainNote::EvictionWebhookRestarts(webhook) => format!(
+            "Webhook {webhook} has to allow evictions, and all of its own pods are evicted. If kubectl fails to call \
+             it, repeat the drain once one is ready again."
+        ),
         DrainNote::BudgetWithoutStatus(budget) => {
             format!(
                 "PodDisruptionBudget {budget} has an empty status. It was computed from the spec and the pods."

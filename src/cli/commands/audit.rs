@@ -3,15 +3,13 @@
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::audit::document::{CommandLine, write};
-use schedscope_analysis::audit::{
-    AuditFinding, AuditQuery, AuditReport, Check, Pin, Problem, RemovalPlan, Weakness, text,
-};
+use schedscope_analysis::audit::{AuditFinding, AuditQuery, AuditReport, Check, Pin, RemovalPlan, text};
 use schedscope_session::on_all_cores;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::output::progress;
-use crate::cli::output::report::{Printer, print_json, unmet_rule_document};
+use crate::cli::output::report::{Printer, print_json, problem_document, unmet_rule_document};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 
@@ -102,7 +100,6 @@ fn finding_document(finding: &AuditFinding, line: CommandLine<'_>) -> Value {
             exposure.disruptions.iter().map(|it| json!({"kind": it.kind.code(), "target": it.target}));
         let mut document = problem_document(&exposure.problem);
         document["advice"] = text::advice(&exposure.problem).into();
-        document["certain"] = exposure.is_certain.into();
         document["command"] = line(exposure.disruptions[0].command()).into();
         document["disruptions"] = disruptions.collect();
         document
@@ -127,18 +124,5 @@ fn check_document(check: &Check) -> Value {
         "runs": check.runs.total,
         "waitForNode": waiting.collect::<Value>(),
         "problems": check.problems.iter().map(problem_document).collect::<Value>(),
-    })
-}
-
-fn problem_document(problem: &Problem) -> Value {
-    let budgets =
-        if let Weakness::Blocker(blocker) = &problem.weakness { blocker.budgets() } else { Vec::new() };
-    json!({
-        "namespace": problem.workload.as_ref().map(|it| &it.key.namespace),
-        "workload": problem.workload.as_ref().map(ToString::to_string),
-        "harm": problem.harm.code(),
-        "cause": problem.weakness.code(),
-        "budgets": budgets.iter().map(ToString::to_string).collect::<Value>(),
-        "message": text::explanation(problem),
     })
 }

@@ -3,9 +3,11 @@
 use std::io::{stderr, stdout};
 use std::sync::Arc;
 
+use schedscope_analysis::audit;
 use schedscope_analysis::document::{Detail, Document, Paragraph, Tone};
 use schedscope_analysis::placement::UnmetRule;
 use schedscope_analysis::warnings::{self, Answer, StatedOutcome, Warnings, WarningsDocument};
+use schedscope_analysis::whatif::{Certainty, Harm, Problem, Weakness};
 use schedscope_api::SelectedVersion;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
@@ -221,6 +223,22 @@ pub(crate) fn print_not_evaluated(
     }
 
     Ok(exit_code::from_answer(false, &warnings))
+}
+
+/// Returns a problem of a what-if or an audit as JSON.
+pub(crate) fn problem_document(problem: &Problem) -> Value {
+    let budgets =
+        if let Weakness::Blocker(blocker) = &problem.weakness { blocker.budgets() } else { Vec::new() };
+    json!({
+        "namespace": problem.workload.as_ref().map(|it| &it.key.namespace),
+        "workload": problem.workload.as_ref().map(ToString::to_string),
+        "harm": problem.harm.code(),
+        "cause": problem.weakness.code(),
+        "certain": problem.certainty == Certainty::Certain && problem.harm != Harm::Unknown,
+        "doubt": problem.doubt().map(|warning| warning.message()),
+        "budgets": budgets.iter().map(ToString::to_string).collect::<Value>(),
+        "message": audit::text::explanation(problem),
+    })
 }
 
 /// Returns the JSON form of an unmet placement rule.

@@ -18,12 +18,14 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{LoadReport, Loaded, ManifestErrors, Segment, Source};
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup, PodStatus};
 use schedscope_api::watch::WatchEvent;
+use schedscope_api::webhooks::PodRequest;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, SharedMap, Str, Time, Uid};
 use schedscope_scheduler::config::{FeatureGates, Release};
 
 use super::admission::chain::{AdmissionChain, in_creation_order, is_handwritten, is_new};
 use super::admission::webhooks::Webhooks;
 use super::admission::{DEFAULT_GRACE_PERIOD, quota};
+use super::denial::Denial;
 use super::error::{AdmissionError, AdmissionErrors, ApiError, deletion_conflict, not_found, resource_name};
 use super::node_state::keeps_terminating_pods;
 use super::object_limit::{ObjectQuota, pod_weight};
@@ -211,6 +213,14 @@ impl SandboxApi {
         self.webhooks = Webhooks::new(inventory);
     }
 
+    /// Checks that the webhooks for a request can answer.
+    pub(super) fn check_webhooks(&self, request: PodRequest, pod: &Pod) -> Result<(), Denial> {
+        if self.prediction.is_none() {
+            return Ok(());
+        }
+        self.webhooks.check(request, &self.objects, pod)
+    }
+
     /// Sets the release whose defaults and admission apply, with its default feature gates.
     pub(crate) fn set_release(&mut self, release: Release) {
         self.admission.gates = FeatureGates::for_release(release);
@@ -306,11 +316,8 @@ impl SandboxApi {
         }
 
         let mut object = if needs_admission {
-            if let Object::Pod(pod) = &object
-                && self.prediction.is_some()
-            {
-                self.webhooks
-                    .check(&self.objects, pod)
+            if let Object::Pod(pod) = &object {
+                self.check_webhooks(PodRequest::Creation, pod)
                     .map_err(|denial| ApiError::forbidden(kind, &key.name, denial))?;
             }
             self.admission.admit(&self.objects, None, object, now)?

@@ -5,9 +5,11 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget, PodReadiness};
+use schedscope_api::webhooks::PodRequest;
 use schedscope_api::{Duration, NamespacedName, Selector, Str, Time};
 
 use super::api::SandboxApi;
+use super::denial::Denial;
 
 /// The reason why an eviction was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,6 +35,9 @@ pub enum EvictionError {
         "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support."
     )]
     MultipleBudgets,
+    /// A webhook that has to allow the eviction cannot answer.
+    #[error("Internal error occurred: {0}")]
+    Webhook(Denial),
 }
 
 impl EvictionError {
@@ -42,7 +47,7 @@ impl EvictionError {
             Self::Budget { budget, desired, healthy } => format!(
                 "The disruption budget {budget} needs {desired} healthy pods and has {healthy} currently"
             ),
-            Self::NotFound(_) | Self::MultipleBudgets => self.to_string(),
+            Self::NotFound(_) | Self::MultipleBudgets | Self::Webhook(_) => self.to_string(),
         }
     }
 }
@@ -50,7 +55,7 @@ impl EvictionError {
 /// Evicts a pod like the eviction subresource, with an optional grace period in seconds.
 ///
 /// # Errors
-/// Returns an error if the pod does not exist or its budgets do not allow the eviction.
+/// Returns an error if the pod does not exist or its budgets or webhooks do not allow the eviction.
 pub fn evict(
     api: &mut SandboxApi,
     key: &NamespacedName,
@@ -95,6 +100,7 @@ fn budget_for_eviction(
     api: &SandboxApi,
     pod: &Pod,
 ) -> Result<Option<Arc<PodDisruptionBudget>>, EvictionError> {
+    api.check_webhooks(PodRequest::Eviction, pod).map_err(EvictionError::Webhook)?;
     if ignores_budgets(api, pod) {
         return Ok(None);
     }

@@ -4,7 +4,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Layout, Rect};
 use ratatui::text::Line;
 
-use schedscope_analysis::audit::{AuditReport, Exposure, Harm, document, text as sentences};
+use schedscope_analysis::audit::{AuditReport, Exposure, document, text as sentences};
+use schedscope_analysis::whatif::Harm;
 use schedscope_session::{AnalysisCommand, SessionCommand, SessionView};
 
 use super::what_if::{CONTEXTS, MIN_MAP_ROWS, WIDTH, map_height, put_map, verdict_role};
@@ -72,7 +73,7 @@ fn notes(report: &AuditReport) -> String {
 
     let mut notes = Vec::from_iter(first_of(kept));
     notes.extend(first_of(unmet));
-    notes.extend(sentences::notes(report).into_iter().map(str::to_owned));
+    notes.extend(sentences::notes(report));
     notes.join(" ")
 }
 

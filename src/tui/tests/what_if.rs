@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use schedscope_analysis::causes::WorkloadName;
 use schedscope_analysis::whatif::{
-    Availability, BudgetViolation, Measures, PodEffect, PodOutcome, ReadyCount, ResourceMeasure, Totals,
-    WhatIfReport,
+    Availability, BudgetViolation, Measures, PodEffect, PodOutcome, Problem, ReadyCount, ResourceMeasure,
+    Totals, WhatIfReport,
 };
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_recording::comparison::Waits;
@@ -67,7 +67,7 @@ fn workload(kind: &str, name: &str, before: usize, steps: &[(u64, usize)]) -> Av
 
 fn report() -> WhatIfReport {
     let message = "0/12 nodes are available: 1 node(s) were unschedulable, 11 Insufficient memory.";
-    WhatIfReport {
+    let report = WhatIfReport {
         edits: [Edit::Cordon("a-1".into())].into(),
         workloads: vec![
             workload("Pod", "debug", 1, &[(0, 0)]),
@@ -89,7 +89,8 @@ fn report() -> WhatIfReport {
         }],
         totals: [totals(44, 1, 512), totals(42, 2, 547)],
         ..WhatIfReport::default()
-    }
+    };
+    WhatIfReport { problems: Problem::all(&report), ..report }
 }
 
 fn view(status: WhatIfStatus) -> SessionView {

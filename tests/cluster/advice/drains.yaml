@@ -177,3 +177,34 @@ several-nodes:
   given: [*n1, *web, *n2]
   drain: n1 n2
   pods: {web pending: 2}
+
+eviction-webhook-is-down:
+  given:
+  - *n1
+  - *web
+  - *n2
+  - create: webhook/guard
+    with:
+      webhooks:
+      - &guard
+        name: guard.example.com
+        sideEffects: None
+        admissionReviewVersions: [v1]
+        clientConfig: {service: {namespace: default, name: guard}}
+        rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction]}]
+  drain: n1
+  pods: {web blocked: 2}
+
+# An objectSelector applies to the Eviction, and not to the pod.
+eviction-webhooks-are-skipped:
+  given:
+  - *n1
+  - *web
+  - *n2
+  - create: webhook/guard
+    with:
+      webhooks:
+      - {<<: *guard, failurePolicy: Ignore}
+      - {<<: *guard, name: web.example.com, objectSelector: {matchLabels: {app: web}}}
+  drain: n1
+  pods: {web moved: 2}

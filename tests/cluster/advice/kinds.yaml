@@ -128,3 +128,8 @@ pvc:
     spec:
       accessModes: [ReadWriteOnce]
       resources: {requests: {storage: 10Gi}}
+
+webhook:
+  plural: validatingwebhookconfigurations
+  isClusterScoped: true
+  object: {apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration}

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::cli::commands::whatif::rollout_report;
 use crate::cli::output::rejections;
-use crate::cli::output::report::unmet_rule_document;
+use crate::cli::output::report::{problem_document, unmet_rule_document};
 use crate::cli::output::totals::totals_document;
 
 /// The schema identifier of the JSON output.
@@ -47,6 +47,8 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "verdict": report.verdict().code(),
         "summary": text::summary(report),
         "certain": report.is_certain(),
+        "possibleVerdict": report.possible_verdict().map(|it| it.code()),
+        "problems": report.problems.iter().map(problem_document).collect::<Vec<_>>(),
         "runs": {
             "total": report.runs.total,
             "unsafe": report.runs.n_negative,

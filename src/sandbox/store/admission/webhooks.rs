@@ -1,16 +1,16 @@
-//! Rejects new pods while a webhook that has to admit them has no serving pod. No webhook is called.
+//! Rejects new pods and evictions while a webhook that has to admit them has no serving pod. No webhook is called.
 
 use std::sync::Arc;
 
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
-use schedscope_api::webhooks::PodWebhook;
+use schedscope_api::webhooks::{PodRequest, PodWebhook};
 use schedscope_api::{NamespacedName, ObjectStore};
 
 use crate::store::denial::Denial;
 use crate::store::node_state::is_serving;
 
-/// The webhooks whose pods the input can show.
+/// The webhooks that fail closed, and whose pods the input can show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::store) struct Webhooks(Vec<Arc<PodWebhook>>);
 
@@ -20,12 +20,12 @@ impl Webhooks {
             let coverages = ["Service", "Pod"].map(|kind| inventory.coverage(kind));
             coverages.iter().all(|it| **it == Coverage::Present || it.is_complete_in(&service.namespace))
         };
-        let all = inventory.pod_webhooks.values().flatten();
+        let all = inventory.pod_webhooks.values().flatten().filter(|webhook| !webhook.fails_open);
         Self(all.filter(|webhook| webhook.service.as_ref().is_some_and(is_visible)).cloned().collect())
     }
 
-    pub fn check(&self, objects: &ObjectStore, pod: &Pod) -> Result<(), Denial> {
-        for webhook in self.0.iter().filter(|webhook| webhook.selects(pod, objects)) {
+    pub fn check(&self, request: PodRequest, objects: &ObjectStore, pod: &Pod) -> Result<(), Denial> {
+        for webhook in self.0.iter().filter(|webhook| webhook.intercepts(request, pod, objects)) {
             let Some(key) = &webhook.service else { continue };
             let service = objects.services.get(key);
 

@@ -103,7 +103,9 @@ impl From<EvictionError> for StatusError {
         let message = error.to_string();
         match error {
             EvictionError::NotFound(_) => Self::new(404, "NotFound", message),
-            EvictionError::MultipleBudgets => Self::new(500, "InternalError", message),
+            EvictionError::MultipleBudgets | EvictionError::Webhook(_) => {
+                Self::new(500, "InternalError", message)
+            }
             EvictionError::Budget { .. } => {
                 let message = "Cannot evict pod as it would violate the pod's disruption budget.";
                 let causes = vec![json!({"reason": "DisruptionBudget", "message": error.cause()})];

@@ -4,11 +4,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_analysis::audit::{AuditReport, DisruptionKind, Harm};
+use schedscope_analysis::audit::{AuditReport, DisruptionKind};
 use schedscope_analysis::causes::{DiagnosisOutcome, Funnel, FunnelRow, Obstacle, UNTOLERATED_TAINT};
 use schedscope_analysis::explain::{self, DecisionMode, FilterSummary, amount, counted};
 use schedscope_analysis::pending::PendingReason;
-use schedscope_analysis::whatif::{PodOutcome, WhatIfReport};
+use schedscope_analysis::whatif::{Harm, PodOutcome, WhatIfReport};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::framework::extender::EXTENDER_NAME;

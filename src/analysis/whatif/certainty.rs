@@ -1,0 +1,154 @@
+//! Decides which problems of a simulation also occur in the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::store::eviction::covers;
+
+use super::actions::{left_pending, refused_eviction};
+use super::budgets::Blocker;
+use super::effect::{PodEffect, PodOutcome};
+use super::problem::{Certainty, Harm, Problem, Weakness};
+use super::report::{Verdict, WhatIfReport, unavailable_webhook};
+use crate::causes::WorkloadName;
+use crate::warnings::{Action, Evidence, Premise, Warning};
+
+/// Sets the certainty of each problem and the warnings of a report. `runs` are the problems of all runs, and `end` is
+/// the cluster after the one that the report describes.
+pub(super) fn assess(
+    report: &mut WhatIfReport,
+    runs: &[Vec<Problem>],
+    evidence: Evidence<'_>,
+    end: &Sandbox,
+) {
+    let doubts = Doubts::new(report, &evidence, end);
+
+    let mut problems = Problem::all(report);
+    for problem in &mut problems {
+        let occurs_in = |run: &Vec<Problem>| run.iter().any(|other| problem.is_implied_by(other));
+        problem.certainty = match doubts.about_problem(problem) {
+            Some(warning) => Certainty::Doubted(Arc::new(warning.clone())),
+            None if runs.len() > 1 && runs.iter().all(occurs_in) => Certainty::Certain,
+            None => Certainty::InSomeRuns,
+        };
+    }
+
+    let known = || problems.iter().filter(|it| it.harm != Harm::Unknown);
+    let is_conclusive = known().any(|it| it.doubt().is_none()) || doubts.has_certainly_no_effect();
+    let other_doubt =
+        evidence.warnings.inconclusive().find(|warning| known().all(|it| it.doubt() != Some(warning)));
+
+    report.other_doubt = other_doubt.cloned();
+    report.problems = problems;
+    report.warnings = evidence.warnings;
+    if is_conclusive {
+        report.warnings.set_conclusive();
+    }
+}
+
+/// Finds the evidence against the parts of one report.
+struct Doubts<'a> {
+    report: &'a WhatIfReport,
+    evidence: &'a Evidence<'a>,
+    end: &'a Sandbox,
+    /// The pods that do not simply run again.
+    failures: BTreeMap<&'a WorkloadName, Vec<&'a PodEffect>>,
+}
+
+impl<'a> Doubts<'a> {
+    fn new(report: &'a WhatIfReport, evidence: &'a Evidence<'a>, end: &'a Sandbox) -> Self {
+        let mut failures: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for effect in &report.pods {
+            let is_failure = match effect.outcome {
+                PodOutcome::Pending | PodOutcome::Displaced => true,
+                // The rejection itself counts.
+                PodOutcome::Rejected => false,
+                _ => effect.is_harmful(),
+            };
+            if is_failure {
+                failures.entry(&effect.workload).or_default().push(effect);
+            }
+        }
+        Self { report, evidence, end, failures }
+    }
+
+    fn about_problem(&self, problem: &Problem) -> Option<&'a Warning> {
+        let Some(workload) = &problem.workload else { return self.evidence.against(Premise::Objects) };
+
+        match &problem.weakness {
+            _ if problem.harm == Harm::Unknown => self.evidence.against(Premise::Simulation),
+            Weakness::Blocker(blocker) => self.about_blocker(blocker),
+            // Whatever else goes wrong only makes the downtime longer. A rollout, however, may not even begin.
+            Weakness::SingleReplica | Weakness::Colocated { .. } if self.report.rollouts.is_empty() => {
+                self.evidence.against(Premise::Replicas(&workload.key.namespace))
+            }
+            _ if problem.harm == Harm::Down => self.about_all(&self.about_failures_of(workload)),
+            _ => self.about_any(&self.about_failures_of(workload)),
+        }
+    }
+
+    fn about_blocker(&self, blocker: &Blocker) -> Option<&'a Warning> {
+        if let Blocker::Budget(refusal) = blocker
+            && !blocker.is_independent_of_scheduling()
+        {
+            let is_covered = covers(&refusal.budget);
+            let blocked = self.report.with_outcome(PodOutcome::Blocked);
+            let members = blocked.chain(self.failures.values().flatten().copied()).filter(|effect| {
+                self.end.api().objects().pods.get(effect.current()).is_some_and(|pod| is_covered(pod))
+            });
+
+            let workloads: BTreeSet<_> = members.map(|effect| &effect.workload).collect();
+            let doubts: Vec<_> = workloads.into_iter().flat_map(|it| self.about_failures_of(it)).collect();
+            return self.about_any(&doubts);
+        }
+
+        self.evidence.against(refused_eviction(blocker).map_or(Premise::Objects, Premise::Action))
+    }
+
+    /// Returns the doubt, if any, about each rejection and each failed pod of a workload.
+    fn about_failures_of(&self, workload: &WorkloadName) -> Vec<Option<&'a Warning>> {
+        let pods = self.failures.get(workload).into_iter().flatten();
+        let mut doubts: Vec<_> = pods.map(|effect| self.about_pod(effect)).collect();
+
+        for rejection in self.report.rejected.iter().filter(|it| it.workload.key == workload.key) {
+            let call = unavailable_webhook(rejection).map(Action::FailsToCall);
+            doubts.push(self.evidence.against(call.map_or(Premise::Objects, Premise::Action)));
+        }
+        doubts
+    }
+
+    fn about_pod(&self, effect: &PodEffect) -> Option<&'a Warning> {
+        let premise = match effect.outcome {
+            PodOutcome::Lost | PodOutcome::Preempted => Premise::Objects,
+            _ if effect.to.is_none() => Premise::Unschedulable(effect.current()),
+            _ => Premise::Simulation,
+        };
+        let about_new_node =
+            || self.evidence.against(Premise::Action(left_pending(effect, self.report, self.end)?));
+
+        self.evidence.against(premise).or_else(about_new_node)
+    }
+
+    /// Returns the doubt that at least one of several failures occurs, given the doubt about each.
+    fn about_any(&self, doubts: &[Option<&'a Warning>]) -> Option<&'a Warning> {
+        if doubts.contains(&None) { None } else { self.about_all(doubts) }
+    }
+
+    /// Returns the doubt that all of several failures occur. A harm that none explains may depend on anything.
+    fn about_all(&self, doubts: &[Option<&'a Warning>]) -> Option<&'a Warning> {
+        if doubts.is_empty() {
+            return self.evidence.against(Premise::Simulation);
+        }
+        doubts.iter().find_map(|doubt| *doubt)
+    }
+
+    fn has_certainly_no_effect(&self) -> bool {
+        if self.report.simulated_verdict() != Verdict::NoEffect {
+            return false;
+        }
+        let doubts: Vec<_> =
+            self.report.with_outcome(PodOutcome::StillPending).map(|it| self.about_pod(it)).collect();
+        self.about_all(&doubts).is_none()
+    }
+}
