@@ -35,6 +35,9 @@ pub enum AnalysisError {
     /// The node does not exist.
     #[error("there is no node {0}")]
     NodeNotFound(Str),
+    /// A namespace that an audit selects has no pods.
+    #[error("the input has no pods in the namespace {0:?}; check the value of --namespace")]
+    EmptyNamespace(Str),
     /// No profile matches the pod's `schedulerName`.
     #[error("pod {pod} is for another scheduler and is not evaluated: {}", NotEvaluated(.scheduler_name))]
     OtherScheduler {

@@ -29,6 +29,8 @@ impl fmt::Display for WorkloadName {
             "DaemonSet" => "ds",
             "ReplicaSet" => "rs",
             "ReplicationController" => "rc",
+            "Service" => "svc",
+            "PodDisruptionBudget" => "pdb",
             other => other,
         };
         write!(f, "{}/{}", kind.to_lowercase(), self.key.name)

@@ -60,6 +60,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
     ]),
     ("audit", &[
         ("Audit the cluster of the current kubeconfig context", "audit"),
+        ("Fail a pipeline on new findings in one namespace", "audit -n shop --accept accepted.yaml"),
         ("Print the result for every node of a dump", "audit -o json -f cluster.yaml"),
     ]),
     ("capacity", &[

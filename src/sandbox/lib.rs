@@ -40,6 +40,7 @@ pub mod faults;
 pub mod generate;
 pub mod job;
 pub mod missed_requeue;
+pub mod pod_purpose;
 pub mod pod_timing;
 mod preemption_loop;
 pub mod reevaluation;

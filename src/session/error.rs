@@ -1,6 +1,7 @@
 //! The errors of commands.
 
 use schedscope_analysis::AnalysisError;
+use schedscope_analysis::audit::AcceptedFindingsError;
 use schedscope_analysis::explain::report::HistoryError;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_cluster::informers::PartialView;
@@ -10,7 +11,7 @@ use schedscope_debugger::CannotStep;
 use schedscope_debugger::breakpoints::BreakpointError;
 use schedscope_recording::recorder::RecorderError;
 use schedscope_sandbox::edit::EditError;
-use schedscope_sandbox::edit::parse::EditParseError;
+use schedscope_sandbox::edit::parse::{EditParseError, ReadFileError};
 
 use crate::flight::FlightError;
 use crate::view::NoticeLevel;
@@ -59,6 +60,12 @@ pub enum CommandError {
     FixNotFound { index: usize },
     #[error("usage: :whatif CHANGE, such as :whatif drain NODE")]
     EmptyWhatIf,
+    #[error("usage: :whatif audit [-n NAMESPACE,...] [--accept FILE]")]
+    AuditUsage,
+    #[error("cannot read {0}")]
+    UnreadableAcceptedFindings(ReadFileError),
+    #[error(transparent)]
+    InvalidAcceptedFindings(#[from] AcceptedFindingsError),
     #[error(transparent)]
     InvalidWhatIf(#[from] EditParseError),
     #[error("cannot start the analysis thread: {0}")]

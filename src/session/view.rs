@@ -279,7 +279,7 @@ pub struct WhatIfView {
 }
 
 impl WhatIfView {
-    /// The text of the query that audits the cluster.
+    /// The first word of a query that audits the cluster.
     pub const AUDIT: &str = "audit";
 }
 

@@ -3,8 +3,9 @@
 use schedscope_sandbox::testkit::sandboxes::{node, pod};
 use serde_json::{Value, json};
 
-use super::TestDir;
-use super::remedies::run;
+use super::remedies::{edited, run, strings};
+use super::{TestDir, text};
+use crate::support::answer::console;
 
 /// Returns a dump of `tests/data/audit`.
 pub(super) fn dump(name: &str) -> String {
@@ -65,4 +66,144 @@ fn the_command_of_each_finding_shows_its_workload_with_the_same_verdict() {
             );
         }
     }
+}
+
+/// Returns the workloads of all findings, by rank.
+fn ranking(audit: &Value) -> Vec<&str> {
+    audit["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .flat_map(|it| strings(&it["workloads"], "workload"))
+        .collect()
+}
+
+fn without(kind: &str, cluster: &str) -> String {
+    edited(cluster, kind, |it| _ = it.take())
+}
+
+fn with_pods(prefix: &str, cluster: &str, edit: impl Fn(&mut Value)) -> String {
+    edited(cluster, "Pod", |pod| {
+        if text(&pod["metadata"]["name"]).starts_with(prefix) {
+            edit(pod);
+        }
+    })
+}
+
+fn with_service(app: &str, cluster: &str) -> String {
+    let metadata = json!({"namespace": "lab", "name": app});
+    let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"selector": {"app": app}}});
+    format!("{cluster}\n---\n{service}")
+}
+
+#[test]
+fn findings_are_ranked_by_what_depends_on_the_workload_and_the_first_line_names_the_worst() {
+    let cluster = dump("audit-ranks-dns-last");
+    let audit = report("audit", &cluster);
+    assert_eq!(ranking(&audit), ["deploy/coredns", "deploy/cleanup-tool", "deploy/report-tool", "pod/debug"]);
+    assert!(text(&audit["summary"]).contains("deploy/coredns in kube-system is down"), "{audit:#}");
+
+    let with_priority = with_pods("report-tool", &cluster, |pod| pod["spec"]["priority"] = 100.into());
+    for cluster in [with_service("report-tool", &cluster), with_priority] {
+        assert_eq!(ranking(&report("audit", &cluster))[1], "deploy/report-tool");
+    }
+}
+
+#[test]
+fn workloads_count_together_only_if_they_can_stand_in_for_each_other() {
+    let both = dump("members-under-one-budget");
+    let only_service = without("PodDisruptionBudget", &both);
+    let other_image = with_pods("mon-a", &both, |pod| pod["spec"]["containers"][0]["image"] = "proxy".into());
+    let other_role =
+        with_pods("mon-a", &both, |pod| pod["metadata"]["labels"]["component"] = "primary".into());
+
+    for (cluster, unit, n_left) in [
+        (&both, "pdb/mon", 2),
+        (&without("Service", &both), "pdb/mon", 2),
+        (&with_service("mon-a", &both), "pdb/mon", 2),
+        (&only_service, "svc/mon", 2),
+        (&with_service("mon-a", &only_service), "deploy/mon-a", 0),
+        (&without("Service", &only_service), "deploy/mon-a", 0),
+        (&other_image, "deploy/mon-a", 0),
+        (&other_role, "deploy/mon-a", 0),
+    ] {
+        let drain = report("whatif drain n1", cluster);
+        assert_eq!(strings(&drain["workloads"], "workload"), [unit]);
+        assert_eq!(drain["workloads"][0]["after"], n_left);
+        assert_eq!(drain["verdict"], if n_left == 0 { "unsafe" } else { "degraded" });
+    }
+
+    assert_eq!(ranking(&report("audit", &both)), ["pdb/mon"]);
+    assert_eq!(report("whatif down n1 n2", &both)["workloads"][0]["losesMajority"], true);
+}
+
+#[test]
+fn the_preemption_of_a_placeholder_is_no_harm_but_that_of_real_work_is() {
+    let cluster = dump("placeholder-preemption-is-no-harm");
+    assert_eq!(strings(&report("whatif drain n1", &cluster)["pods"], "outcome"), ["yields", "moved"]);
+    assert_eq!(report("audit", &cluster)["verdict"], "safe");
+
+    let batch = cluster.replace("placeholder", "batch").replace("pause", "encoder");
+    for cluster in [batch, with_service("placeholder", &cluster)] {
+        assert_eq!(report("whatif drain n1", &cluster)["verdict"], "unsafe");
+    }
+}
+
+#[test]
+fn a_pod_that_each_node_has_for_itself_is_no_outage() {
+    let guard = |node| pod(&format!("guard-{node}"), "1", "", &format!(", nodeName: {node}"));
+    for (guards, verdict) in [(guard("a") + &guard("b"), "safe"), (guard("a"), "unsafe")] {
+        assert_eq!(
+            cluster("ReplicaSet", &guards).json_of(&["audit", "-f", "cluster.yaml"])["verdict"],
+            verdict
+        );
+    }
+}
+
+#[test]
+fn only_the_selected_namespaces_count() {
+    let cluster = dump("audit-ranks-dns-last");
+
+    let audit = report("audit -n kube-system", &cluster);
+    assert_eq!((text(&audit["verdict"]), ranking(&audit)), ("downtime", vec!["deploy/coredns"]));
+    assert_eq!(ranking(&report("audit -n kube-system,lab", &cluster)).len(), 4);
+
+    let misspelled = run("audit -n kube-sytem", &cluster);
+    assert!(misspelled.code == 2 && misspelled.stderr.contains("kube-sytem"), "{misspelled:?}");
+}
+
+#[test]
+fn accepted_findings_do_not_fail_an_audit_and_entries_that_match_nothing_are_reported() {
+    let dir = TestDir::with(&[("cluster.yaml", &dump("audit-ranks-dns-last"))]);
+    let lab = "- {namespace: lab, reason: tools}\n";
+    let dns =
+        |cause| format!("{lab}- {{namespace: kube-system, workload: deploy/coredns, cause: {cause}}}\n");
+
+    for (accepted, code, phrase) in [
+        ("# None yet\n".to_owned(), 1, "3 findings"),
+        (lab.to_owned(), 1, "DOWNTIME: deploy/coredns"),
+        (dns("colocated"), 0, "2 accepted findings and no other"),
+        (dns("single-replica"), 1, "workload: deploy/coredns, cause: single-replica"),
+        ("- {namespace: lab, wrokload: pod/debug}".to_owned(), 2, "wrokload"),
+        ("- {reason: all}".to_owned(), 2, "accepted.yaml: entry 1 has no namespace"),
+    ] {
+        dir.write("accepted.yaml", &accepted);
+        let done = dir.run(&["audit", "-f", "cluster.yaml", "--accept", "accepted.yaml"]);
+        assert!(
+            done.code == code && [&done.stdout, &done.stderr].iter().any(|it| it.contains(phrase)),
+            "{accepted}: {done:?}"
+        );
+    }
+}
+
+#[test]
+fn the_console_selects_namespaces_and_accepts_findings() {
+    let accepted = "- {cause: single-replica}\n- {namespace: lab, workload: deploy/gone}";
+    let dir = TestDir::with(&[("cluster.yaml", &dump("audit-ranks-dns-last")), ("accepted.yaml", accepted)]);
+    let [cluster, accepted] =
+        ["cluster.yaml", "accepted.yaml"].map(|it| dir.path().join(it).display().to_string());
+
+    let output = console(&["-f", &cluster], &[&format!("whatif audit -n lab --accept {accepted}")]);
+    assert!(output.contains("UNSAFE: pod/debug in lab") && output.contains("deploy/gone"), "{output}");
+    assert!(!output.contains("coredns") && !output.contains("-tool"), "{output}");
 }

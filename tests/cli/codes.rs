@@ -8,6 +8,7 @@ const DERIVED: &[(&str, &[&str])] = &[
     ("audit::DisruptionKind", audit::DisruptionKind::VARIANTS),
     ("audit::Harm", whatif::Harm::VARIANTS),
     ("audit::Pin", audit::Pin::VARIANTS),
+    ("audit::Signal", audit::Signal::VARIANTS),
     ("audit::Weakness", whatif::Weakness::VARIANTS),
     ("autoscaling::Arrival", autoscaling::Arrival::VARIANTS),
     ("autoscaling::PoolReason", autoscaling::PoolReason::VARIANTS),

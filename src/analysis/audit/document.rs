@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use schedscope_api::shell::ShellCommand;
 
 use super::disruption::DisruptionKind;
+use super::finding::{AuditFinding, Exposure};
 use super::removal::RemovalPlan;
-use super::report::{AuditReport, Exposure};
+use super::report::AuditReport;
 use super::text;
 use crate::document::{Column, Detail, Document, Table};
 use crate::explain::listed;
@@ -16,6 +17,8 @@ use crate::whatif::document::tone;
 
 /// Maximum number of workloads per finding, unless the document is full.
 const MAX_WORKLOADS: usize = 5;
+/// The number of findings that are explained, unless the document is full. Each of the others takes one line.
+const MAX_EXPLAINED: usize = 5;
 
 /// Returns the line that runs a schedscope command for the audited cluster, or `None` if there is none.
 pub type CommandLine<'a> = &'a dyn Fn(ShellCommand) -> Option<String>;
@@ -23,26 +26,47 @@ pub type CommandLine<'a> = &'a dyn Fn(ShellCommand) -> Option<String>;
 /// Adds the report.
 pub fn write(out: &mut Document, report: &AuditReport, line: CommandLine<'_>) {
     out.answer(text::summary(report), tone(report.verdict()));
+
+    let n_explained = if out.includes(Detail::Full) { usize::MAX } else { MAX_EXPLAINED };
+    let mut ranked = report.findings.iter().zip(1..);
+    for (finding, rank) in ranked.by_ref().take(n_explained) {
+        write_finding(out, finding, rank, line);
+    }
+    out.list("Other findings (-v explains them):", ranked.map(|(finding, rank)| one_line(finding, rank)));
+
     if !report.findings.is_empty() {
         write_counts(out, report);
     }
 
-    let limit = if out.includes(Detail::Full) { usize::MAX } else { MAX_WORKLOADS };
-    for (finding, rank) in report.findings.iter().zip(1..) {
-        out.heading(format!("{rank}. {}:", text::title(finding)));
-
-        let (shown, others) = finding.exposures.split_at(finding.exposures.len().min(limit));
-        write_exposures(out, shown);
-        out.more(1, others.len());
-
-        if let Some(line) = line(finding.example().disruptions[0].command()) {
-            out.command_line("Details", 2, line);
-        }
+    let unmatched = report.acceptance.unmatched.iter().map(ToString::to_string);
+    out.list("Accepted findings that no longer match (correct or remove them):", unmatched);
+    if out.includes(Detail::Full) {
+        out.list("Accepted findings:", report.acceptance.matched.iter().map(ToString::to_string));
     }
 
     out.list("Unmet placement rules:", report.unmet_rules.iter().map(UnmetRule::line));
-    write_removal(out, &report.removal, line);
+    if let Some(plan) = &report.removal {
+        write_removal(out, plan, line);
+    }
     out.list("Notes:", text::notes(report));
+}
+
+fn write_finding(out: &mut Document, finding: &AuditFinding, rank: usize, line: CommandLine<'_>) {
+    out.heading(format!("{rank}. {}:", text::title(finding)));
+
+    let limit = if out.includes(Detail::Full) { usize::MAX } else { MAX_WORKLOADS };
+    let (shown, others) = finding.exposures.split_at(finding.exposures.len().min(limit));
+    write_exposures(out, shown);
+    out.more(1, others.len());
+
+    if let Some(line) = line(finding.example().disruptions[0].command()) {
+        out.command_line("Details", 2, line);
+    }
+}
+
+fn one_line(finding: &AuditFinding, rank: usize) -> String {
+    let subjects: Vec<String> = finding.exposures.iter().map(|it| text::subject(&it.problem)).collect();
+    format!("{rank}. {}: {}", text::title(finding), listed(&subjects, 1))
 }
 
 /// Adds how many checks of each kind have each worst result.
@@ -66,11 +90,12 @@ fn write_counts(out: &mut Document, report: &AuditReport) {
 /// Consecutive workloads share an explanation or advice that is the same for them.
 fn write_exposures(out: &mut Document, exposures: &[Exposure]) {
     for alike in exposures.chunk_by(|a, b| text::advice(&a.problem) == text::advice(&b.problem)) {
-        for same in alike.chunk_by(|a, b| text::explanation(&a.problem) == text::explanation(&b.problem)) {
+        for same in alike.chunk_by(|a, b| text::evidence(a) == text::evidence(b)) {
             for it in same {
-                out.item(1, format!("{}: {}", text::subject(&it.problem), text::occasions(it)));
+                let importance = text::importance(it).map(|words| format!(" ({words})")).unwrap_or_default();
+                out.item(1, format!("{}{importance}: {}", text::subject(&it.problem), text::occasions(it)));
             }
-            out.item(2, text::explanation(&same[0].problem));
+            out.item(2, text::evidence(&same[0]));
         }
 
         if let Some(advice) = text::advice(&alike[0].problem) {

@@ -7,18 +7,21 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 
+use super::check::{Check, inconclusive};
 use super::disruption::{Disruption, DisruptionKind};
+use super::finding::AuditFinding;
 use super::removal::RemovalPlan;
-use super::report::{AuditFinding, AuditReport, Check};
+use super::report::AuditReport;
+use super::scope::AuditScope;
 use super::workers::{self, Workers, lock};
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 use crate::causes::ClusterState;
 use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
-use crate::whatif::{Harm, MAX_BACKLOG, Problem, Run, Sampling, Verdict, Weakness, WhatIfReport, simulate};
+use crate::whatif::{MAX_BACKLOG, Problem, Run, Sampling, Verdict, Weakness, WhatIfReport, simulate};
 
 /// Simulates every [`Disruption`] from the same state. Progress is in percent.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct AuditQuery {
     /// The threads. The report does not depend on their number.
     pub workers: Workers,
@@ -26,15 +29,17 @@ pub struct AuditQuery {
     pub is_exhaustive: bool,
     /// The number of nodes that the search for removable nodes tries.
     pub max_candidates: usize,
+    /// The problems that count.
+    pub scope: AuditScope,
 }
 
 impl AuditQuery {
     /// Creates a query with the default settings.
     pub const fn new(workers: Workers) -> Self {
-        Self { workers, is_exhaustive: false, max_candidates: 100 }
+        Self { workers, is_exhaustive: false, max_candidates: 100, scope: AuditScope::ALL }
     }
 
-    fn checks(self, cluster: &Sandbox, progress: &Progress) -> Result<(Vec<Check>, Warnings), Canceled> {
+    fn checks(&self, cluster: &Sandbox, progress: &Progress) -> Result<(Vec<Check>, Warnings), Canceled> {
         let [failures, drains, zones] =
             DisruptionKind::ALL.map(|kind| Disruption::all(kind, cluster.api().objects()));
         // An outage copies a large part of the cluster, so the zones take turns on one thread. They take longest.
@@ -71,6 +76,8 @@ impl Analysis for AuditQuery {
 
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<AuditReport, AnalysisError> {
         let objects = base.api().objects();
+        self.scope.validate(objects)?;
+
         // The search for removable nodes and its verification each count as one more check.
         let total = DisruptionKind::ALL.len() * objects.nodes.len()
             + 2 * self.max_candidates.min(objects.nodes.len());
@@ -83,7 +90,7 @@ impl Analysis for AuditQuery {
         }
 
         let (mut checks, warnings) = self.checks(&start.sandbox, &progress)?;
-        let unmet_rules = UnmetRule::all(ClusterState::of(base), |_| true);
+        let unmet_rules = UnmetRule::all(ClusterState::of(base), |workload| self.scope.includes(workload));
         for problem in checks.iter_mut().flat_map(|check| &mut check.problems) {
             if let Weakness::Colocated { has_unmet_rule, .. } = &mut problem.weakness {
                 *has_unmet_rule =
@@ -91,16 +98,21 @@ impl Analysis for AuditQuery {
             }
         }
 
-        let removal = RemovalPlan::search(self, &start.sandbox, &checks, &progress)?;
+        let search = || RemovalPlan::search(&self, &start.sandbox, &checks, &progress);
+        let removal = self.scope.namespaces.is_empty().then(search).transpose()?;
+
+        let acceptance = self.scope.apply(&mut checks);
         let mut report = AuditReport {
             findings: AuditFinding::ranked(&checks),
             checks,
             unmet_rules,
+            namespaces: self.scope.namespaces,
+            acceptance,
             removal,
             has_run_first,
             warnings,
         };
-        if report.verdict() < Verdict::Unknown {
+        if report.verdict() != Verdict::Unknown {
             report.warnings.set_conclusive();
         }
         Ok(report)
@@ -138,17 +150,8 @@ pub(super) fn what_if(
     match simulate(cluster, vec![edit], sampling, &progress.subtask()) {
         Ok(result) => Ok(Ok(result)),
         Err(AnalysisError::Canceled(canceled)) => Err(canceled),
-        Err(error) => Ok(Err(Problem::new(Harm::Unknown, None, Weakness::Inconclusive(error.to_string())))),
+        Err(error) => Ok(Err(inconclusive(error.to_string()))),
     }
-}
-
-/// Returns the problems in a report, worst first. There are some unless its answer is yes.
-pub(super) fn problems_of(report: &WhatIfReport) -> Vec<Problem> {
-    if report.verdict().is_positive() || !report.problems.is_empty() {
-        return report.problems.clone();
-    }
-    let reason = report.warnings.headline().unwrap_or_else(|| crate::whatif::text::summary(report));
-    vec![Problem::new(Harm::Unknown, None, Weakness::Inconclusive(reason))]
 }
 
 fn check(
@@ -157,12 +160,9 @@ fn check(
     sampling: Sampling,
     progress: &Progress,
 ) -> Result<(Check, Warnings), Canceled> {
-    let (verdict, problems, report) = match what_if(cluster, disruption.edit(), sampling, progress)? {
-        Ok((report, _)) => (report.verdict(), problems_of(&report), report),
-        Err(problem) => (Verdict::Unknown, vec![problem], WhatIfReport::default()),
+    let report = match what_if(cluster, disruption.edit(), sampling, progress)? {
+        Ok((report, _)) => report,
+        Err(problem) => WhatIfReport { problems: vec![problem], ..WhatIfReport::default() },
     };
-    let WhatIfReport { runs, growth, drain, warnings, .. } = report;
-    let webhooks = drain.iter().flat_map(|it| it.webhooks()).cloned().collect();
-    let waiting = growth.waiting.into_keys().collect();
-    Ok((Check { disruption: disruption.clone(), verdict, runs, problems, waiting, webhooks }, warnings))
+    Ok((Check::new(disruption.clone(), &report, cluster), report.warnings))
 }

@@ -12,9 +12,9 @@ use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction
 use schedscope_sandbox::edit::{DrainMode, Edit, NodeSelection};
 use schedscope_sandbox::job::Canceled;
 
+use super::check::{Check, problems_of};
 use super::disruption::DisruptionKind;
-use super::query::{AuditQuery, Progress, problems_of, what_if};
-use super::report::Check;
+use super::query::{AuditQuery, Progress, what_if};
 use super::workers;
 use crate::autoscaling::{Estimator, ScaleDownBlocker};
 use crate::causes::ClusterState;
@@ -75,7 +75,7 @@ impl RemovalPlan {
     }
 
     pub(super) fn search(
-        query: AuditQuery,
+        query: &AuditQuery,
         cluster: &Sandbox,
         checks: &[Check],
         progress: &Progress,

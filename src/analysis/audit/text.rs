@@ -2,12 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::disruption::DisruptionKind;
+use super::disruption::{Disruption, DisruptionKind};
+use super::finding::{AuditFinding, Exposure};
+use super::importance::Signal;
 use super::removal::{Pin, RemovalPlan};
-use super::report::{AuditFinding, AuditReport, Exposure};
+use super::report::AuditReport;
+use crate::causes::Cause;
 use crate::explain::{counted, listed};
+use crate::findings::Outage;
 use crate::whatif::text::{blocker_advice, blocker_message, component_message, setback_message};
-use crate::whatif::{Certainty, Harm, Problem, Verdict, Weakness};
+use crate::whatif::{Blocker, Certainty, Harm, Problem, Verdict, Weakness};
 
 /// Maximum number of nodes or zones in a sentence.
 const MAX_TARGETS: usize = 3;
@@ -21,33 +25,81 @@ pub const fn noun(kind: DisruptionKind) -> &'static str {
     }
 }
 
-/// Returns the first line of a report: the worst verdict, and how many checks of each kind fail.
+/// Returns the first line of a report: the worst verdict, and the finding to act on first.
 pub fn summary(report: &AuditReport) -> String {
-    let shares = |matches: fn(Verdict) -> bool| {
-        let share = |kind| {
-            let n = report.checks_of(kind).filter(|check| matches(check.verdict)).count();
-            (n > 0).then(|| format!("{n} of {}", counted(report.checks_of(kind).count(), noun(kind))))
-        };
-        let shares: Vec<String> = DisruptionKind::ALL.into_iter().filter_map(share).collect();
-        (!shares.is_empty()).then(|| listed(&shares, usize::MAX))
+    let reason = match &report.findings[..] {
+        [] => without_findings(report),
+        [only] => headline(only),
+        all @ [first, ..] => format!("{} findings. The worst: {}", all.len(), headline(first)),
     };
 
-    let clauses = [
-        shares(|it| it == Verdict::Blocked).map(|it| format!("{it} cannot finish")),
-        shares(|it| Verdict::Blocked < it && it < Verdict::Unknown)
-            .map(|it| format!("workloads are harmed in {it}")),
-        shares(|it| it == Verdict::Unknown).map(|it| format!("the result of {it} is unknown")),
-    ];
+    let mut sentences = vec![format!("{}: {reason}.", report.verdict().label())];
+    if report.findings.is_empty() {
+        sentences.extend(waiting_sentence(report));
+    }
+    if !report.namespaces.is_empty() {
+        sentences.push(format!("Only workloads in {} count.", listed(&report.namespaces, MAX_TARGETS)));
+    }
+    match report.acceptance.unmatched.len() {
+        0 => {}
+        1 => sentences.push("1 accepted finding no longer matches.".to_owned()),
+        n => sentences.push(format!("{n} accepted findings no longer match.")),
+    }
+    sentences.join(" ")
+}
 
-    let reason = match report.verdict() {
-        _ if report.checks.is_empty() => Some("the input has no nodes".to_owned()),
-        Verdict::Safe => shares(|_| true).map(|it| format!("all workloads keep serving and recover in {it}")),
-        Verdict::BriefDowntime => shares(|it| it == Verdict::BriefDowntime)
-            .map(|it| format!("a workload has no ready pod while it restarts in {it}")),
-        _ => None,
+fn without_findings(report: &AuditReport) -> String {
+    let verdict = report.verdict();
+    let share = |kind| {
+        let n = report.checks_of(kind).filter(|check| check.verdict_in_scope() == verdict).count();
+        (n > 0).then(|| format!("{n} of {}", counted(report.checks_of(kind).count(), noun(kind))))
     };
-    let reason = reason.unwrap_or_else(|| Vec::from_iter(clauses.into_iter().flatten()).join("; "));
-    format!("{}: {reason}.{}", report.verdict().label(), waiting_sentence(report).unwrap_or_default())
+    let shares = listed(&Vec::from_iter(DisruptionKind::ALL.into_iter().filter_map(share)), usize::MAX);
+
+    let reason = match verdict {
+        Verdict::Safe => format!("all workloads keep serving and recover in {shares}"),
+        Verdict::BriefDowntime => format!("a workload has no ready pod while it restarts in {shares}"),
+        _ => "the input has no nodes".to_owned(),
+    };
+    match report.acceptance.matched.len() {
+        0 => reason,
+        n => format!("{} and no other. Otherwise, {reason}", counted(n, "accepted finding")),
+    }
+}
+
+/// Returns a clause about the first workload of a finding, in its first disruption.
+fn headline(finding: &AuditFinding) -> String {
+    let Exposure { problem, disruptions, .. } = finding.example();
+    let subject = subject(problem);
+    let condition = condition(&disruptions[0]);
+    let node = &disruptions[0].target;
+
+    let clause = match problem.harm {
+        Harm::Blocked if let Weakness::Blocker(Blocker::EvictionWebhook(webhook)) = &problem.weakness => {
+            format!("webhook {} blocks the drain of {node}", webhook.name)
+        }
+        Harm::Blocked => format!("{subject} blocks the drain of {node}"),
+        Harm::Down if problem.workload.is_none() => format!("the control plane is down if {condition}"),
+        Harm::Down | Harm::Downtime => {
+            format!("{subject} is {} if {condition}", harm_title(problem).to_lowercase())
+        }
+        Harm::Disrupted => format!("a pod of {subject} is disrupted if {condition}"),
+        Harm::Degraded if problem.loses_majority => format!("{subject} may lose its quorum if {condition}"),
+        Harm::Degraded => format!("{subject} has fewer replicas if {condition}"),
+        Harm::Unknown if let Weakness::Inconclusive(reason) = &problem.weakness => {
+            format!("the result is unknown if {condition} ({})", reason.trim_end_matches('.'))
+        }
+        Harm::Unknown => format!("the result for {subject} is unknown if {condition}"),
+    };
+    clause + &certainty_suffix(problem)
+}
+
+fn condition(Disruption { kind, target }: &Disruption) -> String {
+    match kind {
+        DisruptionKind::NodeFailure => format!("{target} fails"),
+        DisruptionKind::Drain => format!("{target} is drained"),
+        DisruptionKind::ZoneOutage => format!("zone {target} fails"),
+    }
 }
 
 fn waiting_sentence(report: &AuditReport) -> Option<String> {
@@ -57,9 +109,7 @@ fn waiting_sentence(report: &AuditReport) -> Option<String> {
     let checks = counted(n_checks, "check");
     let names = listed(&names, MAX_TARGETS);
     (n_checks > 0).then(|| {
-        format!(
-            " In {checks}, pods of {names} wait for a new node, which can come if the cloud has capacity."
-        )
+        format!("In {checks}, pods of {names} wait for a new node, which can come if the cloud has capacity.")
     })
 }
 
@@ -68,8 +118,10 @@ pub fn notes(report: &AuditReport) -> Vec<String> {
     let webhooks: BTreeSet<_> = report.checks.iter().flat_map(|check| &check.webhooks).collect();
     let names = listed(&Vec::from_iter(&webhooks), MAX_TARGETS);
     let of_webhooks = format!("Webhooks can refuse evictions, and are assumed to allow them: {names}.");
+    let waiting = waiting_sentence(report).unwrap_or_default();
 
     let notes = [
+        (!waiting.is_empty() && !report.findings.is_empty(), &*waiting),
         (!webhooks.is_empty(), &*of_webhooks),
         (
             report.checks.iter().any(|check| check.runs.total == 1 && check.problems.is_empty()),
@@ -84,10 +136,8 @@ pub fn notes(report: &AuditReport) -> Vec<String> {
     notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note.to_owned()).collect()
 }
 
-/// Returns the title of a finding, such as `Blocks a drain (budget-allows-none, 2 workloads)`.
-pub fn title(finding: &AuditFinding) -> String {
-    let problem = &finding.example().problem;
-    let harm = match problem.harm {
+const fn harm_title(problem: &Problem) -> &'static str {
+    match problem.harm {
         Harm::Blocked => "Blocks a drain",
         Harm::Down => "Down until someone acts",
         Harm::Disrupted => "A pod is disrupted",
@@ -97,7 +147,13 @@ pub fn title(finding: &AuditFinding) -> String {
         Harm::Downtime => "Down for more than a minute",
         Harm::Degraded => "Fewer replicas until someone acts",
         Harm::Unknown => "Unknown result",
-    };
+    }
+}
+
+/// Returns the title of a finding, such as `Blocks a drain (budget-allows-none, 2 workloads)`.
+pub fn title(finding: &AuditFinding) -> String {
+    let problem = &finding.example().problem;
+    let harm = harm_title(problem);
 
     match problem.workload {
         Some(_) => {
@@ -117,8 +173,11 @@ pub fn subject(problem: &Problem) -> String {
 
 /// Returns when a workload is harmed, such as `failure of a or b; outage of zone east`.
 pub fn occasions(exposure: &Exposure) -> String {
+    let mut disruptions: Vec<_> = exposure.disruptions.iter().collect();
+    disruptions.sort();
+
     let mut parts: Vec<(&str, Vec<&str>)> = Vec::new();
-    for group in exposure.disruptions.chunk_by(|a, b| a.kind == b.kind) {
+    for group in disruptions.chunk_by(|a, b| a.kind == b.kind) {
         let targets = group.iter().map(|it| &*it.target).collect();
         match (group[0].kind, parts.last_mut()) {
             (DisruptionKind::NodeFailure, _) => parts.push(("failure of", targets)),
@@ -130,14 +189,37 @@ pub fn occasions(exposure: &Exposure) -> String {
     let parts = parts
         .iter()
         .map(|(event, targets)| format!("{event} {}", listed(targets, MAX_TARGETS).replace(" and ", " or ")));
-    let occasions = Vec::from_iter(parts).join("; ");
+    Vec::from_iter(parts).join("; ") + &certainty_suffix(&exposure.problem)
+}
 
-    match &exposure.problem.certainty {
-        _ if exposure.problem.harm == Harm::Unknown => occasions,
-        Certainty::Certain => occasions,
-        Certainty::InSomeRuns => format!("{occasions} (not certain)"),
-        Certainty::Doubted(warning) => format!("{occasions} (not certain: {})", warning.summary()),
+fn certainty_suffix(problem: &Problem) -> String {
+    match &problem.certainty {
+        _ if problem.harm == Harm::Unknown => String::new(),
+        Certainty::Certain => String::new(),
+        Certainty::InSomeRuns => " (not certain)".to_owned(),
+        Certainty::Doubted(warning) => format!(" (not certain: {})", warning.summary()),
     }
+}
+
+/// Returns the strongest sign that a workload matters, if there is one.
+pub fn importance(exposure: &Exposure) -> Option<&'static str> {
+    Some(match exposure.importance.signals.first()? {
+        Signal::Dns => "cluster DNS",
+        Signal::Webhook => "webhook for pods",
+        Signal::SystemPriority => "system-critical",
+        Signal::Priority => "high priority",
+        Signal::Budget => "has a budget",
+        Signal::Service => "behind a Service",
+    })
+}
+
+/// Returns why a workload is harmed, and in which disruption if the reason differs in another.
+pub fn evidence(exposure: &Exposure) -> String {
+    let explanation = explanation(&exposure.problem);
+    if exposure.details_vary {
+        return format!("If {}: {explanation}", condition(&exposure.disruptions[0]));
+    }
+    explanation
 }
 
 /// Returns why a problem occurs.
@@ -163,7 +245,7 @@ pub fn explanation(problem: &Problem) -> String {
         Weakness::NotSimulated => "The pod's controller or scheduler is not simulated.".to_owned(),
         Weakness::Inconclusive(reason) => format!("Inconclusive: {}.", reason.trim_end_matches('.')),
     };
-    sentence + if problem.loses_majority { " The StatefulSet may lose its quorum." } else { "" }
+    sentence + if problem.loses_majority { " It may lose its quorum." } else { "" }
 }
 
 /// Returns what prevents a problem, if that does not depend on more than the weakness.
@@ -173,6 +255,19 @@ pub fn advice(problem: &Problem) -> Option<String> {
         Weakness::Blocker(blocker) if blocker.is_independent_of_scheduling() => {
             return Some(blocker_advice(blocker));
         }
+        Weakness::Blocker(_) => "Let a replacement run on another node. The what-if shows why none does.",
+        Weakness::ControlPlane(state) if state.outage == Some(Outage::LosesInstances) => {
+            "Run three control plane nodes in different places, or keep a backup of etcd outside the cluster."
+        }
+        Weakness::Unschedulable(Some(cause)) => match **cause {
+            Cause::Full { .. } | Cause::Fragmented { .. } => {
+                "Add a node, or lower requests that exceed the usage."
+            }
+            Cause::VolumeTopology { .. } if problem.harm == Harm::Down => {
+                "Keep a second node that can reach the volume, or replicate the data."
+            }
+            _ => return None,
+        },
         Weakness::SingleReplica => {
             "If the application supports it, run at least two replicas in different places."
         }

@@ -38,7 +38,7 @@ fn findings(report: &AuditReport) -> Vec<String> {
 }
 
 #[test]
-fn findings_are_grouped_by_cause_and_ranked_by_harm() {
+fn findings_are_grouped_by_cause_and_ranked_by_importance_and_harm() {
     let report = audit(&[
         &zoned(&[8, 8, 8]),
         &(web(&["n0", "n1"]) + &budget("web", "maxUnavailable: 0")),
@@ -51,10 +51,10 @@ fn findings_are_grouped_by_cause_and_ranked_by_harm() {
         findings(&report),
         [
             "blocked budget-allows-none web: drain of n0 or n1",
-            "down not-replaced debug: failure or drain of n2; outage of zone z0",
             "downtime single-replica cache: failure of n1; outage of zone z1",
             "downtime single-replica proxy: failure of n2; outage of zone z0",
             "downtime colocated api: outage of zone z0",
+            "down not-replaced debug: failure or drain of n2; outage of zone z0",
             "degraded deletion-unconfirmed db: failure of n1 or n2; outage of zone z0 or z1",
         ]
     );
@@ -75,6 +75,16 @@ fn the_loss_of_the_control_plane_is_one_finding() {
     let api_server = api_server.replace("metadata: {", "metadata: {namespace: kube-system, ");
     let report = audit(&[&nodes(&["4", "4"]), &web(&["a", "b"]), &api_server]);
     assert_eq!(findings(&report), ["down control-plane cluster: failure of a"]);
+}
+
+#[test]
+fn replicas_that_are_all_on_the_only_control_plane_node_are_a_finding_of_their_own() {
+    let control_plane = node("cp").label("node-role.kubernetes.io/control-plane", "").manifest();
+    let report = audit(&[&nodes(&["4"]), &web(&["cp", "cp"]), &control_plane]);
+    assert_eq!(
+        findings(&report),
+        ["down control-plane cluster: failure of cp", "down colocated web: failure of cp"]
+    );
 }
 
 #[test]
@@ -134,7 +144,7 @@ proptest! {
 
     #[test]
     fn the_drain_of_the_removable_nodes_has_the_stated_verdict(cluster in clusters()) {
-        let plan = audit(&[&cluster]).removal;
+        let plan = audit(&[&cluster]).removal.unwrap();
         prop_assert_eq!(plan.order.len() + plan.pins.len(), 4);
         prop_assume!(!plan.order.is_empty());
         let verdict = what_if(&[&cluster], &format!("drain {}", plan.order.join(" "))).verdict();
@@ -149,7 +159,7 @@ proptest! {
 }
 
 fn pins(report: &AuditReport) -> Vec<String> {
-    report.removal.pins.iter().map(|(node, pin)| format!("{node} {}", pin.code())).collect()
+    report.removal.as_ref().unwrap().pins.iter().map(|(node, pin)| format!("{node} {}", pin.code())).collect()
 }
 
 #[test]
@@ -157,7 +167,7 @@ fn nodes_that_can_each_be_drained_are_removed_only_while_their_pods_fit() {
     let cluster =
         zoned(&[4, 4, 4, 4]) + &web(&["n0", "n0", "n1", "n1", "n2"]) + &budget("web", "maxUnavailable: 1");
     let report = audit(&[&cluster]);
-    assert_eq!(report.removal.order, ["n3".into(), "n2".into()]);
+    assert_eq!(report.removal.as_ref().unwrap().order, ["n3".into(), "n2".into()]);
     assert_eq!(pins(&report), ["n0 needed", "n1 needed"]);
     let one = AuditQuery { max_candidates: 1, ..ON_ONE_THREAD }
         .run(&sandbox(&cluster), &JobHandle::default())
@@ -183,7 +193,7 @@ fn data_roles_and_annotations_pin_a_node_that_can_be_drained() {
         pins(&report),
         ["cp control-plane", "n0 local-volume", "n1 hostpath", "n2 annotation", "n3 drain", "n4 needed"]
     );
-    assert_eq!(report.removal.order, ["n5".into()]);
+    assert_eq!(report.removal.as_ref().unwrap().order, ["n5".into()]);
 }
 
 #[test]
@@ -195,7 +205,7 @@ fn an_empty_node_that_a_pending_pod_needs_is_not_removed() {
 #[test]
 fn a_drain_with_an_unknown_result_is_not_reported_as_failing() {
     let report = audit(&[&nodes(&["4", "4"]), &web(&["a", "b"]), &budget("web", "maxUnavailable: 0")]);
-    let mut pin = report.removal.pins["a"].clone();
+    let mut pin = report.removal.as_ref().unwrap().pins["a"].clone();
     assert!(text::pin_message(&pin).starts_with("The simulated drain fails"));
     let Pin::Drain(problem) = &mut pin else { panic!("{pin:?}") };
     problem.harm = Harm::Unknown;

@@ -91,8 +91,10 @@ impl ReadyCount {
 /// The availability of a workload that loses a pod because of a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Availability {
-    /// The controller that owns the replicas, or a pod without one.
+    /// The controller that owns the replicas, a pod without one, or the Service or budget of the `members`.
     pub workload: WorkloadName,
+    /// The workloads that stand in for each other and count together. Empty for a single one.
+    pub members: Vec<WorkloadName>,
     /// Its pods that are ready, are not terminating, and whose node is not down.
     pub ready: ReadyCount,
     /// The number of ready pods at which it has recovered: as many as are ready or starting, unless it is meant to shrink.
@@ -132,9 +134,9 @@ impl Availability {
         }
     }
 
-    /// Whether a StatefulSet keeps some of its ready pods, but not the majority.
+    /// Whether a StatefulSet, or a group under one budget, keeps some of its ready pods, but not the majority.
     pub fn loses_majority(&self) -> bool {
-        &*self.workload.kind == "StatefulSet"
+        matches!(&*self.workload.kind, "StatefulSet" | "PodDisruptionBudget")
             && self.required >= MIN_QUORUM_MEMBERS
             && (1..=self.required / 2).contains(&self.ready.lowest())
     }

@@ -120,7 +120,7 @@ impl Blocker {
 }
 
 /// Returns the budgets that select a pod.
-pub(super) fn budgets_of<'a>(api: &'a SandboxApi, pod: &'a Pod) -> Vec<&'a Arc<PodDisruptionBudget>> {
+pub(crate) fn budgets_of<'a>(api: &'a SandboxApi, pod: &'a Pod) -> Vec<&'a Arc<PodDisruptionBudget>> {
     covering(api, &pod.metadata.namespace, &pod.metadata.labels).collect()
 }
 

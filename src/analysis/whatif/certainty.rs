@@ -10,7 +10,7 @@ use super::actions::{left_pending, refused_eviction};
 use super::budgets::Blocker;
 use super::effect::{PodEffect, PodOutcome};
 use super::problem::{Certainty, Harm, Problem, Weakness};
-use super::report::{Verdict, WhatIfReport, unavailable_webhook};
+use super::report::{Units, Verdict, WhatIfReport, unavailable_webhook};
 use crate::causes::WorkloadName;
 use crate::warnings::{Action, Evidence, Premise, Warning};
 
@@ -52,12 +52,14 @@ struct Doubts<'a> {
     report: &'a WhatIfReport,
     evidence: &'a Evidence<'a>,
     end: &'a Sandbox,
-    /// The pods that do not simply run again.
+    units: Units<'a>,
+    /// The pods that do not simply run again, by unit.
     failures: BTreeMap<&'a WorkloadName, Vec<&'a PodEffect>>,
 }
 
 impl<'a> Doubts<'a> {
     fn new(report: &'a WhatIfReport, evidence: &'a Evidence<'a>, end: &'a Sandbox) -> Self {
+        let units = report.units();
         let mut failures: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for effect in &report.pods {
             let is_failure = match effect.outcome {
@@ -67,10 +69,10 @@ impl<'a> Doubts<'a> {
                 _ => effect.is_harmful(),
             };
             if is_failure {
-                failures.entry(&effect.workload).or_default().push(effect);
+                failures.entry(units.of(&effect.workload)).or_default().push(effect);
             }
         }
-        Self { report, evidence, end, failures }
+        Self { report, evidence, end, units, failures }
     }
 
     fn about_problem(&self, problem: &Problem) -> Option<&'a Warning> {
@@ -98,7 +100,7 @@ impl<'a> Doubts<'a> {
                 self.end.api().objects().pods.get(effect.current()).is_some_and(|pod| is_covered(pod))
             });
 
-            let workloads: BTreeSet<_> = members.map(|effect| &effect.workload).collect();
+            let workloads: BTreeSet<_> = members.map(|effect| self.units.of(&effect.workload)).collect();
             let doubts: Vec<_> = workloads.into_iter().flat_map(|it| self.about_failures_of(it)).collect();
             return self.about_any(&doubts);
         }

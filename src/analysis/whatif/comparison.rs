@@ -14,18 +14,23 @@ use schedscope_sandbox::controllers::pod_replacement::{
 };
 use schedscope_sandbox::controllers::prediction::{crashes, waits_for_volume};
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::pod_purpose::{is_node_agent, is_placeholder};
 use schedscope_sandbox::pod_timing::StartTime;
 use schedscope_sandbox::run::pod_result;
 use schedscope_sandbox::store::node_state::has_lost_node;
 
-use super::availability::Availability;
+use super::availability::{Availability, Impact};
 use super::changes::Changes;
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::lineage::{Departure, Lineage};
+use super::peers::services_of;
 use super::readiness::ServingPods;
 use super::simulation::Run;
 use crate::causes::{ClusterState, WorkloadName};
 use crate::rollout::Rollout;
+
+/// What happens to a pod, with the pod as it was.
+type Loss<'a> = (&'a PodEffect, &'a Arc<Pod>);
 
 /// Two runs from the same start.
 pub(super) struct Comparison<'a> {
@@ -73,7 +78,8 @@ impl Comparison<'_> {
     fn new_victims(&self, run: &Run) -> impl Iterator<Item = PodEffect> {
         let old_pods = &self.start.api().objects().pods;
         let is_new = |pod: &&Arc<Pod>| old_pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid());
-        run.observed.victims.iter().filter(is_new).map(|pod| {
+        let is_needed = |pod: &&Arc<Pod>| !is_placeholder(pod, self.start.api().objects());
+        run.observed.victims.iter().filter(is_new).filter(is_needed).map(|pod| {
             let workload = ClusterState::of(&run.sandbox).replica_owner(pod);
             PodEffect {
                 setback: Some(Setback::ScheduledFirst),
@@ -102,12 +108,77 @@ impl Comparison<'_> {
         })
     }
 
-    /// Measures the workloads that lose a pod according to `effects`, sorted by name. Jobs serve no requests.
+    /// Gives placeholders and node agents their own outcomes, which are not harmful.
+    pub fn mark_expendable(&self, effects: &mut [PodEffect]) {
+        let before = self.start.api().objects();
+        let after = self.changed.sandbox.api().objects();
+
+        for effect in effects.iter_mut().filter(|it| !it.is_in_rollout && it.outcome != PodOutcome::Removed) {
+            let Some(pod) = before.pods.get(&effect.pod).or_else(|| after.pods.get(&effect.pod)) else {
+                continue;
+            };
+            let loses_room = effect.is_harmful() || effect.outcome == PodOutcome::Displaced;
+
+            if loses_room && is_placeholder(pod, before) {
+                effect.outcome = PodOutcome::Yields;
+            } else if self.evicts_from(&pod.spec.node_name) && is_node_agent(pod, before) {
+                let stops = PodEffect::new(pod.key(), effect.workload.clone(), PodOutcome::StopsWithNode);
+                *effect = PodEffect { from: node_of(pod), ..stops };
+            }
+        }
+    }
+
+    /// Measures the workloads that lose a pod according to `effects`, sorted by name.
     pub fn availability(&self, effects: &[PodEffect], serving: &ServingPods) -> Vec<Availability> {
-        let mut losses: BTreeMap<&WorkloadName, Vec<(&PodEffect, &Arc<Pod>)>> = BTreeMap::new();
-        for effect in effects.iter().filter(|effect| &*effect.workload.kind != "Job") {
-            let pod = self.start.api().objects().pods.get(&effect.pod);
-            if let Some(pod) = pod.filter(|pod| pod.is_assigned() && !pod.is_terminating()) {
+        let losses = self.losses(effects);
+
+        let mut measured = BTreeMap::new();
+        let mut groups = BTreeMap::new();
+        for (&workload, own) in &losses {
+            let (_, pod) = own[0];
+            let Some(alone) = self.measure(workload, &[], &serving.of(self.start, workload, pod), own) else {
+                continue;
+            };
+
+            // The search for peers reads a whole namespace, and changes nothing for a workload that keeps serving.
+            if alone.impact() < Impact::AlreadyDown
+                && !self.changes.vacated.is_empty()
+                && let Some(group) = serving.peers(self.start, workload, pod)
+                && !group.members.keys().any(|member| self.has_rollout(member))
+            {
+                groups.insert(group.name.clone(), group);
+            }
+            measured.insert(workload.clone(), alone);
+        }
+
+        for (name, group) in groups {
+            let mut all_serving = BTreeSet::new();
+            let mut all_losses = Vec::new();
+            for (member, pod) in &group.members {
+                measured.remove(member);
+                all_serving.extend(serving.of(self.start, member, pod).iter().cloned());
+                all_losses.extend(losses.get(member).into_iter().flatten());
+            }
+
+            let members: Vec<_> = group.members.keys().cloned().collect();
+            measured.extend(
+                self.measure(&name, &members, &all_serving, &all_losses).map(|together| (name, together)),
+            );
+        }
+        measured.into_values().collect()
+    }
+
+    /// Returns the lost pods that served. Jobs serve no requests.
+    fn losses<'e>(&'e self, effects: &'e [PodEffect]) -> BTreeMap<&'e WorkloadName, Vec<Loss<'e>>> {
+        let objects = self.start.api().objects();
+
+        let mut losses: BTreeMap<_, Vec<Loss<'_>>> = BTreeMap::new();
+        for effect in effects {
+            let Some(pod) = objects.pods.get(&effect.pod) else { continue };
+            let has_users = &*effect.workload.kind != "Job"
+                && effect.outcome != PodOutcome::StopsWithNode
+                && !is_placeholder(pod, objects);
+            if has_users && pod.is_assigned() && !pod.is_terminating() {
                 losses.entry(&effect.workload).or_default().push((effect, pod));
             }
         }
@@ -119,24 +190,20 @@ impl Comparison<'_> {
                     effect.outcome != PodOutcome::Removed || self.serves_other_nodes(pod, workload)
                 })
         });
-
         losses
-            .iter()
-            .filter_map(|(workload, losses)| {
-                self.measure(workload, &serving.of(self.start, workload, losses[0].1), losses)
-            })
-            .collect()
     }
 
     /// Returns `None` if the workload only loses pods that it is meant to lose.
     fn measure(
         &self,
         workload: &WorkloadName,
+        members: &[WorkloadName],
         serving: &BTreeSet<Uid>,
-        losses: &[(&PodEffect, &Arc<Pod>)],
+        losses: &[Loss<'_>],
     ) -> Option<Availability> {
+        let owners = if members.is_empty() { std::slice::from_ref(workload) } else { members };
         let [unchanged, ready] = [self.unchanged, self.changed]
-            .map(|run| run.observed.readiness.count(workload, serving, self.start.now()));
+            .map(|run| run.observed.readiness.count(owners, serving, self.start.now()));
 
         let removed =
             || losses.iter().filter(|(effect, _)| effect.outcome == PodOutcome::Removed).map(|(_, pod)| pod);
@@ -146,7 +213,7 @@ impl Comparison<'_> {
             .starting_pods()
             .filter(|pod| pod.metadata.namespace == workload.key.namespace);
         let starting: BTreeSet<&Uid> = starting
-            .filter(|pod| ClusterState::of(self.start).replica_owner(pod) == *workload)
+            .filter(|pod| owners.contains(&ClusterState::of(self.start).replica_owner(pod)))
             .map(|pod| pod.uid())
             .collect();
         let is_expected = |pod: &Uid| serving.contains(pod) || starting.contains(pod);
@@ -172,6 +239,7 @@ impl Comparison<'_> {
             time_range: ready.time_at_lowest().map(|time| (time, time)),
             has_start_estimate,
             workload,
+            members: members.to_vec(),
             ready,
             required,
             has_unknown_recovery,
@@ -181,10 +249,9 @@ impl Comparison<'_> {
 
     /// Whether a DaemonSet's pod that goes away with its node is behind a Service, as an ingress controller is.
     fn serves_other_nodes(&self, pod: &Pod, workload: &WorkloadName) -> bool {
-        let mut services = self.start.api().objects().services.in_namespace(&pod.metadata.namespace);
         is_controlled_by(pod, "DaemonSet")
             && !self.is_deleted(pod, workload)
-            && services.any(|it| it.selects(pod))
+            && services_of(pod, self.start).next().is_some()
     }
 
     fn departure(&self, departure: &Departure, is_victim: bool) -> PodEffect {

@@ -73,6 +73,9 @@ pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
     notes.extend(report.unmet_rules.iter().map(|(rule, n_runs)| {
         format!("After {n_runs} of {}, {}.", counted(report.runs.total, "run"), rule.line())
     }));
+    if detail == Detail::Full {
+        notes.extend(report.workloads.iter().filter_map(text::members_message));
+    }
     notes.extend(report.start_notes.iter().map(ToString::to_string));
     notes.extend(report.missed_requeue.iter().map(ToString::to_string));
     notes.extend(text::refusals(&report.growth, Document::new(detail).max_listed()));
@@ -127,6 +130,8 @@ fn write_pods(out: &mut Document, pods: &[PodEffect]) {
             _ if effect.is_in_rollout => Detail::Full,
             // The verdict counts these, and nothing is wrong with them.
             PodOutcome::Moved
+            | PodOutcome::Yields
+            | PodOutcome::StopsWithNode
             | PodOutcome::Replaced
             | PodOutcome::Scheduled
             | PodOutcome::Added

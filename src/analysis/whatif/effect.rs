@@ -31,6 +31,10 @@ pub enum PodOutcome {
     Displaced,
     /// The pod is Pending with and without a change that makes nodes available.
     StillPending,
+    /// The pod is a placeholder, and is preempted or finds no room.
+    Yields,
+    /// The pod exists only for a node that is drained or lost, although it is not of a DaemonSet.
+    StopsWithNode,
     /// The pod is evicted and its replacement is scheduled.
     Moved,
     /// The pod is deleted or updated, and its replacement is scheduled.

@@ -15,7 +15,20 @@ use crate::rollout::RolloutState;
 use crate::warnings::Warning;
 
 /// What a change does to a workload. The variants are ordered like the verdicts, worst first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    strum::IntoStaticStr,
+    strum::VariantNames,
+    serde::Deserialize,
+    serde::Serialize,
+)]
+#[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Harm {
     /// One of its pods blocks the drain.
@@ -138,7 +151,7 @@ pub enum Certainty {
 pub struct Problem {
     /// What happens.
     pub harm: Harm,
-    /// The workload, or `None` for the whole cluster.
+    /// The workload as its [`Availability`] names it, or `None` for the whole cluster.
     pub workload: Option<WorkloadName>,
     /// Why it happens.
     pub weakness: Weakness,
@@ -235,6 +248,16 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
         problem.harm = harm;
         problem.verdict = problem.verdict.min(harm.verdict());
         problem.loses_majority = availability.loses_majority();
+
+        // A replica on another node would have kept serving without the control plane.
+        let n_pods = availability.ready.before;
+        if harm == Harm::Down
+            && n_pods > 1
+            && problem.weakness.is_due_to_control_plane()
+            && report.totals[0].measures.nodes > 1
+        {
+            problem.weakness = Weakness::Colocated { n_pods, has_unmet_rule: false };
+        }
     }
     found.into_values()
 }
@@ -245,8 +268,10 @@ fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
     let short = report.workloads.iter().filter(|it| it.ready.after() < it.required);
     let short: BTreeSet<&WorkloadName> = short.map(|it| &it.workload).collect();
 
+    let units = report.units();
     let mut found = BTreeMap::new();
     let mut add = |workload: &WorkloadName, weakness, is_unsafe| {
+        let workload = units.of(workload);
         let problem = found
             .entry(workload.clone())
             .or_insert_with(|| Problem::new(Harm::Unknown, Some(workload), weakness));
@@ -259,7 +284,7 @@ fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
     for rejection in report.other_rejections() {
         let workload =
             WorkloadName { kind: rejection.workload.kind.clone(), key: rejection.workload.key.clone() };
-        let is_unsafe = !short.contains(&workload) || unavailable_webhook(rejection).is_some();
+        let is_unsafe = !short.contains(units.of(&workload)) || unavailable_webhook(rejection).is_some();
         add(&workload, Weakness::Rejected(rejection.error.cause().to_string()), is_unsafe);
     }
 
@@ -268,7 +293,7 @@ fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
         let is_unsafe = match effect.outcome {
             PodOutcome::Displaced if !displaces_pods => continue,
             PodOutcome::Displaced | PodOutcome::Preempted | PodOutcome::Returns => true,
-            _ => !short.contains(&effect.workload),
+            _ => !short.contains(units.of(&effect.workload)),
         };
 
         if let Some(weakness) = Weakness::of(effect) {
@@ -283,11 +308,13 @@ fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
 /// Returns the harm that a workload's ready replicas show, with the weakness that applies if no pod has one.
 fn measured_harm(availability: &Availability, report: &WhatIfReport) -> Option<(Harm, Weakness)> {
     let ready = &availability.ready;
+    let mut owners = availability.members.iter().chain([&availability.workload]);
+
     Some(match availability.impact() {
         Impact::Down => (Harm::Down, Weakness::NotReplaced),
         Impact::Downtime
             if ready.is_lowest_until_new_node()
-                && let Some(pool) = report.growth.waiting.get(&availability.workload) =>
+                && let Some(pool) = owners.find_map(|it| report.growth.waiting.get(it)) =>
         {
             (Harm::Downtime, Weakness::NewNode(pool.clone()))
         }

@@ -210,7 +210,7 @@ impl Experiment<'_> {
             },
             failed_zones: &changes.failed_zones,
         };
-        let growth = Growth::simulate(&mut changed, &scope, job)?;
+        let mut growth = Growth::simulate(&mut changed, &scope, job)?;
 
         let end = &changed.sandbox;
         // What a controller would also do without the changes is not their effect.
@@ -221,6 +221,10 @@ impl Experiment<'_> {
         let comparison =
             Comparison { start, unchanged: &unchanged, changed: &changed, changes, rollouts: &rollouts };
         let mut pods = comparison.effects();
+        comparison.mark_expendable(&mut pods);
+        for agent in pods.iter().filter(|effect| effect.outcome == PodOutcome::StopsWithNode) {
+            growth.refused.remove(&agent.workload);
+        }
         let workloads = comparison.availability(&pods, serving);
 
         // The DaemonSet and static pods of a failed node stop serving, but stay.
@@ -426,6 +430,7 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
     let displaces_pods = report.displaces_pods();
     let outcome = |effect: &PodEffect| match effect.outcome {
         PodOutcome::Blocked | PodOutcome::Rejected | PodOutcome::Lost | PodOutcome::Removed => None,
+        PodOutcome::Yields | PodOutcome::StopsWithNode => None,
         PodOutcome::StillPending if !has_no_effect => None,
         PodOutcome::Displaced if !displaces_pods => None,
         _ if effect.to.is_some() => Some(StatedOutcome::Scheduled),

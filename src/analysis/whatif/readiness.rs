@@ -14,14 +14,21 @@ use schedscope_sandbox::store::node_state::is_serving;
 use schedscope_sandbox::workloads::{Owner, WorkloadRef};
 
 use super::availability::ReadyCount;
+use super::peers::PeerGroup;
 use crate::causes::{ClusterState, WorkloadName};
 
 #[derive(Default)]
 pub(super) struct ReadinessLog {
-    /// For each workload, whether one of its pods serves from a given time on. An entry may repeat a pod's state.
-    entries: BTreeMap<WorkloadName, Vec<(Time, Uid, bool)>>,
-    /// The indexes of the entries before which a workload has waited for a new node.
-    waits: BTreeMap<WorkloadName, BTreeSet<usize>>,
+    /// The entries of each workload, with their positions among those of all.
+    entries: BTreeMap<WorkloadName, Vec<(usize, Entry)>>,
+    n_entries: usize,
+}
+
+enum Entry {
+    /// Whether a pod serves from this time on. It may repeat the pod's state.
+    State { at: Time, pod: Uid, is_serving: bool },
+    /// The workload waits for a new node.
+    Wait,
 }
 
 impl ReadinessLog {
@@ -47,25 +54,32 @@ impl ReadinessLog {
 
     /// Records that a workload waits for a new node in its current state.
     pub fn observe_wait(&mut self, workload: &WorkloadName) {
-        self.waits
-            .entry(workload.clone())
-            .or_default()
-            .insert(self.entries.get(workload).map_or(0, Vec::len));
+        self.push(workload.clone(), Entry::Wait);
     }
 
     fn record(&mut self, sandbox: &Sandbox, pod: &Pod, is_serving: bool) {
         let workload = ClusterState::of(sandbox).replica_owner(pod);
-        self.entries.entry(workload).or_default().push((sandbox.now(), pod.uid().clone(), is_serving));
+        self.push(workload, Entry::State { at: sandbox.now(), pod: pod.uid().clone(), is_serving });
     }
 
-    /// Counts the pods of a workload, of which those in `serving` served at the time `start`.
-    pub fn count(&self, workload: &WorkloadName, serving: &BTreeSet<Uid>, start: Time) -> ReadyCount {
+    fn push(&mut self, workload: WorkloadName, entry: Entry) {
+        self.entries.entry(workload).or_default().push((self.n_entries, entry));
+        self.n_entries += 1;
+    }
+
+    /// Counts the pods of some workloads together. Those in `serving` served at the time `start`.
+    pub fn count(&self, workloads: &[WorkloadName], serving: &BTreeSet<Uid>, start: Time) -> ReadyCount {
+        let mut entries: Vec<_> = workloads.iter().filter_map(|it| self.entries.get(it)).flatten().collect();
+        entries.sort_by_key(|(position, _)| *position);
+
         let mut count = ReadyCount { before: serving.len(), ..ReadyCount::default() };
         let mut changed: BTreeMap<&Uid, bool> = BTreeMap::new();
-        for (index, (at, pod, is_serving)) in self.entries.get(workload).into_iter().flatten().enumerate() {
-            if self.waits.get(workload).is_some_and(|waits| waits.contains(&index)) {
+        for (_, entry) in entries {
+            let Entry::State { at, pod, is_serving } = entry else {
                 count.until_new_node = Some(count.until_new_node.unwrap_or(usize::MAX).min(count.after()));
-            }
+                continue;
+            };
+
             if changed.insert(pod, *is_serving).unwrap_or_else(|| serving.contains(pod)) != *is_serving {
                 let n_ready = if *is_serving { count.after() + 1 } else { count.after() - 1 };
                 count.steps.push((whole_seconds(at.saturating_since(start)), n_ready));
@@ -82,16 +96,25 @@ pub(super) fn whole_seconds(duration: Duration) -> Duration {
 
 /// The pods that serve before a change, by workload. All runs of a query share them.
 #[derive(Default)]
-pub(super) struct ServingPods(RefCell<BTreeMap<WorkloadName, Rc<BTreeSet<Uid>>>>);
+pub(super) struct ServingPods {
+    pods: RefCell<BTreeMap<WorkloadName, Rc<BTreeSet<Uid>>>>,
+    peers: RefCell<BTreeMap<WorkloadName, Option<Rc<PeerGroup>>>>,
+}
 
 impl ServingPods {
     /// Returns those of a workload, of which `member` is any pod. `start` must be the same in each call.
     pub fn of(&self, start: &Sandbox, workload: &WorkloadName, member: &Arc<Pod>) -> Rc<BTreeSet<Uid>> {
-        let mut known = self.0.borrow_mut();
+        let mut known = self.pods.borrow_mut();
         Rc::clone(known.entry(workload.clone()).or_insert_with(|| {
             let pods = replicas(start, workload, member);
             Rc::new(pods.iter().filter(|pod| serves(start, pod)).map(|pod| pod.uid().clone()).collect())
         }))
+    }
+
+    /// Returns the workloads that serve together with one. The arguments are as for [`Self::of`].
+    pub fn peers(&self, start: &Sandbox, workload: &WorkloadName, member: &Pod) -> Option<Rc<PeerGroup>> {
+        let mut known = self.peers.borrow_mut();
+        known.entry(workload.clone()).or_insert_with(|| PeerGroup::of(member, start).map(Rc::new)).clone()
     }
 }
 

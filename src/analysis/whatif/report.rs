@@ -18,6 +18,7 @@ use super::measures::Totals;
 use super::problem::{Harm, Problem};
 use super::runs::Runs;
 use super::start_notes::StartNote;
+use crate::causes::WorkloadName;
 use crate::findings::{ComponentState, Outage};
 use crate::placement::UnmetRule;
 use crate::rollout::Rollout;
@@ -192,6 +193,13 @@ impl WhatIfReport {
             && self.workloads.iter().all(|it| it.in_other_runs.is_none())
     }
 
+    /// Returns the name under which each workload that has peers is measured.
+    pub(crate) fn units(&self) -> Units<'_> {
+        let pairs =
+            self.workloads.iter().flat_map(|it| it.members.iter().map(|member| (member, &it.workload)));
+        Units(pairs.collect())
+    }
+
     /// Returns the problem that a workload's lack of ready pods is.
     pub(super) fn problem_of(&self, availability: &Availability) -> Option<&Problem> {
         let is_measured = |it: &&Problem| matches!(it.harm, Harm::Down | Harm::Downtime | Harm::Degraded);
@@ -252,6 +260,19 @@ impl WhatIfReport {
         } else {
             Verdict::Safe
         }
+    }
+}
+
+/// The Service or budget of each workload that counts together with others.
+pub(crate) struct Units<'a>(BTreeMap<&'a WorkloadName, &'a WorkloadName>);
+
+impl<'a> Units<'a> {
+    /// Returns the name that the availability and the problem of a workload have.
+    pub fn of<'w>(&self, workload: &'w WorkloadName) -> &'w WorkloadName
+    where
+        'a: 'w,
+    {
+        self.0.get(workload).copied().unwrap_or(workload)
     }
 }
 

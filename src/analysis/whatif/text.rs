@@ -53,6 +53,11 @@ pub fn availability_cells(workload: &Availability) -> [String; 5] {
     [label, ready.before.to_string(), ready.lowest().to_string(), time, after]
 }
 
+/// Returns which workloads count together, if several do.
+pub(super) fn members_message(Availability { workload, members, .. }: &Availability) -> Option<String> {
+    (!members.is_empty()).then(|| format!("{workload} counts the pods of {} together.", names(members)))
+}
+
 /// Returns both ends of a range with a `separator`, or one if they are equal.
 pub(super) fn time_range((shortest, longest): (Duration, Duration), separator: &str) -> String {
     let [from, to] = [shortest, longest].map(format_age);
@@ -75,6 +80,12 @@ pub fn heading(outcome: PodOutcome, n: usize) -> String {
         PodOutcome::NotEvaluated => ("is not evaluated", "are not evaluated"),
         PodOutcome::Displaced => ("that is Pending now no longer fits", "that are Pending now no longer fit"),
         PodOutcome::StillPending => ("is still pending", "are still pending"),
+        PodOutcome::Yields => {
+            ("is a placeholder that gives up its room", "are placeholders that give up their room")
+        }
+        PodOutcome::StopsWithNode => {
+            ("stops with the node that it is for", "stop with the nodes that they are for")
+        }
         PodOutcome::Moved => ("is rescheduled", "are rescheduled"),
         PodOutcome::Replaced => ("is replaced", "are replaced"),
         PodOutcome::Scheduled => ("becomes schedulable", "become schedulable"),

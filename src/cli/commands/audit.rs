@@ -1,9 +1,14 @@
 //! `schedscope audit`: simulates the failure of every node and zone, and the drain of every node.
 
+use std::path::PathBuf;
+
+use anyhow::Context as _;
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::audit::document::{CommandLine, write};
-use schedscope_analysis::audit::{AuditFinding, AuditQuery, AuditReport, Check, Pin, RemovalPlan, text};
+use schedscope_analysis::audit::{
+    AcceptedFinding, AuditFinding, AuditQuery, AuditReport, AuditScope, Check, Pin, RemovalPlan, text,
+};
 use schedscope_session::on_all_cores;
 use serde_json::{Value, json};
 
@@ -19,10 +24,14 @@ const SCHEMA: &str = "schedscope.dev/audit/v1";
 /// Arguments of `schedscope audit`.
 #[derive(Clone, Debug, Args)]
 #[command(
+    mut_arg("namespace", |arg| arg.help("Report only the workloads of these comma-separated namespaces")),
     after_help = "Each check is a whatif from the same state. Nothing is written to any cluster. -v lists every workload.\n\n\
                   Exit codes: 0 all checks pass; 1 a drain is blocked or a workload is harmed; 2 invalid input; 3 no check fails, but some are inconclusive."
 )]
 pub struct AuditArgs {
+    /// Leave out the findings that this YAML file lists, and report entries that no longer match
+    #[arg(long, value_name = "FILE")]
+    pub accept: Option<PathBuf>,
     /// Repeat every check in other orders and timings, not only those that fail
     #[arg(long)]
     pub exhaustive: bool,
@@ -39,15 +48,15 @@ pub struct AuditArgs {
 
 /// Runs the audit, prints the report and returns the exit code.
 pub(super) fn run(args: &AuditArgs, program: &Program) -> anyhow::Result<u8> {
-    anyhow::ensure!(
-        args.target.namespace.is_none(),
-        "--namespace does not apply: an audit covers all namespaces"
-    );
-    let target = AnalysisTarget::load(&args.target, program)?;
+    let scope = scope(args)?;
+    // The pods of all namespaces compete for the nodes, so all are loaded.
+    let target = AnalysisTarget::load(&AnalysisArgs { namespace: None, ..args.target.clone() }, program)?;
+
     let query = AuditQuery {
         workers: on_all_cores,
         is_exhaustive: args.exhaustive,
         max_candidates: args.max_candidates,
+        scope,
     };
     let report = progress::of_job("Auditing", |job| query.run(target.cluster.fork(), job))?;
 
@@ -59,6 +68,21 @@ pub(super) fn run(args: &AuditArgs, program: &Program) -> anyhow::Result<u8> {
         None => print_json(&document(&report, &line), &report.warnings, &target.provenance)?,
     }
     Ok(exit_code::from_verdict(report.verdict()))
+}
+
+fn scope(args: &AuditArgs) -> anyhow::Result<AuditScope> {
+    let mut scope = AuditScope::ALL;
+    if let Some(list) = &args.target.namespace {
+        scope.select(list);
+    }
+
+    if let Some(path) = &args.accept {
+        let name = path.display().to_string();
+        let text =
+            schedscope_files::read_regular_text(path).with_context(|| format!("cannot read {name}"))?;
+        scope.accepted = AcceptedFinding::parse_all(&name, &text)?;
+    }
+    Ok(scope)
 }
 
 fn removal_document(plan: &RemovalPlan, line: CommandLine<'_>) -> Value {
@@ -89,7 +113,9 @@ fn document(report: &AuditReport, line: CommandLine<'_>) -> Value {
         "findings": report.findings.iter().map(|it| finding_document(it, line)).collect::<Value>(),
         "checks": report.checks.iter().map(check_document).collect::<Value>(),
         "unmetRules": report.unmet_rules.iter().map(unmet_rule_document).collect::<Value>(),
-        "removal": removal_document(&report.removal, line),
+        "removal": report.removal.as_ref().map(|plan| removal_document(plan, line)),
+        "namespaces": report.namespaces,
+        "accepted": {"matched": report.acceptance.matched, "unmatched": report.acceptance.unmatched},
         "notes": text::notes(report),
     })
 }
@@ -100,6 +126,7 @@ fn finding_document(finding: &AuditFinding, line: CommandLine<'_>) -> Value {
             exposure.disruptions.iter().map(|it| json!({"kind": it.kind.code(), "target": it.target}));
         let mut document = problem_document(&exposure.problem);
         document["advice"] = text::advice(&exposure.problem).into();
+        document["importance"] = exposure.importance.signals.iter().map(|it| it.code()).collect();
         document["command"] = line(exposure.disruptions[0].command()).into();
         document["disruptions"] = disruptions.collect();
         document

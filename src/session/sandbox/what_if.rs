@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
-use schedscope_analysis::audit::AuditQuery;
+use schedscope_analysis::audit::{AcceptedFinding, AuditQuery, AuditScope};
 use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::DrainMode;
 use schedscope_sandbox::edit::parse::{ReadFileError, parse_command};
 use schedscope_sandbox::job::JobHandle;
@@ -32,25 +33,12 @@ impl WhatIf {
     /// Parses `text` as a list of edits and starts a query for them.
     pub fn start(&mut self, target: Target, text: &str) -> Result<Reply, CommandError> {
         let arguments = schedscope_sandbox::edit::command_words(text);
-        let changes = match arguments[..] {
-            [WhatIfView::AUDIT] => None,
-            _ => Some(parse_command(&arguments, None, DrainMode::Force, &read_file)?),
-        };
-        let (edits, ignored_flags) = changes.map(|it| (it.edits, it.ignored_flags)).unzip();
-        if edits.as_ref().is_some_and(Vec::is_empty) {
-            return Err(CommandError::EmptyWhatIf);
-        }
+        let (query, reply) = Query::parse(&arguments)?;
 
         let job = JobHandle::default();
         let thread = std::thread::Builder::new().name("what-if".to_owned()).spawn({
             let job = job.clone();
-            move || {
-                let cluster = target.to_sandbox();
-                Ok(match edits {
-                    Some(edits) => WhatIfStatus::Finished(WhatIfQuery { edits }.run(&cluster, &job)?.into()),
-                    None => WhatIfStatus::Audited(AuditQuery::new(on_all_cores).run(&cluster, &job)?.into()),
-                })
-            }
+            move || query.run(&target.to_sandbox(), &job)
         });
         let thread = Some(thread.map_err(CommandError::WhatIfThread)?);
 
@@ -58,7 +46,7 @@ impl WhatIf {
         let view = WhatIfView { number, text: arguments.join(" "), status: WhatIfStatus::Running(0) };
         let audit = self.view.take().filter(|view| matches!(view.status, WhatIfStatus::Audited(_)));
         *self = Self { n_queries: number, job, thread, audit, view: Some(Arc::new(view)) };
-        Ok(ignored_flags.into_iter().flatten().next().map_or(Reply::Done, Reply::FlagIgnored))
+        Ok(reply)
     }
 
     pub const fn is_running(&self) -> bool {
@@ -109,6 +97,52 @@ impl Drop for WhatIf {
     fn drop(&mut self) {
         self.job.cancel_all();
     }
+}
+
+enum Query {
+    Changes(WhatIfQuery),
+    Audit(AuditQuery),
+}
+
+impl Query {
+    /// Returns the query for the arguments of `:whatif`, and the reply with which it starts.
+    fn parse(arguments: &[&str]) -> Result<(Self, Reply), CommandError> {
+        if let [WhatIfView::AUDIT, flags @ ..] = arguments {
+            let query = AuditQuery { scope: parse_scope(flags)?, ..AuditQuery::new(on_all_cores) };
+            return Ok((Self::Audit(query), Reply::Done));
+        }
+
+        let changes = parse_command(arguments, None, DrainMode::Force, &read_file)?;
+        if changes.edits.is_empty() {
+            return Err(CommandError::EmptyWhatIf);
+        }
+        let reply = changes.ignored_flags.into_iter().next().map_or(Reply::Done, Reply::FlagIgnored);
+        Ok((Self::Changes(WhatIfQuery { edits: changes.edits }), reply))
+    }
+
+    fn run(self, cluster: &Sandbox, job: &JobHandle) -> Result<WhatIfStatus, AnalysisError> {
+        Ok(match self {
+            Self::Changes(query) => WhatIfStatus::Finished(query.run(cluster, job)?.into()),
+            Self::Audit(query) => WhatIfStatus::Audited(query.run(cluster, job)?.into()),
+        })
+    }
+}
+
+fn parse_scope(flags: &[&str]) -> Result<AuditScope, CommandError> {
+    let mut scope = AuditScope::ALL;
+    let mut words = flags.iter().copied();
+    while let Some(word) = words.next() {
+        match word.split_once('=').or_else(|| Some((word, words.next()?))) {
+            Some(("-n" | "--namespace", list)) => scope.select(list),
+            Some(("--accept", file)) => {
+                let file = file.trim_matches(['"', '\'']);
+                let text = read_file(file).map_err(CommandError::UnreadableAcceptedFindings)?;
+                scope.accepted.extend(AcceptedFinding::parse_all(file, &text)?);
+            }
+            _ => return Err(CommandError::AuditUsage),
+        }
+    }
+    Ok(scope)
 }
 
 fn read_file(name: &str) -> Result<String, ReadFileError> {

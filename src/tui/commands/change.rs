@@ -97,7 +97,10 @@ fn unique_namesake(call: &Invocation<'_>, edit: &Edit) -> Option<NamespacedName>
 pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
     match call.args {
         [] => Err(CommandLineError::MissingChange),
-        [WhatIfView::AUDIT] => session(AnalysisCommand::WhatIf(WhatIfView::AUDIT.to_owned())),
+        [WhatIfView::AUDIT, ..] => {
+            let words: Vec<String> = call.args.iter().map(|word| with_home(word)).collect();
+            session(AnalysisCommand::WhatIf(words.join(" ")))
+        }
         [verb, args @ ..] => Completed::new(call, verb, args)?.what_if(),
     }
 }

@@ -68,7 +68,8 @@ fn rows(report: &AuditReport) -> Vec<Row<'_>> {
 
 /// Starts with why an autoscaler keeps a removable node, which qualifies the headline.
 fn notes(report: &AuditReport) -> String {
-    let kept = report.removal.kept.iter().map(|(node, blocker)| format!("{node}: {blocker}"));
+    let kept =
+        report.removal.iter().flat_map(|plan| &plan.kept).map(|(node, blocker)| format!("{node}: {blocker}"));
     let unmet = report.unmet_rules.iter().map(|rule| format!("Unmet rule of {}.", rule.line()));
 
     let mut notes = Vec::from_iter(first_of(kept));
@@ -77,9 +78,9 @@ fn notes(report: &AuditReport) -> String {
     notes.join(" ")
 }
 
-fn first_of(mut sentences: impl ExactSizeIterator<Item = String>) -> Option<String> {
+fn first_of(mut sentences: impl Iterator<Item = String>) -> Option<String> {
     let first = sentences.next()?;
-    Some(match sentences.len() {
+    Some(match sentences.count() {
         0 => first,
         n => format!("{first} The report lists {n} more."),
     })
@@ -122,7 +123,8 @@ impl Overlay for AuditOverlay {
         let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
 
         let width = WIDTH.min(screen.width.saturating_sub(4));
-        let headline = format!("{} {}.", sentences::summary(report), sentences::removable(&report.removal));
+        let removable = report.removal.as_ref().map(|plan| format!(" {}.", sentences::removable(plan)));
+        let headline = sentences::summary(report) + &removable.unwrap_or_default();
         let notes = notes(report);
 
         let [n_headline, n_notes] = [&headline, &notes]
@@ -144,10 +146,15 @@ impl Overlay for AuditOverlay {
         put_table(table, buf, &mut self.table, (&COLUMNS, &rows), "No findings.", cx);
 
         let mut actions = vec![(Action::ShowReport, "report"), (Action::Close, "close")];
-        if let Some(Row(rank, Exposure { problem, .. })) = self.table.selected(&rows) {
-            let advice = sentences::advice(problem).unwrap_or_default();
-            let body =
-                format!("{} of {}: {} {advice}", rank + 1, rows.len(), sentences::explanation(problem));
+        if let Some(Row(rank, exposure)) = self.table.selected(&rows) {
+            let advice = sentences::advice(&exposure.problem).unwrap_or_default();
+            let importance = sentences::importance(exposure).map(|it| format!(" ({it})")).unwrap_or_default();
+            let body = format!(
+                "{} of {}{importance}: {} {advice}",
+                rank + 1,
+                rows.len(),
+                sentences::evidence(exposure)
+            );
             put_wrapped(detail, buf, &body, 0, Role::Text, cx);
             actions.insert(0, (Action::Accept, "show its what-if"));
         }

@@ -72,6 +72,8 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
         PodOutcome::ReplacementUnknown => ("unknown", Role::Warning),
         PodOutcome::NotEvaluated => ("not evaluated", Role::Warning),
         PodOutcome::StillPending => ("still pending", Role::StatusPending),
+        PodOutcome::Yields => ("yields", Role::Muted),
+        PodOutcome::StopsWithNode => ("stops", Role::Muted),
         PodOutcome::Moved => ("moves", Role::Text),
         PodOutcome::Replaced => ("replaced", Role::Text),
         PodOutcome::Scheduled => ("scheduled", Role::StatusSuccess),
@@ -82,7 +84,9 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
     let to = match (effect.outcome, effect.to.as_deref()) {
         (PodOutcome::ReplacementUnknown | PodOutcome::NotEvaluated, _) => "unknown",
         (_, Some(node)) => node,
-        (PodOutcome::Lost | PodOutcome::Removed | PodOutcome::Rejected, None) => "gone",
+        (PodOutcome::Lost | PodOutcome::Removed | PodOutcome::StopsWithNode | PodOutcome::Rejected, None) => {
+            "gone"
+        }
         (PodOutcome::Preempted, None) if effect.replacement.is_none() => "gone",
         (_, None) => "pending",
     };
@@ -350,7 +354,7 @@ fn title(view: &WhatIfView) -> String {
 /// Returns the progress or the error of a what-if that has no report.
 fn status_message(view: &WhatIfView) -> String {
     match &view.status {
-        WhatIfStatus::Running(percent) if view.text == WhatIfView::AUDIT => {
+        WhatIfStatus::Running(percent) if view.text.starts_with(WhatIfView::AUDIT) => {
             format!("Simulating the failure and the drain of every node: {percent}%.")
         }
         WhatIfStatus::Running(attempts) => {

@@ -60,6 +60,7 @@ fn workload(kind: &str, name: &str, before: usize, steps: &[(u64, usize)]) -> Av
         workload: WorkloadName { kind: kind.into(), key: NamespacedName::new("shop", name) },
         ready,
         required: before,
+        members: Vec::new(),
         has_unknown_recovery: false,
         in_other_runs: None,
     }

@@ -2,7 +2,8 @@
 
 use schedscope_api::Str;
 use schedscope_api::label::HOSTNAME;
-use schedscope_api::objects::{Pod, TopologySpreadConstraint};
+use schedscope_api::objects::TopologySpreadConstraint;
+use schedscope_sandbox::pod_purpose::repositories;
 
 use super::advice::Advice;
 use super::capacity;
@@ -33,11 +34,6 @@ pub(super) fn remove_holder(cx: &Context<'_>, holders: &[Holder], out: &mut Reme
         let change = Change::ScaleDown { workload: workload.clone(), replicas: 0 };
         out.add(Proposal::new(Risk::High, [change]).with_notes([Advice::Leftover(workload.clone())]));
     }
-}
-
-/// Returns the images of a pod without their registries, tags and digests.
-fn repositories(pod: &Pod) -> impl Iterator<Item = &str> {
-    pod.spec.containers.iter().filter_map(|it| it.image.rsplit('/').next()?.split([':', '@']).next())
 }
 
 /// `replicas` is the workload's number of replicas if they exclude each other.

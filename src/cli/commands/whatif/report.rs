@@ -116,6 +116,7 @@ fn availability_document(workload: &Availability, report: &WhatIfReport) -> Valu
     json!({
         "namespace": &*workload.workload.key.namespace,
         "workload": workload.workload.to_string(),
+        "members": workload.members.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "impact": workload.impact().code(),
         "before": ready.before,
         "lowest": ready.lowest(),

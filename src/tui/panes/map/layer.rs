@@ -505,7 +505,7 @@ impl Layer {
         layer.paint_states();
         layer.paint_counted(&layer.unpainted(), Sign::NotEvaluated, "added since");
 
-        for node in layer.indexes(&report.removal.order) {
+        for node in layer.indexes(report.removal.iter().flat_map(|plan| &plan.order)) {
             let detail = format!("{}, removable", layer.describe(node).unwrap_or_default());
             layer.details.insert(node, detail);
         }

@@ -1,0 +1,72 @@
+//! Recognizes the pods that serve no user, so that stopping them is no outage.
+
+use schedscope_api::label::HOSTNAME;
+use schedscope_api::objects::Pod;
+use schedscope_api::{NamespacedName, ObjectStore};
+
+/// Parts of the names that the documentation of autoscalers gives to placeholder pods and their PriorityClasses.
+const PLACEHOLDER_WORDS: [&str; 4] = ["balloon", "capacity-reservation", "overprovision", "placeholder"];
+
+/// The labels of pods of which an operator runs one for each node.
+const NODE_AGENT_LABELS: [(&str, &str); 3] = [
+    ("app", "rook-ceph-crashcollector"),
+    ("app", "rook-ceph-exporter"),
+    ("longhorn.io/component", "instance-manager"),
+];
+
+/// Returns the images of a pod without their registries, tags and digests.
+pub fn repositories(pod: &Pod) -> impl Iterator<Item = &str> {
+    pod.spec.containers.iter().filter_map(|it| it.image.rsplit('/').next()?.split([':', '@']).next())
+}
+
+/// Whether a pod only holds room until it is preempted. A negative priority alone may be that of real batch work.
+///
+/// See <https://kubernetes.io/docs/tasks/administer-cluster/node-overprovisioning/>.
+pub fn is_placeholder(pod: &Pod, objects: &ObjectStore) -> bool {
+    if pod.priority() >= 0 {
+        return false;
+    }
+
+    let runs_pause = repositories(pod).any(|image| image.split('-').next() == Some("pause"));
+    let is_named_so = PLACEHOLDER_WORDS
+        .iter()
+        .any(|word| pod.metadata.name.contains(word) || pod.spec.priority_class_name.contains(word));
+    (runs_pause || is_named_so) && !has_clients_or_data(pod, objects)
+}
+
+/// Whether a bound pod exists only for its node, as that of a DaemonSet does: it is tied to the node and named after
+/// it, and another node has its counterpart. The guard pods of OpenShift are an example.
+pub fn is_node_agent(pod: &Pod, objects: &ObjectStore) -> bool {
+    let has_label =
+        |(key, value): &(&str, &str)| pod.metadata.labels.get(*key).is_some_and(|it| **it == **value);
+    if NODE_AGENT_LABELS.iter().any(has_label) {
+        return true;
+    }
+
+    let is_tied = pod.metadata.controller().is_none() || pod.spec.node_selector.contains_key(HOSTNAME);
+    if !is_tied {
+        return false;
+    }
+    let Some(prefix) = name_before_node(pod) else { return false };
+
+    let first = NamespacedName::new(pod.metadata.namespace.clone(), prefix);
+    let mut namesakes = objects
+        .pods
+        .range(first..)
+        .take_while(|(key, _)| key.namespace == pod.metadata.namespace && key.name.starts_with(prefix));
+    let has_counterpart = namesakes
+        .any(|(_, it)| it.spec.node_name != pod.spec.node_name && name_before_node(it) == Some(prefix));
+
+    has_counterpart && !has_clients_or_data(pod, objects)
+}
+
+/// Returns `guard` for the pod `guard-n1` or `guard-n1-x7k2p` on the node `n1`.
+fn name_before_node(pod: &Pod) -> Option<&str> {
+    let (prefix, rest) = pod.metadata.name.rsplit_once(&format!("-{}", pod.spec.node_name))?;
+    (rest.is_empty() || rest.starts_with('-')).then_some(prefix)
+}
+
+fn has_clients_or_data(pod: &Pod, objects: &ObjectStore) -> bool {
+    let mut services = objects.services.in_namespace(&pod.metadata.namespace);
+    pod.claim_names().next().is_some() || services.any(|service| service.selects(pod))
+}

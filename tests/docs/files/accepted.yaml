@@ -1,0 +1,1 @@
+- {namespace: shop, cause: single-replica, reason: "A short outage is acceptable"}
