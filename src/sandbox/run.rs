@@ -184,12 +184,12 @@ fn run_steps(
         }
 
         if n_idle > 2 * sandbox.scheduler().n_pending() + 2 {
-            // Further attempts are pointless until a pod is evicted or gone, however long that takes.
+            // Further attempts are pointless until a pod is evicted, ready or gone, however long that takes.
             // Delayed calls and events are awaited only once, because every further attempt may add some.
             let delayed = if has_waited_for_faults { None } else { sandbox.faults.last_timeout() };
             has_waited_for_faults |= delayed.is_some();
-            let departures = [sandbox.api().next_timeout(), sandbox.controllers.next_eviction()];
-            let Some(at) = delayed.or_else(|| departures.into_iter().flatten().min()) else { return true };
+            let changes = [sandbox.api().next_timeout(), sandbox.controllers.next_awaited_change()];
+            let Some(at) = delayed.or_else(|| changes.into_iter().flatten().min()) else { return true };
 
             let to = at.max(sandbox.now() + TICK);
             if !apply(sandbox, RunStep::TimeTo(to)) {

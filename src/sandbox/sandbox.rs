@@ -455,6 +455,11 @@ impl Sandbox {
         self.controllers.starting_pods()
     }
 
+    /// Returns the node whose turn it is in an upgrade, or `None` if no upgrade is in progress.
+    pub fn upgrading_node(&self) -> Option<&Str> {
+        self.controllers.upgrading_node()
+    }
+
     /// Returns why a simulated kubelet does not start a bound pod.
     pub fn start_failure(&self, pod: &NamespacedName) -> Option<&StartFailure> {
         self.controllers.start_failure(pod)

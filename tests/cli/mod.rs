@@ -26,6 +26,7 @@ mod kubectl_forms;
 mod kubelets;
 mod kubernetes_version;
 mod learn;
+mod node_groups;
 mod observed;
 mod output;
 mod pending;

@@ -51,8 +51,20 @@ impl Exposure {
             return;
         }
 
-        let order = |it: &Problem| (it.certainty.clone(), !it.loses_majority);
-        if order(problem) < order(&self.problem) {
+        // What one node can cause is the better example.
+        let order = |it: &Problem, of: &Disruption| {
+            (
+                it.certainty.clone(),
+                of.kind == DisruptionKind::ZoneOutage,
+                it.ends_with_repair,
+                !it.loses_majority,
+            )
+        };
+        if self
+            .disruptions
+            .first()
+            .is_some_and(|first| order(problem, disruption) < order(&self.problem, first))
+        {
             self.problem = problem.clone();
             self.disruptions.insert(0, disruption.clone());
         } else {
@@ -74,6 +86,7 @@ impl Exposure {
             Harm::Unknown => return usize::MAX,
             // One replica is often a choice. Several in one place are an accident.
             Harm::Downtime if problem.weakness == Weakness::SingleReplica => 1,
+            Harm::Down if problem.ends_with_repair => 1,
             Harm::Blocked | Harm::Down | Harm::Downtime => 0,
             Harm::Degraded if problem.loses_majority => 0,
             Harm::Disrupted => 2,
@@ -117,7 +130,14 @@ impl AuditFinding {
             let tier = exposure.tier().saturating_add(if is_first { 0 } else { REPETITION });
 
             let is_single = problem.weakness == Weakness::SingleReplica;
-            let key = (tier, exposure.needs_zone(), problem.harm, is_single, problem.weakness.code());
+            let key = (
+                tier,
+                exposure.needs_zone(),
+                problem.harm,
+                is_single,
+                problem.ends_with_repair,
+                problem.weakness.code(),
+            );
             groups.entry(key).or_default().push(exposure);
         }
         groups.into_values().map(|exposures| Self { exposures }).collect()

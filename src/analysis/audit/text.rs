@@ -139,12 +139,18 @@ pub fn notes(report: &AuditReport) -> Vec<String> {
 const fn harm_title(problem: &Problem) -> &'static str {
     match problem.harm {
         Harm::Blocked => "Blocks a drain",
+        Harm::Down if problem.ends_with_repair => {
+            "Down until the node group replaces the node or someone acts"
+        }
         Harm::Down => "Down until someone acts",
         Harm::Disrupted => "A pod is disrupted",
         Harm::Downtime if matches!(problem.weakness, Weakness::NewNode(_)) => {
             "Down until a new node is ready"
         }
         Harm::Downtime => "Down for more than a minute",
+        Harm::Degraded if problem.ends_with_repair => {
+            "Fewer replicas until the node group replaces the node or someone acts"
+        }
         Harm::Degraded => "Fewer replicas until someone acts",
         Harm::Unknown => "Unknown result",
     }

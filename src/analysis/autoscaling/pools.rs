@@ -4,7 +4,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::autoscaling::labels::{MACHINE_ANNOTATIONS, karpenter_pool_of, pool_of};
+use schedscope_api::autoscaling::labels::{MACHINE_ANNOTATIONS, karpenter_pool_of, managed_pool_of, pool_of};
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, NAMESPACES, NodeGroup, short_name};
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::{Node, Pod, ResourceList};
@@ -41,9 +41,11 @@ impl Pool {
         let before = loaded.as_ref().map_or(now, |it| it.scheduler.objects());
         let is_added = |node: &Node| before.node(node.name()).is_none();
         let added = now.nodes.values().filter(|node| !std::ptr::eq(before, now) && is_added(node));
-        let nodes = before.nodes.values().chain(added);
+        let nodes: Vec<&Arc<Node>> = before.nodes.values().chain(added).collect();
+
         let mut groups = inventory.autoscaling.groups.clone();
-        let mut members = members(&groups, nodes);
+        let mut members = members(&groups, nodes.iter().copied());
+        members.extend(only_group(&groups, &members, &nodes, before));
 
         let has_ready_pod = BTreeMap::from(Autoscaler::ALL.map(|it| (it, has_ready_pod(now, it))));
         let is_hidden = |autoscaler: &Autoscaler| match (autoscaler, inventory.coverage("NodePool")) {
@@ -250,6 +252,37 @@ fn members<'a>(
         members.extend(ids.into_iter().zip(by_label.remove(label)));
     }
     members
+}
+
+/// Returns the only group without known `members`, if it has as many nodes as are left, or as many as the workers
+/// among them.
+fn only_group(
+    groups: &BTreeMap<GroupId, NodeGroup>,
+    members: &BTreeMap<GroupId, Vec<Arc<Node>>>,
+    nodes: &[&Arc<Node>],
+    loaded: &ObjectStore,
+) -> Option<(GroupId, Vec<Arc<Node>>)> {
+    let unknown = groups.iter().filter(|(id, group)| {
+        id.autoscaler == Autoscaler::ClusterAutoscaler
+            && group.status.n_registered > 0
+            && !members.contains_key(id)
+    });
+    let [(id, group)] = unknown.collect::<Vec<_>>()[..] else { return None };
+
+    let assigned: BTreeSet<&Str> = members.values().flatten().map(|node| node.name()).collect();
+    let is_left = |node: &&Arc<Node>| !assigned.contains(node.name()) && managed_pool_of(node).is_none();
+    let others: Vec<Arc<Node>> = nodes.iter().copied().filter(is_left).cloned().collect();
+    let workers = others
+        .iter()
+        .filter(|node| loaded.nodes.control_plane().all(|it| it.name() != node.name()))
+        .cloned()
+        .collect();
+
+    let is_added = |node: &Node| loaded.node(node.name()).is_none() || is_predicted(node);
+    let has_its_size = |nodes: &Vec<Arc<Node>>| {
+        nodes.iter().filter(|node| !is_added(node)).count() == group.status.n_registered as usize
+    };
+    Some((id.clone(), [others, workers].into_iter().find(has_its_size)?))
 }
 
 /// GKE names a node after its group without `-grp`, AKS appends to `-vmss`, and the others append a dash and a suffix.

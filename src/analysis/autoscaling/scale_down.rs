@@ -30,6 +30,8 @@ pub enum ScaleDownBlocker {
     Preference(NamespacedName),
     /// This group has its minimum or fixed size.
     MinSize(GroupId),
+    /// The node's group is unknown. It may be this one, which has its minimum size.
+    UnknownGroup(GroupId),
     /// This pod has no controller.
     BarePod(NamespacedName),
     /// This pod of `kube-system` has no PodDisruptionBudget.
@@ -73,9 +75,14 @@ impl ScaleDownBlocker {
                 policy => found.push(Self::Policy(group.id(), policy)),
             }
         } else {
-            if own.is_some() && group.status.target_size <= group.spec.min {
-                found.push(Self::MinSize(group.id()));
-            }
+            let is_at_minimum = |pool: &&Pool| pool.group.status.target_size <= pool.group.spec.min;
+            let mut possible =
+                estimator.pools.iter().filter(|pool| pool.has_unknown_members() && pool.group.spec.min > 0);
+            found.extend(match own {
+                Some(pool) => is_at_minimum(&pool).then(|| Self::MinSize(group.id())),
+                None => possible.find(is_at_minimum).map(|pool| Self::UnknownGroup(pool.group.id())),
+            });
+
             found.extend(pods.iter().filter_map(|pod| Self::of_pod(estimator, pod)));
             if is_half_used(estimator, node) {
                 found.push(Self::Utilization);
@@ -148,6 +155,10 @@ impl fmt::Display for ScaleDownBlocker {
             Self::MinSize(pool) => {
                 write!(f, "{} keeps the node, because {pool} is at its minimum size.", pool.autoscaler)
             }
+            Self::UnknownGroup(pool) => write!(
+                f,
+                "The node's group is unknown. If it is {pool}, cluster-autoscaler keeps it for the minimum size."
+            ),
             Self::BarePod(pod) => write!(f, "{BY_DEFAULT} {pod} has no controller."),
             Self::SystemPod(pod) => write!(
                 f,

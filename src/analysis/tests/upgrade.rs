@@ -1,9 +1,9 @@
-//! Tests for the what-if that replaces nodes in turn.
+//! Tests for the what-if that replaces or reboots nodes in turn.
 
 use schedscope_analysis::whatif::{Verdict, WhatIfReport, text};
 use schedscope_sandbox::edit::parse::parse;
 use schedscope_sandbox::run::run_until_idle;
-use schedscope_sandbox::testkit::sandboxes::sandbox;
+use schedscope_sandbox::testkit::sandboxes::{pod, sandbox};
 
 use crate::whatif::{budget, effects, nodes, owned, replica, web, what_if};
 
@@ -65,4 +65,51 @@ fn a_budget_recovers_between_two_drains() {
     run_until_idle(&mut branch);
     let names: Vec<&str> = branch.api().objects().nodes.keys().map(|key| &*key.name).collect();
     assert_eq!(names, ["a-new-1", "b-new-1", "c-new-1"]);
+}
+
+#[test]
+fn in_place_a_pod_that_requires_its_node_returns_after_the_reboot() {
+    let tied = owned("StatefulSet", "db-0", "a", "", ", nodeSelector: {kubernetes.io/hostname: a}");
+    let report = what_if(&[&nodes(&["4", "4"]), &tied], "upgrade a b --in-place");
+
+    assert_eq!(result(&report), (Verdict::Downtime, None));
+    assert_eq!(report.pods[0].to.as_deref(), Some("a"));
+}
+
+#[test]
+fn in_place_the_guard_pods_return_and_their_budget_allows_the_next_drain() {
+    let guard =
+        |node| pod(&format!("guard-{node}"), "1", ", labels: {app: web}", &format!(", nodeName: {node}"));
+    let cluster =
+        nodes(&["1", "1", "1"]) + &["a", "b", "c"].map(guard).concat() + &budget("web", "minAvailable: 2");
+
+    assert_eq!(result(&what_if(&[&cluster], "upgrade a b c --in-place")), (Verdict::Safe, None));
+    assert_eq!(what_if(&[&cluster], "drain a b").verdict(), Verdict::Blocked);
+}
+
+#[test]
+fn in_place_a_daemon_set_behind_a_service_is_down_while_its_only_node_reboots() {
+    let service =
+        "{apiVersion: v1, kind: Service, metadata: {name: ingress}, spec: {selector: {app: ingress}}}\n---\n";
+    let ingress = |node| owned("DaemonSet", &format!("ingress-{node}"), node, "", "");
+
+    for (pods, verdict) in [(ingress("a"), Verdict::Downtime), (ingress("a") + &ingress("b"), Verdict::Safe)]
+    {
+        assert_eq!(
+            what_if(&[&nodes(&["4", "4"]), service, &pods], "upgrade a b --in-place").verdict(),
+            verdict
+        );
+    }
+}
+
+#[test]
+fn a_pod_that_stays_pending_does_not_end_the_wait_for_a_slow_start() {
+    let slow = web(&["a", "b"])
+        .replace("containers: [{", "containers: [{readinessProbe: {initialDelaySeconds: 3000}, ");
+    let cluster =
+        nodes(&["4", "4"]) + &slow + &budget("web", "maxUnavailable: 1") + &pod("huge", "64", "", "");
+
+    let report = what_if(&[&cluster], "upgrade a b --in-place");
+    assert_eq!(result(&report), (Verdict::Safe, None));
+    assert!(report.totals[1].simulated.as_secs() > 6000);
 }

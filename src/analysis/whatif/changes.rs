@@ -6,7 +6,7 @@ use std::sync::Arc;
 use schedscope_api::Str;
 use schedscope_api::label::ZONE;
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::edit::{Edit, NodeSelection};
+use schedscope_sandbox::edit::{Edit, NodeSelection, UpgradeStrategy};
 
 use super::drain::DrainPlan;
 use super::simulation::{apply_edit, resolve};
@@ -17,8 +17,12 @@ use crate::analysis::AnalysisError;
 pub(super) struct Changes {
     pub edits: Arc<[Edit]>,
     pub drain: DrainPlan,
-    /// The nodes that an upgrade replaces, in order.
+    /// The nodes that an upgrade renews, in order.
     pub upgraded: Vec<Str>,
+    /// Whether it reboots them instead of replacing them.
+    pub is_in_place: bool,
+    /// The nodes that fail.
+    pub failed: BTreeSet<Str>,
     /// The nodes that fail or are removed (false), and those that return (true).
     pub node_states: BTreeMap<Str, bool>,
     /// The nodes that pods are forced to leave.
@@ -30,6 +34,8 @@ pub(super) struct Changes {
 impl Changes {
     /// Resolves the edits, and checks that they can be combined.
     pub fn new(start: &Sandbox, mut edits: Vec<Edit>) -> Result<Self, AnalysisError> {
+        copy_before_removal(&mut edits, start);
+
         let mut trial = start.clone();
         let mut changes = Self::default();
         let n_edits = edits.len();
@@ -77,7 +83,8 @@ impl Changes {
                 self.vacated.extend(names.iter().cloned());
                 self.drain.add(sandbox, Some(nodes), names);
             }
-            Edit::Upgrade { nodes, .. } => {
+            Edit::Upgrade { nodes, strategy } => {
+                self.is_in_place = *strategy == UpgradeStrategy::InPlace;
                 self.upgraded = resolve(nodes, sandbox, edit)?;
                 self.vacated.extend(self.upgraded.iter().cloned());
             }
@@ -85,9 +92,15 @@ impl Changes {
                 let names = resolve(nodes, sandbox, edit)?;
                 self.vacated.extend(names.iter().cloned());
                 self.node_states.extend(names.iter().map(|name| (name.clone(), false)));
+                if let Edit::NodeDown(_) = edit {
+                    self.failed.extend(names.iter().cloned());
+                } else {
+                    self.failed.retain(|it| !names.contains(it));
+                }
                 return Ok(names);
             }
             Edit::NodeUp(node) => {
+                self.failed.remove(node);
                 self.node_states.insert(node.clone(), true);
                 return Ok(vec![node.clone()]);
             }
@@ -111,6 +124,22 @@ impl Changes {
             }
         }
         Some(closed)
+    }
+}
+
+/// Moves each edit that copies a node before the one that removes the node. All changes start at the same time.
+fn copy_before_removal(edits: &mut [Edit], start: &Sandbox) {
+    for at in 0..edits.len() {
+        let Edit::AddNodes { like, .. } = &edits[at] else { continue };
+        let removal = edits[..at].iter().position(|edit| match edit {
+            Edit::DeleteNode(node) => node == like,
+            Edit::RemoveNode(nodes) => nodes.resolve(start.api()).is_ok_and(|names| names.contains(like)),
+            _ => false,
+        });
+
+        if let Some(removal) = removal {
+            edits[removal..=at].rotate_right(1);
+        }
     }
 }
 

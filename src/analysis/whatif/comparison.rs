@@ -71,6 +71,26 @@ impl Comparison<'_> {
         effects.extend(self.changed.observed.victims.iter().filter_map(|pod| self.interim_victim(pod)));
         let anyway: BTreeSet<_> = self.new_victims(self.unchanged).map(|effect| effect.workload).collect();
         effects.extend(self.new_victims(self.changed).filter(|effect| !anyway.contains(&effect.workload)));
+        effects.extend(self.rebooted());
+        effects
+    }
+
+    /// Returns the effects on the DaemonSet pods that stop serving other nodes while an upgrade reboots their own.
+    fn rebooted(&self) -> Vec<PodEffect> {
+        if !self.changes.is_in_place {
+            return Vec::new();
+        }
+
+        let stops_at = self.changed.sandbox.upgrading_node();
+        let nodes = self.changes.upgraded.iter().take_while(|node| Some(*node) != stops_at);
+
+        let mut effects = Vec::new();
+        for pod in nodes.flat_map(|node| self.start.api().objects().pods.on_node(node)) {
+            let workload = ClusterState::of(self.start).replica_owner(pod);
+            if self.serves_other_nodes(pod, &workload) {
+                effects.push(PodEffect::new(pod.key(), workload, PodOutcome::Replaced));
+            }
+        }
         effects
     }
 

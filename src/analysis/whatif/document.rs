@@ -6,9 +6,10 @@ use schedscope_api::shell::ConnectionFlags;
 
 use super::availability::{Availability, Impact};
 use super::drain::DrainReport;
-use super::effect::{PodEffect, PodOutcome};
+use super::effect::{PodEffect, PodOutcome, Setback};
 use super::report::{Verdict, WhatIfReport};
 use super::text;
+use crate::causes::Cause;
 use crate::document::{Column, Detail, Document, Table, Tone};
 use crate::explain::{counted, first_and_more};
 use crate::findings::{ComponentState, Outage};
@@ -79,6 +80,14 @@ pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
     notes.extend(report.start_notes.iter().map(ToString::to_string));
     notes.extend(report.missed_requeue.iter().map(ToString::to_string));
     notes.extend(text::refusals(&report.growth, Document::new(detail).max_listed()));
+
+    let needs_old_node = |effect: &PodEffect| {
+        effect.setback == Some(Setback::NoSelectedNode)
+            || matches!(effect.cause, Some(Cause::VolumeTopology { .. }))
+    };
+    if report.upgrade().is_some_and(|it| !it.is_in_place) && report.pods.iter().any(needs_old_node) {
+        notes.push("If your nodes keep their names and disks in an upgrade, use --in-place.".to_owned());
+    }
 
     let of_drain = report.drain.iter().flat_map(|drain| &drain.notes);
     let of_drain = of_drain.filter(|(note, _)| detail == Detail::Full || !note.is_routine());

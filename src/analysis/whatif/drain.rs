@@ -21,6 +21,7 @@ use super::effect::{PodEffect, PodOutcome, Setback};
 use super::readiness::whole_seconds;
 use crate::autoscaling::ScaleDownBlocker;
 use crate::causes::ClusterState;
+use crate::findings::{ComponentState, Outage};
 
 /// The annotations, with their values, that keep an autoscaler from evicting a pod or removing a node.
 const AUTOSCALER_ANNOTATIONS: [(&str, &str); 5] = [
@@ -82,6 +83,8 @@ impl DrainFlag {
 pub enum DrainNote {
     /// The pods are on nodes that come after the one where the drain is blocked.
     NotReached,
+    /// The control plane is down while an upgrade reboots this node.
+    ControlPlaneReboots(Str),
     /// The pods lose the data in their emptyDir volumes.
     #[strum(serialize = "emptydir")]
     EmptyDir,
@@ -187,8 +190,10 @@ pub struct DrainReport {
 pub struct UpgradeProgress {
     /// All old nodes, in the order of their turns.
     pub nodes: Vec<Str>,
-    /// How many of them are replaced.
+    /// How many of them are replaced or rebooted.
     pub n_replaced: usize,
+    /// Whether they are rebooted.
+    pub is_in_place: bool,
 }
 
 impl UpgradeProgress {
@@ -201,6 +206,7 @@ impl UpgradeProgress {
 /// Like [`DrainPlan::report`], for an upgrade of `nodes`.
 pub(super) fn upgrade_report(
     nodes: &[Str],
+    is_in_place: bool,
     start: &Sandbox,
     end: &Sandbox,
     effects: &mut Vec<PodEffect>,
@@ -212,10 +218,15 @@ pub(super) fn upgrade_report(
     let is_stuck = |pod: &&Arc<Pod>| {
         eviction_outcome(pod) != EvictionOutcome::NodeBound && stuck_terminating(start, end, pod).is_some()
     };
-    let is_replaced =
-        |node: &&Str| after.node(node).is_none() && !before.pods.on_node(node).iter().any(is_stuck);
-    let progress =
-        UpgradeProgress { nodes: nodes.to_vec(), n_replaced: nodes.iter().take_while(is_replaced).count() };
+    let is_done = |node: &Str| {
+        if is_in_place { end.upgrading_node() != Some(node) } else { after.node(node).is_none() }
+    };
+    let is_replaced = |node: &&Str| is_done(node) && !before.pods.on_node(node).iter().any(is_stuck);
+    let progress = UpgradeProgress {
+        nodes: nodes.to_vec(),
+        n_replaced: nodes.iter().take_while(is_replaced).count(),
+        is_in_place,
+    };
 
     let mut plan = DrainPlan::default();
     plan.add(start, None, nodes.iter().take(progress.n_replaced + 1).cloned().collect());
@@ -231,7 +242,19 @@ pub(super) fn upgrade_report(
 
     let mut report = plan.report(start, end, effects)?;
     report.notes.retain(|note, _| !matches!(note, DrainNote::DaemonSet | DrainNote::Mirror));
+    if is_in_place && let Some(node) = nodes.iter().find(|node| is_needed_by_control_plane(node, start)) {
+        report.notes.insert(DrainNote::ControlPlaneReboots(node.clone()), Vec::new());
+    }
     Some(DrainReport { upgrade: Some(progress), ..report })
+}
+
+fn is_needed_by_control_plane(node: &Str, cluster: &Sandbox) -> bool {
+    let states = ComponentState::affected(
+        cluster.api().objects(),
+        cluster.inventory(),
+        &[(node.clone(), false)].into(),
+    );
+    states.iter().any(|it| it.outage == Some(Outage::LosesInstances))
 }
 
 impl DrainReport {
@@ -305,7 +328,8 @@ impl DrainPlan {
         let mut notes = self.notes(start);
         notes.extend(self.webhook_notes(start, &blocked));
 
-        let moved = effects.iter().filter(|effect| effect.outcome == PodOutcome::Moved);
+        let moved =
+            effects.iter().filter(|effect| effect.outcome == PodOutcome::Moved && effect.from != effect.to);
         let moved = moved.filter_map(|effect| self.pods.get(&effect.pod));
         let host_paths =
             moved.clone().filter(|pod| has_host_data(pod)).map(|pod| (DrainNote::HostPath, pod.key()));

@@ -157,6 +157,8 @@ pub struct Problem {
     pub weakness: Weakness,
     /// Whether the workload [loses the majority](Availability::loses_majority) of its ready pods.
     pub loses_majority: bool,
+    /// Whether the workload recovers if a managed group replaces the failed node.
+    pub ends_with_repair: bool,
     /// The verdict on a change that has only this problem.
     pub verdict: Verdict,
     /// Whether at least this harm is done in the cluster.
@@ -170,6 +172,7 @@ impl Problem {
             workload: workload.cloned(),
             weakness,
             loses_majority: false,
+            ends_with_repair: false,
             verdict: harm.verdict(),
             certainty: Certainty::InSomeRuns,
         }
@@ -257,6 +260,12 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
             && report.totals[0].measures.nodes > 1
         {
             problem.weakness = Weakness::Colocated { n_pods, has_unmet_rule: false };
+        }
+    }
+
+    for workload in report.repair.iter().flat_map(|repair| &repair.recovered) {
+        if let Some(problem) = found.get_mut(workload) {
+            problem.ends_with_repair = true;
         }
     }
     found.into_values()

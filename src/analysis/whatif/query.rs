@@ -27,6 +27,7 @@ use super::effect::{PodEffect, PodOutcome, Setback};
 use super::growth::{Growth, GrowthScope};
 use super::problem::{Problem, Weakness};
 use super::readiness::ServingPods;
+use super::repair::Repair;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
 use super::simulation::{Run, apply_edit};
@@ -143,7 +144,7 @@ struct Experiment<'a> {
 impl Experiment<'_> {
     /// Runs the variations, and returns the first sample with the worst verdict.
     fn worst_sample(&self, sampling: Sampling) -> Result<WorstRun, AnalysisError> {
-        let (mut worst, mut end) = self.sample(Variation::default())?;
+        let (mut worst, mut end) = self.sample(Variation::default(), None)?;
         // In the first run, pods use their whole grace periods.
         let max_duration = self.changes.drain.max_duration(self.start.now(), &end.observed.terminations);
         let n_cycles: u64 = worst.totals.iter().map(|totals| totals.attempts.0).sum();
@@ -154,10 +155,11 @@ impl Experiment<'_> {
         let mut unmet_rules = Vec::new();
         count_unmet_rules(&mut unmet_rules, &worst.rollouts, &end.sandbox);
 
+        let mut worst_variation = Variation::default();
         let is_screened = sampling == Sampling::Screening && worst.simulated_verdict().is_positive();
         if !is_screened {
             for variation in Variation::repeats(n_cycles) {
-                let (report, run) = self.sample(variation)?;
+                let (report, run) = self.sample(variation, None)?;
                 verdicts.push((variation, report.simulated_verdict()));
                 workloads.push((variation, report.workloads.clone()));
                 problems_by_run.push(report.problems.clone());
@@ -165,8 +167,14 @@ impl Experiment<'_> {
                 if report.simulated_verdict() < worst.simulated_verdict() {
                     worst = report;
                     end = run;
+                    worst_variation = variation;
                 }
             }
+        }
+
+        if let Some(repair) = Repair::after(self.changes, &worst, self.start) {
+            let (repaired, _) = self.sample(worst_variation, Some(&repair))?;
+            worst.repair = Some(repair.outcome(&worst, &repaired));
         }
 
         compare_runs(&mut worst.workloads, &workloads);
@@ -182,7 +190,11 @@ impl Experiment<'_> {
     }
 
     /// Returns the report of one variation, without causes and warnings, and the run with the changes.
-    fn sample(&self, variation: Variation) -> Result<(WhatIfReport, Run), AnalysisError> {
+    fn sample(
+        &self,
+        variation: Variation,
+        repair: Option<&Repair>,
+    ) -> Result<(WhatIfReport, Run), AnalysisError> {
         let Self { base, components: [before, after], start, serving, changes, job } = *self;
         let Changes { edits, drain: plan, .. } = changes;
         let run = |sandbox: Sandbox, edits: &[Edit]| -> Result<Run, AnalysisError> {
@@ -195,6 +207,9 @@ impl Experiment<'_> {
         let mut baseline =
             start.clone().with_prediction(variation).with_halted(ComponentState::halted(before));
         let mut changed = run(baseline.clone().with_halted(ComponentState::halted(after)), edits)?;
+        if let Some(repair) = repair {
+            repair.apply(&mut changed, job)?;
+        }
 
         // A node for a pod that is Pending anyway is not an effect of the changes, unless they edit a pool.
         let [old_pools, new_pools] = [base, &changed.sandbox]
@@ -234,7 +249,7 @@ impl Experiment<'_> {
         pods.retain(|effect| effect.outcome != PodOutcome::Removed || !stays(&effect.pod));
         let drain = match changes.upgraded.as_slice() {
             [] => plan.report(start, end, &mut pods),
-            nodes => upgrade_report(nodes, start, end, &mut pods),
+            nodes => upgrade_report(nodes, changes.is_in_place, start, end, &mut pods),
         };
         pods.sort_by(|a, b| (a.outcome, &a.workload, &a.pod).cmp(&(b.outcome, &b.workload, &b.pod)));
 

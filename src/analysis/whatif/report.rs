@@ -16,6 +16,7 @@ use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
 use super::measures::Totals;
 use super::problem::{Harm, Problem};
+use super::repair::RepairOutcome;
 use super::runs::Runs;
 use super::start_notes::StartNote;
 use crate::causes::WorkloadName;
@@ -97,6 +98,8 @@ pub struct WhatIfReport {
     pub drain: Option<DrainReport>,
     /// The workloads that need a node from an autoscaler.
     pub growth: Growth,
+    /// Set if a node of a managed group fails, and does lasting harm.
+    pub repair: Option<RepairOutcome>,
     /// The workloads that the changes create or edit.
     pub rollouts: Vec<Rollout>,
     /// The rules that those workloads do not meet after their rollouts, each with the number of such runs.
@@ -164,12 +167,13 @@ impl WhatIfReport {
         outages.any(|outage| outage == Outage::LosesInstances || loses_pods)
     }
 
-    /// Whether the verdict is known, is the same in all runs, and can be no worse for a reason that the input shows.
+    /// Whether the verdict is known, is the same in all runs, and nothing in the input suggests another.
     pub fn is_certain(&self) -> bool {
         self.runs.agree()
             && self.verdict() != Verdict::Unknown
             && self.possible_verdict().is_none()
             && self.risk_of_worse().is_none()
+            && self.verdict_after_repair().is_none()
             && !self.start_notes.iter().any(StartNote::is_risk)
             && (self.verdict() == Verdict::Blocked
                 || self.drain.iter().all(|it| it.webhooks().next().is_none()))
@@ -179,7 +183,7 @@ impl WhatIfReport {
     /// workload, the change can take more courses than they cover, so their agreement about the others may be chance.
     pub fn is_certain_about(&self, workload: &Availability) -> bool {
         let is_doubted = match self.problem_of(workload) {
-            Some(problem) => problem.doubt().is_some(),
+            Some(problem) => problem.doubt().is_some() || problem.ends_with_repair,
             None => self.other_doubt.is_some() || self.checked_verdict().is_none(),
         };
         // What keeps all of its pods from being ready may also affect their replacements.
@@ -213,6 +217,12 @@ impl WhatIfReport {
     pub fn possible_verdict(&self) -> Option<Verdict> {
         let simulated = self.simulated_verdict();
         (simulated < self.checked_verdict()?).then_some(simulated)
+    }
+
+    /// Returns the verdict that applies if the failed nodes are replaced, if it is better.
+    pub(super) fn verdict_after_repair(&self) -> Option<Verdict> {
+        let repaired = self.repair.as_ref()?.verdict;
+        (repaired > self.checked_verdict()?).then_some(repaired)
     }
 
     /// Returns a doubt about the recovery of the workloads, if the verdict is negative but relies on that.

@@ -10,6 +10,7 @@ use super::drain::{DrainNote, DrainReport, UpgradeProgress};
 use super::effect::PodOutcome;
 use super::growth::Growth;
 use super::problem::{Harm, Problem};
+use super::repair::RepairOutcome;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that, time_range};
@@ -70,7 +71,8 @@ impl Reasons {
         reasons.stated.extend(rollouts);
 
         if let Some(upgrade) = report.upgrade().filter(|it| it.stops_at().is_none()) {
-            reasons.stated.push(format!("the upgrade replaces {}", share(upgrade)));
+            let verb = if upgrade.is_in_place { "reboots" } else { "replaces" };
+            reasons.stated.push(format!("the upgrade {verb} {}", share(upgrade)));
         }
         reasons
     }
@@ -100,6 +102,24 @@ fn doubt_sentence(report: &WhatIfReport, reasons: &[String]) -> Option<String> {
     Some(format!("Not certain ({}): {reasons}", Vec::from_iter(doubts).join(", ")))
 }
 
+fn repair_sentence(report: &WhatIfReport) -> Option<String> {
+    let RepairOutcome { groups, recovered, .. } = report.repair.as_ref()?;
+    let condition = match &groups[..] {
+        [group] => format!("node group {group} replaces the stopped instance"),
+        _ => "the node groups replace the stopped instances".to_owned(),
+    };
+    if recovered.is_empty() {
+        return Some(format!("It does not help if {condition}"));
+    }
+
+    let names = first_and_more(recovered.iter(), MAX_NAMES);
+    let recovery = format!("{names} {}", if recovered.len() == 1 { "recovers" } else { "recover" });
+    Some(match report.verdict_after_repair() {
+        Some(verdict) => format!("{} if {condition}: {recovery} then", verdict.label()),
+        None => format!("If {condition}, {recovery}"),
+    })
+}
+
 /// Returns the summary with at most `max_names` workloads in a reason, and a `separator` between the reasons.
 fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
     let reasons = Reasons::of(report, max_names);
@@ -112,7 +132,8 @@ fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
             .push(if is_empty_drain { "no pod has to be evicted" } else { "no pod is affected" }.to_owned());
     }
 
-    sentences.splice(1..1, doubt_sentence(report, &reasons.doubted));
+    let alternatives = [doubt_sentence(report, &reasons.doubted), repair_sentence(report)];
+    sentences.splice(1..1, alternatives.into_iter().flatten());
     sentences.extend(waiting_sentence(&report.growth));
     sentences.extend(unmet_sentence(report));
     if report.checked_verdict().is_none()

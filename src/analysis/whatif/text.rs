@@ -307,6 +307,9 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
         DrainNote::NotReached => format!(
             "While the drain is blocked, the later nodes stay cordoned and these pods are not evicted: {names}."
         ),
+        DrainNote::ControlPlaneReboots(node) => format!(
+            "The control plane is down while {node} reboots. Running pods continue, and new ones wait for it."
+        ),
         DrainNote::EmptyDir => {
             format!(
                 "The emptyDir data of {names} is deleted. kubectl requires --delete-emptydir-data for that."

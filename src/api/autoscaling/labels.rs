@@ -79,6 +79,11 @@ pub fn pool_of(node: &Node) -> Option<&str> {
     ranked.min().map(|(_, pool)| pool)
 }
 
+/// Returns the name of a node's pool if one of the [`POOL_LABELS`] shows that a provider manages its instances.
+pub fn managed_pool_of(node: &Node) -> Option<&str> {
+    POOL_LABELS.iter().filter(|key| !key.starts_with("sandbox.")).find_map(|key| node.label(key))
+}
+
 /// Returns the name of a node's NodePool, or of its Provisioner in old versions of Karpenter.
 pub fn karpenter_pool_of(node: &Node) -> Option<&str> {
     POOL_LABELS.iter().take_while(|key| key.starts_with("karpenter.sh/")).find_map(|key| node.label(key))

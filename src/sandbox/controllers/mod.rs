@@ -46,7 +46,7 @@ use schedscope_api::{NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
-use crate::edit::{EditError, EditOutcome};
+use crate::edit::{EditError, EditOutcome, UpgradeStrategy};
 use crate::pod_timing::StartTime;
 use crate::store::{Applied, SandboxApi};
 use context::{Controller, ControllerContext, Item, SharedState};
@@ -64,6 +64,7 @@ use prediction::PredictionController;
 use protection::ProtectionController;
 use resource_claims::ResourceClaimController;
 use settled::SettledObjects;
+use timers::Timer;
 use volumes::VolumeController;
 
 /// What the controllers need from the input besides the stored objects.
@@ -431,19 +432,24 @@ impl Controllers {
         self.running.drainer.start(&mut self.state.context(api, now), nodes, is_forced)
     }
 
-    /// Starts replacing nodes in turn.
+    /// Returns the node whose turn it is in an upgrade.
+    pub(crate) fn upgrading_node(&self) -> Option<&Str> {
+        self.running.upgrade.as_ref()?.current_node()
+    }
+
+    /// Starts upgrading nodes in turn.
     pub(crate) fn upgrade(
         &mut self,
         api: &mut SandboxApi,
         now: Time,
         nodes: Vec<Str>,
-        surge: usize,
+        strategy: UpgradeStrategy,
     ) -> Result<EditOutcome, EditError> {
         if self.running.upgrade.is_some() || !self.running.drainer.is_idle() {
             return Err(EditError::ConcurrentUpgrade);
         }
-        let outcome = EditOutcome::UpgradeStarted(nodes.len(), surge, node_upgrade::DRAIN_INTERVAL);
-        self.running.upgrade = Some(NodeUpgrade::start(&mut self.state.context(api, now), nodes, surge)?);
+        let outcome = EditOutcome::UpgradeStarted(nodes.len(), strategy, node_upgrade::DRAIN_INTERVAL);
+        self.running.upgrade = Some(NodeUpgrade::start(&mut self.state.context(api, now), nodes, strategy)?);
         Ok(outcome)
     }
 
@@ -470,9 +476,15 @@ impl Controllers {
         self.running.prediction.starting.values()
     }
 
-    /// Returns when the next pod is evicted because its `tolerationSeconds` expire, or an upgrade goes on.
-    pub(crate) fn next_eviction(&self) -> Option<Time> {
-        self.state.timers.next_eviction()
+    /// Returns when a pod is next evicted because its `tolerationSeconds` expire, a predicted pod becomes ready, or an
+    /// upgrade goes on.
+    pub(crate) fn next_awaited_change(&self) -> Option<Time> {
+        self.state.timers.next(|timer| match timer {
+            Timer::Evict(_) | Timer::Upgrade => true,
+            // Simulated kubelets may start the pods of a CronJob for ever.
+            Timer::Start(_) => !self.has_manager(),
+            _ => false,
+        })
     }
 
     /// Sets whether applying a workload starts the optional controllers. By default it does, except in a snapshot.

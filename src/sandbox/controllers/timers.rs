@@ -101,11 +101,9 @@ impl Timers {
         self.by_time.first()
     }
 
-    pub(super) fn next_eviction(&self) -> Option<Time> {
-        self.by_time
-            .iter()
-            .find(|(_, timer)| matches!(timer, Timer::Evict(_) | Timer::Upgrade))
-            .map(|(at, _)| *at)
+    /// Returns the time of the earliest timer that matches.
+    pub(super) fn next(&self, matches: impl Fn(&Timer) -> bool) -> Option<Time> {
+        self.by_time.iter().find(|(_, timer)| matches(timer)).map(|(at, _)| *at)
     }
 
     /// Pops the earliest timer that is due. If time has passed several deadlines, provisioning completes first.

@@ -89,9 +89,9 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
         Edit::RemoveNode(nodes) => for_each(&nodes.resolve(api)?, "deleted", |node| {
             cluster::remove_node(&mut controllers.context(api, now), node)
         }),
-        Edit::Upgrade { nodes, surge } => {
+        Edit::Upgrade { nodes, strategy } => {
             let nodes = nodes.resolve(api)?;
-            controllers.upgrade(api, now, nodes, *surge)
+            controllers.upgrade(api, now, nodes, *strategy)
         }
         Edit::AddNodes { like, count } => {
             new_node::add_copies(&mut controllers.context(api, now), like, *count)

@@ -10,6 +10,7 @@ pub(super) enum Role {
     Selector,
     Zone,
     Surge,
+    InPlace,
     Replicas,
     Force,
     /// The simulation of any change is the same with the flag.
@@ -23,13 +24,14 @@ pub(super) enum Role {
 }
 
 /// Each flag with its role, and whether it requires a value.
-const FLAGS: [(&str, Role, bool); 18] = [
+const FLAGS: [(&str, Role, bool); 19] = [
     ("-n", Role::Namespace, true),
     ("--namespace", Role::Namespace, true),
     ("-l", Role::Selector, true),
     ("--selector", Role::Selector, true),
     ("--zone", Role::Zone, true),
     ("--surge", Role::Surge, true),
+    ("--in-place", Role::InPlace, false),
     ("--replicas", Role::Replicas, true),
     ("--force", Role::Force, false),
     ("--dry-run", Role::Implied, false),
@@ -58,6 +60,9 @@ pub enum FlagError {
     UnusedSelector(&'static str, String),
     #[error("--surge requires upgrade, as in: upgrade -l pool=general --surge 2")]
     UnusedSurge,
+    /// `--in-place` belongs to no upgrade.
+    #[error("--in-place requires upgrade, and excludes --surge, as in: upgrade -l pool=general --in-place")]
+    UnusedInPlace,
     #[error("--replicas requires scale without a number, as in: scale deploy/web --replicas 5")]
     UnusedReplicas,
     #[error("-n does not apply to a file here: set metadata.namespace in the file")]
@@ -174,6 +179,7 @@ impl<'a> Flags<'a> {
                 Role::Namespace | Role::Implied => {}
                 Role::Selector | Role::Zone => return Err(FlagError::UnusedSelector(name, value.to_owned())),
                 Role::Surge => return Err(FlagError::UnusedSurge),
+                Role::InPlace => return Err(FlagError::UnusedInPlace),
                 Role::Replicas => return Err(FlagError::UnusedReplicas),
                 _ if !has_drain => return Err(FlagError::RequiresDrain(name)),
                 Role::Force | Role::ImpliedByDrain => {}

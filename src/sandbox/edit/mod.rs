@@ -86,12 +86,12 @@ pub enum Edit {
     },
     /// Deletes nodes and their pods. Pods with a controller are recreated.
     RemoveNode(NodeSelection),
-    /// Replaces nodes with copies in turn: each is drained with `--force`, and then deleted.
+    /// Upgrades nodes in turn. Each is first drained with `--force`.
     Upgrade {
         /// The nodes, in the order of their turns.
         nodes: NodeSelection,
-        /// The number of copies that are added before their originals are drained.
-        surge: usize,
+        /// What happens to a drained node.
+        strategy: UpgradeStrategy,
     },
     /// Adds healthy copies of an existing node, with their static and DaemonSet pods.
     AddNodes {
@@ -202,6 +202,15 @@ pub enum DrainMode {
     Force,
 }
 
+/// How an upgrade renews a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UpgradeStrategy {
+    /// A copy replaces it, as in a managed pool. This many copies are added before their originals are drained.
+    Surge(usize),
+    /// It reboots and is uncordoned, as with kubeadm, kured and OpenShift.
+    InPlace,
+}
+
 /// Identifies the workload to scale or restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WorkloadSelector {
@@ -277,7 +286,12 @@ impl Edit {
             Self::Label { node, label } => ("label", format!("{node} {label}")),
             Self::Drain { nodes, .. } => ("drain", nodes.to_string()),
             Self::RemoveNode(node) => ("remove", node.to_string()),
-            Self::Upgrade { nodes, surge } => ("upgrade", format!("{nodes} --surge {surge}")),
+            Self::Upgrade { nodes, strategy: UpgradeStrategy::Surge(surge) } => {
+                ("upgrade", format!("{nodes} --surge {surge}"))
+            }
+            Self::Upgrade { nodes, strategy: UpgradeStrategy::InPlace } => {
+                ("upgrade", format!("{nodes} --in-place"))
+            }
             Self::AddNodes { like, count } => ("add", format!("{count} like {like}")),
             Self::NodeDown(node) => ("node", format!("{node} down")),
             Self::NodeUp(node) => ("node", format!("{node} up")),

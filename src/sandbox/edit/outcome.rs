@@ -13,7 +13,7 @@ use schedscope_scheduler::config::{AddProfileError, ImportError, RuleError};
 use schedscope_scheduler::node_choice::NodeRefusal;
 
 use super::target::EditTarget;
-use super::{WorkloadSelector, on_or_off};
+use super::{UpgradeStrategy, WorkloadSelector, on_or_off};
 use crate::controllers::manager::{ControllerKind, ControllerSettings, UnknownController};
 use crate::faults::Fault;
 use crate::store::{ApiError, Applied};
@@ -60,8 +60,8 @@ pub enum EditOutcome {
     PodsScaled(WorkloadSelector, usize, usize),
     /// The node was cordoned, and this many pods are being evicted.
     DrainStarted(Str, usize),
-    /// An upgrade of this many nodes has started, with this surge and this time between its drains.
-    UpgradeStarted(usize, usize, Duration),
+    /// The upgrade of this many nodes has started, with this time between drains.
+    UpgradeStarted(usize, UpgradeStrategy, Duration),
     /// A node was drained as far as its budgets allow, in a sandbox without simulated controllers.
     Drained {
         /// The node.
@@ -148,7 +148,15 @@ impl fmt::Display for EditOutcome {
             }
             Self::NodeUp(node) => write!(f, "node {node} is back"),
             Self::PodsScaled(workload, from, to) => write!(f, "{workload} scaled from {from} to {to} pods"),
-            Self::UpgradeStarted(nodes, surge, interval) => {
+            Self::UpgradeStarted(nodes, UpgradeStrategy::InPlace, interval) => {
+                write!(
+                    f,
+                    "rebooting {} in turn, with {}s between drains",
+                    counted(*nodes, "node"),
+                    interval.as_secs()
+                )
+            }
+            Self::UpgradeStarted(nodes, UpgradeStrategy::Surge(surge), interval) => {
                 write!(
                     f,
                     "replacing {} in turn, with a surge of {surge} and {}s between drains",

@@ -12,7 +12,7 @@ use schedscope_scheduler::config::UnknownPreset;
 
 use super::flags::{Flag, Flags, Role, join_quoted};
 pub use super::flags::{FlagError, IgnoredFlag};
-use super::{DrainMode, Edit, NodeSelection, RuleChange, WorkloadSelector};
+use super::{DrainMode, Edit, NodeSelection, RuleChange, UpgradeStrategy, WorkloadSelector};
 
 /// An error from a caller's callback for reading files.
 pub type ReadFileError = Box<dyn std::error::Error + Send + Sync>;
@@ -66,7 +66,7 @@ pub const FORMS: [(&str, &str); 17] = [
     ("drain -l SELECTOR", "drain the nodes that match a label selector"),
     ("drain --zone ZONE", "drain the nodes of a zone"),
     ("remove NODE...", "remove nodes, selected as for drain; their pods are replaced"),
-    ("upgrade NODE... [--surge N]", "replace nodes, selected as for drain, one after another"),
+    ("upgrade NODE... [--surge N]", "replace or reboot nodes in turn"),
     ("add FILE", "apply a manifest, such as a release or nodes; - is standard input"),
     ("add N like NODE", "add copies of an existing node, with their DaemonSet pods"),
     ("cordon NODE", "mark a node as unschedulable"),
@@ -193,8 +193,12 @@ impl<'a> Parser<'a> {
             "remove" => Edit::RemoveNode(self.nodes()?),
             "upgrade" => {
                 let nodes = self.nodes()?;
-                let surge = self.flag(Role::Surge).unwrap_or("1");
-                Edit::Upgrade { nodes, surge: self.number(surge)? }
+                let strategy = match self.flag(Role::Surge) {
+                    Some(surge) => UpgradeStrategy::Surge(self.number(surge)?),
+                    None if self.flag(Role::InPlace).is_some() => UpgradeStrategy::InPlace,
+                    None => UpgradeStrategy::Surge(1),
+                };
+                Edit::Upgrade { nodes, strategy }
             }
             "up" => Edit::NodeUp(self.node()?),
             "cordon" => Edit::Cordon(self.node()?),
@@ -352,7 +356,7 @@ impl<'a> Parser<'a> {
 
     fn take_flag(&mut self, roles: &[Role]) -> Option<Flag<'a>> {
         // An optional flag belongs to the last change that can have it.
-        let is_optional = matches!(roles, [Role::Surge | Role::Force]);
+        let is_optional = matches!(roles, [Role::Surge | Role::InPlace | Role::Force]);
         let may_be_distant = !is_optional || !self.rest().contains(&self.verb().as_str());
         self.flags.take(roles, &(self.start + 1..=self.next), may_be_distant)
     }
@@ -473,6 +477,7 @@ mod tests {
             ("down --zone a", "node -l topology.kubernetes.io/zone=a down"),
             ("remove n-1 n-2", "remove n-1 n-2"),
             ("upgrade -l a=b", "upgrade -l a=b --surge 1"),
+            ("upgrade --in-place m n", "upgrade m n --in-place"),
             ("upgrade --surge 0 m n", "upgrade m n --surge 0"),
             ("up n", "node n up"),
             ("add x.yaml", "apply x.yaml"),
@@ -530,6 +535,10 @@ mod tests {
             ("rollout undo deploy/web", "rollout: expected rollout restart KIND/NAME"),
             ("drain a --forse", "unknown flag \"--forse\""),
             ("drain -l", "-l requires a value"),
+            (
+                "upgrade a --in-place --surge 2",
+                "--in-place requires upgrade, and excludes --surge, as in: upgrade -l pool=general --in-place",
+            ),
             ("cordon a --force", "--force applies only to drain"),
             ("config lost", "lost: not found"),
         ] {

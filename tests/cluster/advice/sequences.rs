@@ -15,6 +15,8 @@ use super::testbed::{Step, Testbed};
 struct Case {
     given: Vec<Step>,
     surge: Option<usize>,
+    #[serde(default, rename = "inPlace")]
+    is_in_place: bool,
     drained: usize,
 }
 
@@ -50,15 +52,16 @@ fn delete(testbed: &Testbed, node: &str) -> Result<()> {
     testbed.shell.succeed(&format!("kubectl delete node {node} && {pods}")).map(drop)
 }
 
-fn upgrade(testbed: &Testbed, surge: usize) -> Result<usize> {
-    let report = testbed
-        .shell
-        .json(&format!("schedscope whatif upgrade -l kubernetes.io/hostname --surge {surge} --live"))?;
+/// Upgrades all nodes, in place if there is no `surge`.
+fn upgrade(testbed: &Testbed, surge: Option<usize>) -> Result<usize> {
+    let flag = surge.map_or("--in-place".to_owned(), |surge| format!("--surge {surge}"));
+    let report =
+        testbed.shell.json(&format!("schedscope whatif upgrade -l kubernetes.io/hostname {flag} --live"))?;
     let nodes = texts(&report["upgrade"]["nodes"]);
     let add = |at: usize| {
         nodes.get(at).map_or(Ok(()), |node| testbed.add_node(&format!("{node}-new"), node, &Value::Null))
     };
-    (0..surge).try_for_each(add)?;
+    (0..surge.unwrap_or(0)).try_for_each(add)?;
     let mut n_replaced = 0;
     while n_replaced < nodes.len() {
         let untainted = "kubectl get nodes -o 'jsonpath={.items[*].spec.taints}'";
@@ -69,8 +72,12 @@ fn upgrade(testbed: &Testbed, surge: usize) -> Result<usize> {
         if !drain(testbed, &[nodes[n_replaced]])? {
             break;
         }
-        add(n_replaced + surge)?;
-        delete(testbed, nodes[n_replaced])?;
+        if let Some(surge) = surge {
+            add(n_replaced + surge)?;
+            delete(testbed, nodes[n_replaced])?;
+        } else {
+            testbed.shell.succeed(&format!("kubectl uncordon {}", nodes[n_replaced]))?;
+        }
         n_replaced += 1;
     }
     let stops_at = nodes.get(n_replaced);
@@ -78,7 +85,10 @@ fn upgrade(testbed: &Testbed, surge: usize) -> Result<usize> {
     ensure!((report["verdict"] == "blocked") == stops_at.is_some(), "the verdict is {}", report["verdict"]);
     testbed.wait_until("each workload has the predicted number of ready pods", |state| {
         for it in report["workloads"].as_array().into_iter().flatten() {
-            let n_ready = state.n_ready(text(&it["workload"]).rsplit('/').next().unwrap());
+            let members = texts(&it["members"]);
+            let names = if members.is_empty() { vec![text(&it["workload"])] } else { members };
+            let n_ready: usize =
+                names.iter().map(|name| state.n_ready(name.rsplit('/').next().unwrap())).sum();
             ensure!(it["after"] == n_ready, "{} has {n_ready}", it["workload"]);
         }
         check_scheduled(state)
@@ -104,7 +114,8 @@ fn remove(testbed: &Testbed) -> Result<usize> {
 fn check(testbed: &Testbed, namespace: &str, case: &Case) -> Result<()> {
     testbed.establish(namespace, &case.given)?;
     testbed.wait_until("the cluster has settled", check_scheduled)?;
-    let drained = case.surge.map_or_else(|| remove(testbed), |surge| upgrade(testbed, surge))?;
+    let is_upgrade = case.is_in_place || case.surge.is_some();
+    let drained = if is_upgrade { upgrade(testbed, case.surge)? } else { remove(testbed)? };
     ensure!(drained == case.drained, "{drained} nodes are drained");
     Ok(())
 }

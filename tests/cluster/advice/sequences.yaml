@@ -1,7 +1,8 @@
 # Sequences of drains. The expected results are not listed: schedscope's report must equal what happens in the cluster.
 #
 #   given:    steps (see kinds.yaml); all workloads are available after each
-#   surge:    upgrades all nodes with this surge. Without it, removes the nodes that `audit` lists
+#   surge:    upgrades all nodes with this surge
+#   inPlace:  drains and uncordons all nodes in turn. Without either, the case removes the nodes that `audit` lists
 #   drained:  how many nodes that drains in the cluster, so that a case keeps testing what its name says
 
 removable-nodes:
@@ -34,3 +35,18 @@ upgrade-stops-at-the-second-node:
   - {create: ds/agent}
   surge: 1
   drained: 1
+
+pinned-members-in-place:
+  given:
+  - *n1
+  - *n2
+  - {create: deploy/mon-a, spec: &mon {template: {metadata: {labels: {role: mon}}}}, pod: {nodeSelector: {kubernetes.io/hostname: n1}}}
+  - {create: deploy/mon-b, spec: *mon, pod: {nodeSelector: {kubernetes.io/hostname: n2}}}
+  - {create: pdb/mon, spec: {maxUnavailable: 1, selector: {matchLabels: {app: null, role: mon}}}}
+  inPlace: true
+  drained: 2
+
+full-pool-in-place:
+  given: *full
+  inPlace: true
+  drained: 0

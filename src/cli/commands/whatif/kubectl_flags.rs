@@ -14,6 +14,9 @@ pub struct KubectlFlags {
     /// Upgrade with this many additional nodes [default: 1]
     #[arg(long, value_name = "N")]
     surge: Option<String>,
+    /// Upgrade by rebooting each node
+    #[arg(long)]
+    in_place: bool,
     /// Scale to this number of replicas
     #[arg(long, value_name = "N")]
     replicas: Option<String>,
@@ -48,6 +51,7 @@ impl KubectlFlags {
             ("-l", &self.selector),
             ("--zone", &self.zone),
             ("--surge", &self.surge),
+            ("--in-place", &self.in_place.then(|| "true".to_owned())),
             ("--replicas", &self.replicas),
             ("--ignore-daemonsets", &self.ignore_daemonsets),
             ("--delete-emptydir-data", &self.delete_emptydir_data),

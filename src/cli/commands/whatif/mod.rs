@@ -55,7 +55,7 @@ fn after_help() -> String {
         "version VERSION"
     ));
     text.push_str(
-        "\nNames take kubectl's forms, such as node/NAME, and drain accepts the flags of kubectl drain. Without -f, --rec or --sample, the current kubeconfig context is read. The scheduler runs on two copies of the cluster until it is idle: one without and one with the changes. Nothing is written to any cluster. -v lists every affected pod and the totals of both runs.\n\n\
+        "\nNames take kubectl's forms, such as node/NAME, and drain accepts the flags of kubectl drain. Without -f, --rec or --sample, the current kubeconfig context is read. Nothing is written to any cluster. -v lists every affected pod and the totals of both runs.\n\n\
          Exit codes: 0 SAFE, ROLLS OUT or BRIEF DOWNTIME (a workload has no ready pod while it restarts); 1 BLOCKED (a drain never finishes), UNSAFE (a workload stays down, a pod is preempted, or a new pod does not run), DOWNTIME (more than a minute), DEGRADED (fewer replicas), REJECTED (the version does not accept a setting), STALLS or NO EFFECT; 2 invalid input; 3 UNKNOWN or inconclusive: the input is incomplete, or something relevant is not simulated.",
     );
     text
