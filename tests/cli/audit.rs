@@ -207,3 +207,9 @@ fn the_console_selects_namespaces_and_accepts_findings() {
     assert!(output.contains("UNSAFE: pod/debug in lab") && output.contains("deploy/gone"), "{output}");
     assert!(!output.contains("coredns") && !output.contains("-tool"), "{output}");
 }
+
+#[test]
+fn a_cause_with_counts_names_the_disruption_that_it_is_from() {
+    let audit = run("audit", &dump("unrelated-harm-makes-block-certain"));
+    assert!(audit.stdout.contains("If n1 fails: A pod stays Pending"), "{audit:?}");
+}

@@ -598,7 +598,8 @@ fn node_that_an_autoscaler_keeps_has_its_reason() {
     }
     let status = yaml_status(EKS_GROUP, 2, 3, "NoActivity").replace("minSize: 1", "minSize: 2");
     let report = Cluster::eks(2, 3, "").status(&status).settled().second_node().json("audit");
-    assert_eq!(report["removal"]["keptByAutoscaler"][0]["reason"], "autoscaler-min-size");
+    assert_eq!(report["removal"]["order"], json!([]));
+    assert_eq!(report["removal"]["pinned"][1]["reason"], "min-size");
 }
 
 /// `tests/karpenter/compare.py --store` writes the cases, with the verdicts and Events of Karpenter's provisioner.

@@ -96,3 +96,34 @@ fn the_console_knows_the_webhook_from_a_file_and_from_its_recording() {
         );
     }
 }
+
+#[test]
+fn an_unknown_verdict_starts_with_the_controller_that_is_not_simulated() {
+    let mut cluster = dump("unrelated-harm-makes-block-certain");
+    cluster = edited(&cluster, "PodDisruptionBudget", |it| _ = it.take());
+
+    let drain = run("whatif drain n1 add 1 like n2", &cluster);
+    assert!(drain.stdout.starts_with("UNKNOWN: the controller of enginemanager/engine-n1"), "{drain:?}");
+}
+
+#[test]
+fn a_drain_warns_that_a_claim_which_is_being_deleted_goes_with_its_pod() {
+    let with_claim = edited(&dump("audit-ranks-dns-last"), "Pod", |pod| {
+        if pod["metadata"]["labels"]["app"] == "report-tool" {
+            pod["spec"]["volumes"] =
+                json!([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]);
+        }
+    });
+    let claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {namespace: lab, name: data, \
+        deletionTimestamp: '2026-03-09T09:00:00Z', finalizers: [kubernetes.io/pvc-protection]}}";
+
+    let drain = run("whatif drain n3", &format!("{with_claim}\n---\n{claim}"));
+    assert!(drain.stdout.contains("Claim lab/data is being deleted, and goes with the pod"), "{drain:?}");
+}
+
+#[test]
+fn a_rollout_that_waits_for_a_pod_names_the_image_that_it_cannot_pull() {
+    let cluster = include_str!("../data/advice/image-fails-on-windows-node/cluster.yaml");
+    let scaling = run("whatif scale sts/pg 2 -n db", cluster);
+    assert!(scaling.stdout.contains("registry.example/pg:1 cannot be pulled"), "{scaling:?}");
+}

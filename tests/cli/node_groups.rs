@@ -1,6 +1,6 @@
 //! What the group of a node means for its failure and its removal.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::audit::{dump, report};
 use super::remedies::{run, strings};
@@ -44,4 +44,10 @@ fn unlabeled_nodes_are_in_the_only_group_if_their_number_matches() {
         let drain = report("whatif drain n2", &cluster);
         assert!(strings(&drain["drain"]["notes"], "code").contains(&note), "{drain:#}");
     }
+}
+
+#[test]
+fn a_cluster_that_survives_the_loss_of_any_zone_keeps_a_node_in_each() {
+    let plan = &report("audit", &dump("audit-shrinks-to-one-node"))["removal"];
+    assert_eq!(plan["order"], json!(["n4", "n5", "n6"]));
 }

@@ -128,7 +128,7 @@ fn whatif_drain_cannot_tell_what_an_unknown_controller_does() {
     )]);
     let done = dir.run(&["whatif", "add", "1", "like", "a", "drain", "a", "-f", "cluster.yaml"]);
     assert!(
-        done.code == 3 && done.stdout.starts_with("UNKNOWN: pool/web-1 in shop has no ready pod until a replacement has started. 2 pods have an unknown controller."),
+        done.code == 3 && done.stdout.starts_with("UNKNOWN: the controller of pool/web-1 is not simulated; pool/web-1 in shop has no ready pod until a replacement has started. 2 pods have an unknown controller."),
         "{done:?}"
     );
 }

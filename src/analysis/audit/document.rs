@@ -112,7 +112,7 @@ fn write_removal(out: &mut Document, plan: &RemovalPlan, line: CommandLine<'_>) 
         out.item(1, format!("Drain, in this order, and then delete: {}", listed(&plan.order, limit)));
         out.item(
             1,
-            "This uses up spare capacity, so the remaining cluster may not survive the loss of a node.",
+            "The checks that pass now still pass in the simulation. Pods may land elsewhere, so audit again afterwards.",
         );
         out.items(1, plan.kept.iter().map(|(node, blocker)| format!("{node}: {blocker}")));
         if let Some(line) = line(command) {

@@ -1,58 +1,27 @@
-//! Finds nodes that can be removed together, and what pins each of the others.
+//! Finds nodes that can be removed together without making any check worse.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use schedscope_api::label::HOSTNAME;
-use schedscope_api::node_selector::ParsedNodeSelector;
-use schedscope_api::objects::Node;
+use schedscope_api::Str;
+use schedscope_api::autoscaling::labels::karpenter_pool_of;
+use schedscope_api::label::ZONE;
 use schedscope_api::shell::ShellCommand;
-use schedscope_api::{NamespacedName, ObjectStore, Str};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use schedscope_sandbox::edit::{DrainMode, Edit, NodeSelection};
 use schedscope_sandbox::job::Canceled;
 
 use super::check::{Check, problems_of};
 use super::disruption::DisruptionKind;
-use super::query::{AuditQuery, Progress, what_if};
-use super::workers;
-use crate::autoscaling::{Estimator, ScaleDownBlocker};
+use super::pin::{Pin, inherent_pin, local_volumes, minimum_pin};
+use super::regression::{KnownProblems, Regression};
+use super::runner::Runner;
+use crate::autoscaling::{Estimator, Pool, ScaleDownBlocker};
 use crate::causes::ClusterState;
 use crate::explain::resource_uses;
-use crate::findings::ComponentState;
-use crate::whatif::{
-    Harm, PodOutcome, Problem, Sampling, Verdict, Weakness, autoscaler_annotations, has_host_data,
-};
+use crate::whatif::{Harm, PodOutcome, Problem, Sampling, Verdict, Weakness, WhatIfReport};
 
-/// Why a node is not among those that can be removed.
-#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
-#[strum(serialize_all = "kebab-case")]
-pub enum Pin {
-    /// It runs a component of the control plane.
-    ControlPlane,
-    /// It holds the data of this PersistentVolume.
-    LocalVolume(Str),
-    /// This pod may have data in a hostPath volume.
-    #[strum(serialize = "hostpath")]
-    HostData(NamespacedName),
-    /// The node or one of its pods has this annotation against scale-down, as `KEY=VALUE`.
-    Annotation(String),
-    /// Its drain alone has this problem.
-    Drain(Problem),
-    /// Its removal has this problem once the removable nodes are gone.
-    Needed(Problem),
-    /// No order that includes it was verified, although it can be drained once the removable nodes are gone.
-    NotVerified,
-    /// It can be drained alone, but is not among the emptiest [`AuditQuery::max_candidates`].
-    NotTried,
-}
-
-impl Pin {
-    /// Returns the stable name in JSON output.
-    pub fn code(&self) -> &'static str {
-        self.into()
-    }
-}
+/// Up to this many simulations, every check is repeated for every candidate.
+const MAX_THOROUGH_CHECKS: usize = 1500;
 
 /// The nodes that can go. The search is greedy, so a larger set may exist.
 #[derive(Clone, Debug, PartialEq)]
@@ -74,171 +43,238 @@ impl RemovalPlan {
         (!self.order.is_empty()).then(|| self.order.iter().fold(drain, |command, node| command.name(node)))
     }
 
+    /// Tries up to `max_candidates` nodes of a cluster with these `checks`.
     pub(super) fn search(
-        query: &AuditQuery,
         cluster: &Sandbox,
         checks: &[Check],
-        progress: &Progress,
+        max_candidates: usize,
+        runner: &Runner,
     ) -> Result<Self, Canceled> {
-        let (mut candidates, mut pins) = candidates(cluster, checks);
-        let untried = candidates.split_off(query.max_candidates.min(candidates.len()));
+        let estimator = Estimator::new(ClusterState::of(cluster));
+        let (mut candidates, mut pins) = candidates(cluster, checks, estimator.pools());
+        let untried = candidates.split_off(max_candidates.min(candidates.len()));
         pins.extend(untried.into_iter().map(|node| (node, Pin::NotTried)));
 
-        let mut order = Vec::new();
-        let mut drained = cluster.clone();
-        for node in &candidates {
-            if let Ok((_, end)) =
-                attempt(&drained, drain(std::slice::from_ref(node)), Sampling::Screening, progress)?
-            {
-                order.push(node.clone());
-                drained = end;
-            }
-            progress.advance(1)?;
-        }
-        let (verdict, smaller) = verify(cluster, &mut order, progress)?;
+        let search = Search {
+            cluster,
+            checks,
+            known: KnownProblems::new(checks),
+            pools: estimator.pools(),
+            is_thorough: candidates.len() * checks.len() <= MAX_THOROUGH_CHECKS,
+            runner,
+        };
+        let (selected, mut rejected) = search.select(&candidates)?;
+        let (order, verdict) = search.verify(selected.clone())?;
 
-        candidates.retain(|node| !order.contains(node));
-        let reasons = workers::map(query.workers, &smaller, &candidates, |cluster, node| {
-            Ok(match remove(cluster, std::slice::from_ref(node), progress)? {
-                Ok(_) => Pin::NotVerified,
-                Err(failure) => Pin::Needed(failure.problem),
-            })
-        })?;
-        pins.extend(candidates.into_iter().zip(reasons));
-        let estimator = Estimator::new(ClusterState::of(cluster));
+        // A reason holds only if the nodes that were selected before it do go.
+        let mut is_outdated = false;
+        for node in candidates.into_iter().filter(|node| !order.contains(node)) {
+            is_outdated |= selected.contains(&node);
+            let pin = if is_outdated { None } else { rejected.remove(&node) };
+            pins.insert(node, pin.unwrap_or(Pin::NotVerified));
+        }
+
         let blockers =
             |node: &Str| std::iter::repeat(node.clone()).zip(ScaleDownBlocker::of(&estimator, node));
         Ok(Self { kept: order.iter().flat_map(blockers).collect(), order, verdict, pins })
     }
 }
 
-/// Returns the nodes that can be removed alone, emptiest first, and what pins the others.
-fn candidates(cluster: &Sandbox, checks: &[Check]) -> (Vec<Str>, BTreeMap<Str, Pin>) {
+/// Returns the nodes that can be drained alone, and what pins the others. Autoscaled nodes come first, because they
+/// return when they are needed, and then the emptiest.
+fn candidates(cluster: &Sandbox, checks: &[Check], pools: &[Pool]) -> (Vec<Str>, BTreeMap<Str, Pin>) {
     let drains = checks.iter().filter(|check| check.disruption.kind == DisruptionKind::Drain);
     let problems: BTreeMap<&Str, &Problem> =
         drains.filter_map(|check| Some((&check.disruption.target, check.problems.first()?))).collect();
     let volumes = local_volumes(cluster.api().objects());
+    let autoscaled: BTreeSet<&Str> =
+        pools.iter().flat_map(|pool| &pool.members).map(|node| node.name()).collect();
 
     let mut candidates = Vec::new();
     let mut pins = BTreeMap::new();
     for info in &cluster.scheduler().view().nodes {
         let name = info.name().clone();
         let pin = info.node().and_then(|node| inherent_pin(cluster, node, &volumes));
-        match pin.or_else(|| problems.get(&name).map(|problem| Pin::Drain((*problem).clone()))) {
-            Some(pin) => _ = pins.insert(name, pin),
-            None => candidates.push((resource_uses(info).iter().filter_map(|it| it.percent()).max(), name)),
+        if let Some(pin) = pin.or_else(|| problems.get(&name).map(|problem| Pin::Drain((*problem).clone()))) {
+            pins.insert(name, pin);
+            continue;
         }
+
+        let load = resource_uses(info).iter().filter_map(|it| it.percent()).max();
+        candidates.push((!autoscaled.contains(&name), load, name));
     }
 
     candidates.sort();
-    (candidates.into_iter().map(|(_, name)| name).collect(), pins)
+    (candidates.into_iter().map(|(.., name)| name).collect(), pins)
 }
 
-/// Returns the volumes that have had a claim and require one value of a node label, by that value.
-fn local_volumes(objects: &ObjectStore) -> BTreeMap<Str, Str> {
-    let used = objects.persistent_volumes.values().filter(|volume| volume.spec.claim_ref.is_some());
-    let local = used.filter_map(|volume| {
-        let selector =
-            ParsedNodeSelector::lenient(volume.spec.node_affinity.as_ref()?.required.as_ref()?, "");
-        let (_, [value]) = selector.required_label()? else { return None };
-        Some((value.clone(), volume.metadata.name.clone()))
-    });
-    local.collect()
+struct Search<'a> {
+    cluster: &'a Sandbox,
+    checks: &'a [Check],
+    known: KnownProblems<'a>,
+    pools: &'a [Pool],
+    /// Whether all checks are repeated for each candidate. Otherwise only the failures of the nodes that get its pods
+    /// are, and in the end the checks that had passed.
+    is_thorough: bool,
+    runner: &'a Runner,
 }
 
-/// Returns what a drain does not show: the node's role, its data, and the wishes of its owners.
-fn inherent_pin(cluster: &Sandbox, node: &Node, local_volumes: &BTreeMap<Str, Str>) -> Option<Pin> {
-    let objects = cluster.api().objects();
-    let name = node.name();
-    let components = ComponentState::affected(objects, cluster.inventory(), &[(name.clone(), false)].into());
-    if components.iter().any(|it| it.after < it.before)
-        || objects.nodes.control_plane().any(|it| it.name() == name)
-    {
-        return Some(Pin::ControlPlane);
-    }
+impl Search<'_> {
+    /// Removes each candidate that can go after those before it. Returns these, and what pins the others.
+    fn select(&self, candidates: &[Str]) -> Result<(Vec<Str>, BTreeMap<Str, Pin>), Canceled> {
+        let mut selected = Vec::new();
+        let mut pins = BTreeMap::new();
+        let mut rest = self.cluster.clone();
 
-    if let Some(volume) = local_volumes.get(name).or_else(|| local_volumes.get(node.label(HOSTNAME)?)) {
-        return Some(Pin::LocalVolume(volume.clone()));
-    }
+        for node in candidates {
+            self.runner.advance(self.checks.len() / candidates.len())?;
+            if let Some(pin) = minimum_pin(self.pools, &selected, node) {
+                pins.insert(node.clone(), pin);
+                continue;
+            }
 
-    let mut pods = objects.pods.on_node(name);
-    pods.retain(|pod| eviction_outcome(pod) != EvictionOutcome::NodeBound);
-    let mut annotated = [&node.metadata].into_iter().chain(pods.iter().map(|pod| &pod.metadata));
-    let annotation = annotated.find_map(|it| autoscaler_annotations(&it.annotations).next());
-    annotation
-        .map(Pin::Annotation)
-        .or_else(|| Some(Pin::HostData(pods.iter().find(|pod| has_host_data(pod))?.key())))
-}
-
-/// Shortens an order until all runs confirm it. Returns the verdict on its drain, and the cluster without the nodes.
-fn verify(
-    cluster: &Sandbox,
-    order: &mut Vec<Str>,
-    progress: &Progress,
-) -> Result<(Verdict, Sandbox), Canceled> {
-    let mut n_failures = 0_usize;
-    while !order.is_empty() {
-        let failure = match remove(cluster, order, progress)? {
-            Ok(verified) => return Ok(verified),
-            Err(failure) => failure,
-        };
-
-        // Each round is slow, so it gives up one node more than the one before.
-        n_failures += 1;
-        for _ in 0..n_failures.min(order.len()) {
-            order.remove(
-                order.iter().rposition(|node| failure.nodes.contains(node)).unwrap_or(order.len() - 1),
-            );
+            let removal = Removal::simulate(&rest, std::slice::from_ref(node), Sampling::Once, self.runner)?;
+            if let Some(pin) = self.objection(node, &removal)? {
+                pins.insert(node.clone(), pin);
+            } else {
+                selected.push(node.clone());
+                rest = removal.rest;
+            }
         }
+        Ok((selected, pins))
     }
-    Ok((Verdict::Safe, cluster.clone()))
+
+    fn objection(&self, name: &Str, removal: &Removal) -> Result<Option<Pin>, Canceled> {
+        if let Some(problem) = removal.problems.first() {
+            return Ok(Some(Pin::Needed(problem.clone())));
+        }
+
+        let objects = self.cluster.api().objects();
+        let zone = objects.node(name).and_then(|node| node.label(ZONE));
+        if !removal.rest.api().objects().nodes.values().any(|node| node.label(ZONE) == zone) {
+            return Ok(Some(Pin::LastInZone));
+        }
+
+        let receivers = removal.receivers();
+        let is_of_karpenter =
+            |name: &Str| objects.node(name).is_some_and(|node| karpenter_pool_of(node).is_some());
+        if !is_of_karpenter(name) && receivers.iter().any(|node| is_of_karpenter(node)) {
+            return Ok(Some(Pin::FixedCapacity));
+        }
+
+        let regression = self.first_regression(removal, |Check { disruption, .. }| {
+            disruption.kind == DisruptionKind::NodeFailure && receivers.contains(&disruption.target)
+        })?;
+        Ok(regression.map(|mut it| Pin::CheckFails(it.disruption, it.problems.swap_remove(0))))
+    }
+
+    /// Shortens an order until all runs of one drain confirm it, and no check is worse afterwards. Returns it with the
+    /// verdict on that drain.
+    fn verify(&self, mut order: Vec<Str>) -> Result<(Vec<Str>, Verdict), Canceled> {
+        let mut n_given_up = 1;
+        while !order.is_empty() {
+            let removal = Removal::simulate(self.cluster, &order, Sampling::All, self.runner)?;
+            let suspects = if removal.problems.is_empty() {
+                match self.first_regression(&removal, |check| check.problems.is_empty())? {
+                    Some(regression) => removal.origins_of(&regression.problems),
+                    None => return Ok((order, removal.drain.verdict())),
+                }
+            } else {
+                removal.origins_of(&removal.problems)
+            };
+
+            for _ in 0..n_given_up.min(order.len()) {
+                order.remove(
+                    order.iter().rposition(|node| suspects.contains(node)).unwrap_or(order.len() - 1),
+                );
+            }
+            // In a large cluster, each round is slow.
+            if !self.is_thorough {
+                n_given_up *= 2;
+            }
+        }
+        Ok((order, Verdict::Safe))
+    }
+
+    fn first_regression(
+        &self,
+        removal: &Removal,
+        is_required: impl Fn(&Check) -> bool,
+    ) -> Result<Option<Regression>, Canceled> {
+        let exists = |check: &&Check| {
+            check.disruption.kind == DisruptionKind::ZoneOutage
+                || removal.rest.api().objects().node(&check.disruption.target).is_some()
+        };
+        let repeated = self.checks.iter().filter(|check| self.is_thorough || is_required(check));
+        let mut repeated: Vec<&Check> = repeated.filter(exists).collect();
+
+        // The nodes that got pods are the most likely to fail.
+        let receivers = removal.receivers();
+        repeated.sort_by_cached_key(|check| !receivers.contains(&check.disruption.target));
+
+        self.known.first_regression(&repeated, &removal.rest, self.runner)
+    }
 }
 
-/// The worst problem of a change, and the nodes that the pods of its workload leave.
-struct Failure {
-    problem: Problem,
-    nodes: Vec<Str>,
+/// The drain of some nodes, and then their deletion with the pods that remain.
+struct Removal {
+    drain: WhatIfReport,
+    /// Why the nodes are needed, worst first.
+    problems: Vec<Problem>,
+    /// The cluster without the nodes, if there is no problem.
+    rest: Sandbox,
 }
 
-/// The positive verdict on a change with the resulting cluster, or else why it fails.
-type Attempt = Result<(Verdict, Sandbox), Failure>;
+impl Removal {
+    fn simulate(
+        cluster: &Sandbox,
+        nodes: &[Str],
+        sampling: Sampling,
+        runner: &Runner,
+    ) -> Result<Self, Canceled> {
+        let nodes = NodeSelection::Names(nodes.to_vec());
 
-fn drain(nodes: &[Str]) -> Edit {
-    Edit::Drain { nodes: NodeSelection::Names(nodes.to_vec()), mode: DrainMode::Force }
+        let edit = Edit::Drain { nodes: nodes.clone(), mode: DrainMode::Force };
+        let (drain, drained) = runner.what_if(cluster, edit, sampling)?;
+        let problems = needs(&drain);
+        if !problems.is_empty() {
+            return Ok(Self { drain, problems, rest: drained });
+        }
+
+        let (deletion, rest) = runner.what_if(&drained, Edit::RemoveNode(nodes), Sampling::Once)?;
+        Ok(Self { drain, problems: needs(&deletion), rest })
+    }
+
+    /// Returns the nodes to which pods have moved.
+    fn receivers(&self) -> BTreeSet<&Str> {
+        self.drain.pods.iter().filter_map(|effect| effect.to.as_ref()).collect()
+    }
+
+    /// Returns the nodes that the pods of the workloads with these problems have left.
+    fn origins_of(&self, problems: &[Problem]) -> BTreeSet<&Str> {
+        let workloads: BTreeSet<_> = problems.iter().filter_map(|it| it.workload.as_ref()).collect();
+        let pods = self.drain.pods.iter().filter(|effect| workloads.contains(&effect.workload));
+        pods.filter_map(|effect| effect.from.as_ref()).collect()
+    }
 }
 
-/// Drains nodes in all variations, and then deletes them with the pods that remain.
-fn remove(cluster: &Sandbox, nodes: &[Str], progress: &Progress) -> Result<Attempt, Canceled> {
-    let drained = attempt(cluster, drain(nodes), Sampling::All, progress)?;
-    let Ok((verdict, drained)) = drained else { return Ok(drained) };
-    let deletion = Edit::RemoveNode(NodeSelection::Names(nodes.to_vec()));
-    Ok(attempt(&drained, deletion, Sampling::Screening, progress)?.map(|(_, end)| (verdict, end)))
-}
-
-fn attempt(
-    cluster: &Sandbox,
-    edit: Edit,
-    sampling: Sampling,
-    progress: &Progress,
-) -> Result<Attempt, Canceled> {
-    let (report, end) = match what_if(cluster, edit, sampling, progress)? {
-        Ok(result) => result,
-        Err(problem) => return Ok(Err(Failure { problem, nodes: Vec::new() })),
-    };
-
-    // The verdict on a drain is only about running pods, because the node usually returns.
-    let displaced = report.with_outcome(PodOutcome::Displaced).next();
-    let displaced =
-        displaced.and_then(|it| Some(Problem::new(Harm::Disrupted, Some(&it.workload), Weakness::of(it)?)));
+/// Returns the problems of a report, and what its verdict tolerates only because a node usually returns.
+fn needs(report: &WhatIfReport) -> Vec<Problem> {
+    let mut problems = problems_of(report);
+    let mut add = |workload, weakness| problems.push(Problem::new(Harm::Disrupted, Some(workload), weakness));
 
     // A node is not spare if another has to replace it.
-    let waiting = report.growth.waiting.first_key_value();
-    let waiting =
-        waiting.map(|(it, pool)| Problem::new(Harm::Disrupted, Some(it), Weakness::NewNode(pool.clone())));
+    for (workload, pool) in &report.growth.waiting {
+        add(workload, Weakness::NewNode(pool.clone()));
+    }
 
-    let Some(problem) = problems_of(&report).into_iter().next().or(displaced).or(waiting) else {
-        return Ok(Ok((report.verdict(), end)));
-    };
-    let pods = report.pods.iter().filter(|effect| problem.workload.as_ref() == Some(&effect.workload));
-    Ok(Err(Failure { nodes: pods.filter_map(|effect| effect.from.clone()).collect(), problem }))
+    // Placeholders stand for room that their owner wants to keep.
+    for effect in
+        report.pods.iter().filter(|it| matches!(it.outcome, PodOutcome::Displaced | PodOutcome::Yields))
+    {
+        if effect.to.is_none() {
+            add(&effect.workload, Weakness::Unschedulable(effect.cause.clone().map(Box::new)));
+        }
+    }
+    problems
 }

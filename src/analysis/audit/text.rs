@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::disruption::{Disruption, DisruptionKind};
 use super::finding::{AuditFinding, Exposure};
 use super::importance::Signal;
-use super::removal::{Pin, RemovalPlan};
+use super::pin::Pin;
+use super::removal::RemovalPlan;
 use super::report::AuditReport;
 use crate::causes::Cause;
 use crate::explain::{counted, listed};
@@ -316,17 +317,23 @@ pub fn pin_message(pin: &Pin) -> String {
         Pin::Drain(problem) | Pin::Needed(problem) if problem.harm == Harm::Unknown => {
             format!("The result of the drain is unknown. {}", explanation(problem))
         }
-        Pin::Drain(problem @ Problem { weakness: Weakness::NewNode(_), .. }) => {
-            format!("Needed by {}. {}", subject(problem), explanation(problem))
+        Pin::Drain(problem) if problem.doubt().is_some() => {
+            format!("The drain may fail for {}{}.", subject(problem), certainty_suffix(problem))
         }
         Pin::Drain(problem) => {
-            format!("The simulated drain fails for {}. {}", subject(problem), explanation(problem))
+            format!("The simulated drain fails for {} ({}).", subject(problem), problem.weakness.code())
         }
         Pin::Needed(problem) => format!(
             "Needed by {} once the removable nodes are gone. {}",
             subject(problem),
             explanation(problem)
         ),
+        Pin::CheckFails(disruption, problem) => {
+            format!("Needed by {} if {}.", subject(problem), condition(disruption))
+        }
+        Pin::MinSize(pool) => format!("Kept for the minimum size of {pool}."),
+        Pin::LastInZone => "The last node of its zone.".to_owned(),
+        Pin::FixedCapacity => "Its pods would move from fixed capacity to Karpenter's nodes.".to_owned(),
         Pin::NotVerified => "The node may be removable in a second round.".to_owned(),
         Pin::NotTried => {
             "The node can be drained alone. To try it with the others, raise --max-candidates.".to_owned()

@@ -164,7 +164,10 @@ impl fmt::Display for ScaleDownBlocker {
                 f,
                 "cluster-autoscaler may keep the node, because {pod} has no PodDisruptionBudget. Recent versions evict such a pod once it is an hour old."
             ),
-            Self::LocalStorage(pod) => write!(f, "{BY_DEFAULT} {pod} has an emptyDir or hostPath volume."),
+            Self::LocalStorage(pod) => write!(
+                f,
+                "{BY_DEFAULT} {pod} has an emptyDir or hostPath volume. If its data can be lost, annotate the pod template with {SAFE_TO_EVICT}=true."
+            ),
             Self::Utilization => write!(f, "{BY_DEFAULT} at least half of its CPU or memory is requested."),
         }
     }

@@ -13,7 +13,7 @@ use schedscope_sandbox::store::CreateRejection;
 use schedscope_sandbox::workloads::{RolloutPod, RolloutProgress};
 
 use crate::causes::outside::unready_condition;
-use crate::causes::{ClusterState, Diagnosis, WorkloadName, diagnose_causes};
+use crate::causes::{ClusterState, Diagnosis, OutsideCause, WorkloadName, diagnose_causes, outside};
 use crate::warnings::dependencies::claim_keys;
 
 /// The state of a workload once its controller can make no more progress.
@@ -31,6 +31,8 @@ pub struct Rollout {
     pub pending: Vec<PendingPods>,
     /// The bound pods whose ReadWriteOnce volume is attached to another node.
     pub waiting_for_volumes: Vec<NamespacedName>,
+    /// What the input shows about the pod of a [`Stall::NotReady`].
+    pub unready_cause: Option<OutsideCause>,
     /// A node that has one of those volumes and is not ready, so that it cannot release it.
     pub lost_volume_node: Option<Str>,
     /// Why the controller cannot create more pods.
@@ -137,6 +139,7 @@ impl Rollout {
             n_replaced: 0,
             waiting_for_volumes,
             lost_volume_node,
+            unready_cause: unready_cause(sandbox, &state),
             pending: if sandbox.halted().scheduling {
                 Vec::new()
             } else {
@@ -157,6 +160,11 @@ impl Rollout {
     pub const fn fails(&self) -> bool {
         matches!(self.state, RolloutState::Stalled(_)) || self.exceeded_deadline.is_some()
     }
+}
+
+fn unready_cause(sandbox: &Sandbox, state: &RolloutState) -> Option<OutsideCause> {
+    let RolloutState::Stalled(Stall::NotReady(key)) = state else { return None };
+    outside::find(ClusterState::of(sandbox), sandbox.api().objects().pods.get(key)?)
 }
 
 /// Returns a node that is not ready, and on which another pod uses a ReadWriteOnce volume of `pod`.

@@ -70,7 +70,9 @@ pub fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
             return (Some("not-ready"), None);
         }
         RolloutState::Stalled(Stall::NotReady(pod)) => {
-            ("not-ready", format!("Pod {} has a node but is not ready, and the controller waits for it.", pod.name))
+            let wait = format!("Pod {} has a node but is not ready, and the controller waits for it.", pod.name);
+            let cause = rollout.unready_cause.as_ref().map(|it| format!(" {}.", it.to_string().trim_end_matches('.')));
+            ("not-ready", wait + &cause.unwrap_or_default())
         }
         RolloutState::Stalled(Stall::CannotStart(node, failure)) => {
             ("cannot-start", format!("A new pod cannot start on {node}: {failure}."))

@@ -6,9 +6,12 @@ use proptest::prelude::*;
 use schedscope_analysis::audit::{AuditQuery, AuditReport, DisruptionKind, Pin, text};
 use schedscope_analysis::whatif::{Harm, Impact, PodOutcome, Verdict};
 use schedscope_analysis::{Analysis as _, AnalysisError};
+use schedscope_sandbox::edit::{DrainMode, Edit, NodeSelection};
 use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::testkit::node;
 use schedscope_sandbox::testkit::sandboxes::{pod, sandbox};
+use schedscope_sandbox::variation::Variation;
 
 use crate::whatif::{budget, nodes, owned, replica, web, what_if};
 
@@ -152,6 +155,27 @@ proptest! {
     }
 
     #[test]
+    fn the_checks_that_pass_still_pass_without_the_removable_nodes(cluster in clusters()) {
+        let before = audit(&[&cluster]);
+        let order = before.removal.unwrap().order;
+        prop_assume!(!order.is_empty());
+
+        let nodes = NodeSelection::Names(order);
+        let mut smaller = sandbox(&cluster).with_prediction(Variation::default());
+        for edit in [Edit::Drain { nodes: nodes.clone(), mode: DrainMode::Force }, Edit::RemoveNode(nodes)] {
+            smaller.edit(&edit).unwrap();
+            run_until_idle(&mut smaller);
+        }
+
+        let after = ON_ONE_THREAD.run(&smaller, &JobHandle::default()).unwrap();
+        prop_assert_eq!(after.checks_of(DisruptionKind::ZoneOutage).count(), 2);
+        for check in after.checks.iter().filter(|it| !it.problems.is_empty()) {
+            let earlier = before.checks.iter().find(|it| it.disruption == check.disruption).unwrap();
+            prop_assert!(!earlier.problems.is_empty(), "{check:?}");
+        }
+    }
+
+    #[test]
     fn the_report_does_not_depend_on_the_number_of_threads(cluster in clusters()) {
         let query = AuditQuery::new(|work| std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(work)))));
         prop_assert_eq!(query.run(&sandbox(&cluster), &JobHandle::default()).unwrap(), audit(&[&cluster]));
@@ -163,12 +187,12 @@ fn pins(report: &AuditReport) -> Vec<String> {
 }
 
 #[test]
-fn nodes_that_can_each_be_drained_are_removed_only_while_their_pods_fit() {
+fn nodes_that_can_each_be_drained_are_removed_only_while_the_rest_survives_each_disruption() {
     let cluster =
-        zoned(&[4, 4, 4, 4]) + &web(&["n0", "n0", "n1", "n1", "n2"]) + &budget("web", "maxUnavailable: 1");
+        zoned(&[4, 8, 4, 4]) + &web(&["n0", "n0", "n1", "n1", "n2"]) + &budget("web", "maxUnavailable: 1");
     let report = audit(&[&cluster]);
-    assert_eq!(report.removal.as_ref().unwrap().order, ["n3".into(), "n2".into()]);
-    assert_eq!(pins(&report), ["n0 needed", "n1 needed"]);
+    assert_eq!(report.removal.as_ref().unwrap().order, ["n3".into()]);
+    assert_eq!(pins(&report), ["n0 check-fails", "n1 last-in-zone", "n2 check-fails"]);
     let one = AuditQuery { max_candidates: 1, ..ON_ONE_THREAD }
         .run(&sandbox(&cluster), &JobHandle::default())
         .unwrap();
@@ -197,9 +221,29 @@ fn data_roles_and_annotations_pin_a_node_that_can_be_drained() {
 }
 
 #[test]
+fn fixed_nodes_are_not_removed_in_favor_of_karpenters() {
+    let elastic = |name| {
+        node(name).label("karpenter.sh/nodepool", "general").allocatable("8", "64Gi").manifest() + "\n---\n"
+    };
+    let training = |node| {
+        owned(
+            "Job",
+            &format!("train-{node}"),
+            node,
+            ", annotations: {karpenter.sh/do-not-disrupt: 'true'}",
+            "",
+        )
+    };
+    let cluster = nodes(&["8"]) + &["x", "y", "z"].map(elastic).concat() + &training("x") + &training("y");
+
+    let report = audit(&[&cluster, &web(&["a", "x", "y"])]);
+    assert_eq!(pins(&report), ["a fixed-capacity", "x annotation", "y annotation"]);
+}
+
+#[test]
 fn an_empty_node_that_a_pending_pod_needs_is_not_removed() {
     let report = audit(&[&nodes(&["1", "4"]), &pod("large", "3", "", "")]);
-    assert_eq!(pins(&report), ["b needed"]);
+    assert_eq!(pins(&report), ["a check-fails", "b needed"]);
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub fn write(out: &mut Document, report: &WhatIfReport, connection: &ConnectionF
         report.components.iter().filter(is_shown).map(text::component_message).collect();
     out.list("Control plane:", components);
 
-    write_workloads(out, &report.workloads);
+    write_workloads(out, report);
     rollout::text::write(out, &report.rollouts);
     out.list("Rejected by admission:", report.other_rejections().map(ToString::to_string));
     write_pods(out, &report.pods);
@@ -82,7 +82,8 @@ pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
     notes.extend(text::refusals(&report.growth, Document::new(detail).max_listed()));
 
     let needs_old_node = |effect: &PodEffect| {
-        effect.setback == Some(Setback::NoSelectedNode)
+        effect.outcome == PodOutcome::StopsWithNode
+            || effect.setback == Some(Setback::NoSelectedNode)
             || matches!(effect.cause, Some(Cause::VolumeTopology { .. }))
     };
     if report.upgrade().is_some_and(|it| !it.is_in_place) && report.pods.iter().any(needs_old_node) {
@@ -110,12 +111,13 @@ fn write_blocked(out: &mut Document, drain: &DrainReport, n_pods: usize) {
     out.more(1, others.iter().map(|group| group.pods.len()).sum());
 }
 
-fn write_workloads(out: &mut Document, workloads: &[Availability]) {
+fn write_workloads(out: &mut Document, report: &WhatIfReport) {
     let is_shown = |it: &&Availability| it.impact() != Impact::Serving || out.includes(Detail::Normal);
-    let workloads: Vec<&Availability> = workloads.iter().filter(is_shown).collect();
+    let workloads: Vec<&Availability> = report.workloads.iter().filter(is_shown).collect();
 
-    // The verdict says what happens to the first workloads.
-    let n_redundant = if out.includes(Detail::Normal) { 0 } else { text::MAX_NAMES };
+    // The verdict says what happens to the first workloads, except in an upgrade.
+    let n_redundant =
+        if out.includes(Detail::Normal) || report.upgrade().is_some() { 0 } else { text::MAX_NAMES };
     if workloads.len() <= n_redundant {
         return;
     }

@@ -78,6 +78,8 @@ pub enum Setback {
     LowerOrdinals,
     /// The replacement's ReadWriteOnce volume is attached to another node.
     VolumeAttached,
+    /// This claim is being deleted, and exists only as long as the pod uses it.
+    ClaimDeleted(NamespacedName),
     /// The pod crashes, and so does its replacement.
     Crashes,
     /// The replacement is scheduled on an unreachable node.

@@ -122,7 +122,7 @@ impl Weakness {
     }
 
     /// Returns why a pod does not simply run again. A rejection is about its workload, and is not included.
-    pub(crate) fn of(effect: &PodEffect) -> Option<Self> {
+    fn of(effect: &PodEffect) -> Option<Self> {
         Some(match (effect.outcome, effect.setback.clone()) {
             (PodOutcome::Preempted, _) => Self::Preempted,
             (PodOutcome::Returns, _) => Self::Returns,

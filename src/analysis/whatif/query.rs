@@ -77,6 +77,8 @@ pub(crate) enum Sampling {
     All,
     /// Only the first, if its answer is yes. Any other answer is the same as with all.
     Screening,
+    /// Only the first.
+    Once,
 }
 
 /// Returns the report of a [`WhatIfQuery`], and the cluster at the end of the run that it describes.
@@ -157,7 +159,7 @@ impl Experiment<'_> {
 
         let mut worst_variation = Variation::default();
         let is_screened = sampling == Sampling::Screening && worst.simulated_verdict().is_positive();
-        if !is_screened {
+        if !is_screened && sampling != Sampling::Once {
             for variation in Variation::repeats(n_cycles) {
                 let (report, run) = self.sample(variation, None)?;
                 verdicts.push((variation, report.simulated_verdict()));
@@ -401,6 +403,16 @@ fn relevant_cause(
     let root = diagnosis.cause().cloned();
     let before = start.api().objects();
     let after = end.api().objects();
+
+    if let Some(Cause::Claim { claim, .. }) = &root
+        && before
+            .persistent_volume_claims
+            .get(claim)
+            .is_some_and(|it| it.metadata.deletion_timestamp.is_some())
+    {
+        let setback = Setback::ClaimDeleted(claim.clone());
+        return Ok((root, Some(setback)));
+    }
 
     let is_changed =
         |name: &Str| before.node(name).zip(after.node(name)).is_some_and(|(old, new)| old.spec != new.spec);

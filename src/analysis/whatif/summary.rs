@@ -21,17 +21,34 @@ use crate::warnings::Warning;
 
 /// The width that two rows of 80 columns hold, if the first one ends before a long name.
 const MAX_FIRST_SENTENCE: usize = 140;
+/// The length above which the summary of an upgrade has only its main reasons.
+const MAX_UPGRADE_SUMMARY: usize = 200;
 
 /// Returns the first line of a report: the verdict in capitals and the reasons for it.
 ///
 /// Its first sentence has the worst reason, with as many names and further reasons as two rows hold.
 pub fn summary(report: &WhatIfReport) -> String {
-    let first_sentence_fits =
-        |line: &String| line.split(". ").next().is_some_and(|it| it.len() <= MAX_FIRST_SENTENCE);
+    let max_length = if report.upgrade().is_some() { MAX_UPGRADE_SUMMARY } else { usize::MAX };
+    let fits = |line: &String| {
+        line.len() <= max_length && line.split(". ").next().is_some_and(|it| it.len() <= MAX_FIRST_SENTENCE)
+    };
 
+    let with_all_reasons = |(max_names, separator)| {
+        worded(report, &Reasons::of(report, max_names), separator, pods_sentence(report))
+    };
     let wordings = [(MAX_NAMES, "; "), (MAX_NAMES, ". "), (1, ". ")];
-    let mut lines = wordings.into_iter().map(|(max_names, separator)| worded(report, max_names, separator));
-    lines.find(first_sentence_fits).unwrap_or_else(|| worded(report, 1, ". "))
+    if let Some(line) = wordings.into_iter().map(with_all_reasons).find(fits) {
+        return line;
+    }
+    if report.upgrade().is_none() {
+        return with_all_reasons((1, ". "));
+    }
+
+    // An upgrade affects every workload. What remains is how far it gets, and the worst reason.
+    let mut reasons = Reasons::of(report, 1);
+    reasons.stated.truncate(2);
+    reasons.doubted.truncate(1);
+    worded(report, &reasons, ". ", String::new())
 }
 
 /// The clauses that give the reasons for a verdict, worst first.
@@ -72,7 +89,10 @@ impl Reasons {
 
         if let Some(upgrade) = report.upgrade().filter(|it| it.stops_at().is_none()) {
             let verb = if upgrade.is_in_place { "reboots" } else { "replaces" };
-            reasons.stated.push(format!("the upgrade {verb} {}", share(upgrade)));
+            reasons.stated.insert(0, format!("the upgrade {verb} {}", share(upgrade)));
+        }
+        if report.checked_verdict() == Some(Verdict::Unknown) {
+            reasons.stated.splice(..0, operator_clause(report, max_names));
         }
         reasons
     }
@@ -80,6 +100,13 @@ impl Reasons {
     const fn list(&mut self, is_doubted: bool) -> &mut Vec<String> {
         if is_doubted { &mut self.doubted } else { &mut self.stated }
     }
+}
+
+fn operator_clause(report: &WhatIfReport, max_names: usize) -> Option<String> {
+    let workloads: BTreeSet<_> =
+        report.with_outcome(PodOutcome::ReplacementUnknown).map(|it| &it.workload).collect();
+    let names = first_and_more(workloads.iter(), max_names);
+    (!workloads.is_empty()).then(|| format!("the controller of {names} is not simulated"))
 }
 
 fn share(upgrade: &UpgradeProgress) -> String {
@@ -120,11 +147,9 @@ fn repair_sentence(report: &WhatIfReport) -> Option<String> {
     })
 }
 
-/// Returns the summary with at most `max_names` workloads in a reason, and a `separator` between the reasons.
-fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
-    let reasons = Reasons::of(report, max_names);
-
-    let mut sentences = vec![reasons.stated.join(separator), pods_sentence(report)];
+/// Returns the summary with a `separator` between the reasons, and a sentence about the `pods` unless that is empty.
+fn worded(report: &WhatIfReport, reasons: &Reasons, separator: &str, pods: String) -> String {
+    let mut sentences = vec![reasons.stated.join(separator), pods];
     sentences.retain(|sentence| !sentence.is_empty());
     if sentences.is_empty() {
         let is_empty_drain = report.drain.as_ref().is_some_and(|drain| drain.n_evictions == 0);

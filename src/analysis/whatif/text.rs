@@ -133,6 +133,12 @@ pub fn scheduler_message(effect: &PodEffect) -> Option<String> {
 pub fn setback_message(setback: &Setback) -> String {
     let message = match setback {
         Setback::CannotStart(failure) => return format!("The new pod cannot start: {failure}."),
+        Setback::ClaimDeleted(claim) => {
+            return format!(
+                "Claim {claim} is being deleted, and goes with the pod. So does its data, unless the volume's reclaim \
+                 policy is Retain. Set that policy, or back up the data, first."
+            );
+        }
         Setback::NoSelectedNode => {
             "The pod's node selector or affinity matches only nodes that the change makes unavailable."
         }

@@ -87,8 +87,11 @@ fn scope(args: &AuditArgs) -> anyhow::Result<AuditScope> {
 
 fn removal_document(plan: &RemovalPlan, line: CommandLine<'_>) -> Value {
     let pinned = plan.pins.iter().map(|(node, pin)| {
-        let problem =
-            if let Pin::Drain(it) | Pin::Needed(it) = pin { Some(problem_document(it)) } else { None };
+        let problem = if let Pin::Drain(it) | Pin::Needed(it) | Pin::CheckFails(_, it) = pin {
+            Some(problem_document(it))
+        } else {
+            None
+        };
         json!({"node": node, "reason": pin.code(), "message": text::pin_message(pin), "problem": problem})
     });
     let kept = plan

@@ -375,7 +375,7 @@ fn row_of_a_pool_says_whether_a_node_can_come_and_an_empty_pool_is_in_the_legend
 
 #[test]
 fn audit_says_why_an_autoscaler_keeps_a_removable_node() {
-    let manifest = pool("general", 3, "4", "")
+    let manifest = pool("general", 4, "4", "")
         + "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: general}\n\
            spec: {disruption: {consolidateAfter: Never}, template: {spec: {nodeClassRef: {name: default}}}}\n";
     let mut shell = after_what_if_in(with_inventory(&manifest), "audit");

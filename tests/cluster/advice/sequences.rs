@@ -103,11 +103,20 @@ fn remove(testbed: &Testbed) -> Result<usize> {
     order.iter().try_for_each(|node| delete(testbed, node))?;
     testbed.wait_until("all workloads are available", State::check_available)?;
 
-    let pinned = &plan["pinned"][0];
-    ensure!(pinned["reason"] == "needed", "the next node is {pinned}");
-    drain(testbed, &[text(&pinned["node"])])?;
-    let state = testbed.wait_until("the cluster has settled", check_scheduled)?;
-    ensure!(state.pods.iter().any(|pod| !pod.is_bound()), "the node is not needed: {pinned}");
+    let audit = testbed.shell.json("schedscope audit --live")?;
+    ensure!(audit["verdict"] == "safe", "the remaining cluster is {}", audit["summary"]);
+
+    // The cluster can lose one more node, but could not after its removal.
+    for (pinned, do_all_pods_fit) in [(&plan["pinned"][0], true), (&plan["pinned"][1], false)] {
+        ensure!(pinned["reason"] == "check-fails", "the next node is {pinned}");
+        drain(testbed, &[text(&pinned["node"])])?;
+
+        let state = testbed.wait_until("the cluster has settled", check_scheduled)?;
+        ensure!(
+            state.pods.iter().all(|pod| pod.is_bound()) == do_all_pods_fit,
+            "after the drain of {pinned}"
+        );
+    }
     Ok(order.len())
 }
 

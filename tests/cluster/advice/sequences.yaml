@@ -13,6 +13,7 @@ removable-nodes:
   - {create: deploy/web, spec: {replicas: 3}, requests: {cpu: "2"}}
   - &one-at-a-time {create: pdb/web, spec: {maxUnavailable: 1}}
   - {create: node/n4}
+  - {create: node/n5}
   drained: 2
 
 upgrade-of-a-full-pool:
