@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::control_plane::Component;
 use super::objects::Node;
-use super::{NamespacedName, SharedMap};
+use super::{NamespacedName, SharedHashMap, SharedMap, Str};
 
 type NodeMap = SharedMap<NamespacedName, Arc<Node>>;
 
@@ -14,6 +14,7 @@ type NodeMap = SharedMap<NamespacedName, Arc<Node>>;
 pub struct NodeTable {
     all: NodeMap,
     control_plane: NodeMap,
+    by_name: SharedHashMap<Str, Arc<Node>>,
 }
 
 impl NodeTable {
@@ -25,13 +26,20 @@ impl NodeTable {
         } else {
             self.control_plane.remove(&key);
         }
+        self.by_name.insert(key.name.clone(), Arc::clone(&node));
         self.all.insert(key, node)
     }
 
     /// Removes a node and returns it, if present.
     pub fn remove(&mut self, key: &NamespacedName) -> Option<Arc<Node>> {
         self.control_plane.remove(key);
-        self.all.remove(key)
+        let node = self.all.remove(key)?;
+        self.by_name.remove(&key.name);
+        Some(node)
+    }
+
+    pub(crate) fn named(&self, name: &Str) -> Option<&Arc<Node>> {
+        self.by_name.get(name)
     }
 
     /// Returns the nodes that have the role label of any [`Component`], sorted by name.

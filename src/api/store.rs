@@ -316,7 +316,7 @@ impl ObjectStore {
 
     /// Returns the node with the given name.
     pub fn node(&self, name: &Str) -> Option<&Arc<Node>> {
-        self.nodes.get(&NamespacedName::cluster(name.clone()))
+        self.nodes.named(name)
     }
 }
 

@@ -58,5 +58,5 @@ pub mod workloads;
 
 pub use cluster_snapshot::{ClusterSnapshot, with_default_controllers, without_predictions};
 pub use edit::new_node::healthy_copy;
-pub use sandbox::{LoadedState, Reference, Sandbox, TICK};
+pub use sandbox::{LoadedState, Reference, Sandbox, SignsOfGaps, TICK};
 pub use supplement::Supplement;

@@ -93,8 +93,19 @@ pub struct LoadedState {
     pub scheduler: Scheduler,
     /// The inventory of the input, without what edits added.
     pub inventory: Arc<Inventory>,
-    /// The references to objects that the input lacks, once an analysis has searched for them.
-    pub dangling_references: Arc<OnceLock<Vec<Reference>>>,
+    /// The signs that the input lacks objects, once an analysis has searched for them.
+    pub signs_of_gaps: Arc<OnceLock<SignsOfGaps>>,
+}
+
+/// What a pass over all loaded objects shows about others that are missing.
+#[derive(Clone, Debug)]
+pub struct SignsOfGaps {
+    /// The references to objects that the input lacks.
+    pub dangling_references: Vec<Reference>,
+    /// The lowest number of nodes that a message of the cluster's scheduler counts.
+    pub fewest_counted_nodes: Option<usize>,
+    /// Whether other objects suggest pods in namespaces that have none.
+    pub has_few_namespaces: bool,
 }
 
 /// A dependency of one object on another.
@@ -240,7 +251,7 @@ impl Sandbox {
             let state = LoadedState {
                 scheduler: self.scheduler.clone(),
                 inventory: Arc::clone(&inventory),
-                dangling_references: Arc::default(),
+                signs_of_gaps: Arc::default(),
             };
             Arc::new(Mutex::new(state))
         });

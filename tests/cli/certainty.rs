@@ -124,6 +124,6 @@ fn a_drain_warns_that_a_claim_which_is_being_deleted_goes_with_its_pod() {
 #[test]
 fn a_rollout_that_waits_for_a_pod_names_the_image_that_it_cannot_pull() {
     let cluster = include_str!("../data/advice/image-fails-on-windows-node/cluster.yaml");
-    let scaling = run("whatif scale sts/pg 2 -n db", cluster);
-    assert!(scaling.stdout.contains("registry.example/pg:1 cannot be pulled"), "{scaling:?}");
+    let restart = run("whatif rollout restart sts/pg -n db", cluster);
+    assert!(restart.stdout.contains("registry.example/pg:1 cannot be pulled"), "{restart:?}");
 }

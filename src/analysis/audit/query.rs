@@ -1,5 +1,6 @@
 //! The query that audits a cluster.
 
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use schedscope_api::Duration;
@@ -94,21 +95,33 @@ fn run_checks(cluster: &Sandbox, runner: &Runner) -> Result<(Vec<Check>, Warning
         DisruptionKind::ALL.map(|kind| Disruption::all(kind, cluster.api().objects()));
     let disruptions: Vec<&Disruption> = failures.iter().chain(&drains).chain(&zones).collect();
 
-    let assumed = Mutex::new(Warnings::default());
-    let results = runner.for_each(cluster, &disruptions, |cluster, at| {
-        let (check, mut warnings) = runner.check(cluster, disruptions[at], runner.sampling)?;
-        warnings.move_assumptions_to(&mut lock(&assumed));
+    let merger = Mutex::new(WarningsMerger::default());
+    let checks = runner.for_each(cluster, &disruptions, |cluster, at| {
+        let (check, warnings) = runner.check(cluster, disruptions[at], runner.sampling)?;
+        lock(&merger).add(at, warnings);
 
         let is_zone = check.disruption.kind == DisruptionKind::ZoneOutage;
         runner.advance(if is_zone { drains.len() / zones.len() } else { 1 })?;
-        Ok((check, warnings))
+        Ok(check)
     })?;
 
-    let mut checks = Vec::new();
-    let mut all = std::mem::take(&mut *lock(&assumed));
-    for (check, warnings) in results {
-        checks.push(check);
-        all.merge(warnings);
+    Ok((checks, std::mem::take(&mut lock(&merger).merged)))
+}
+
+/// Merges the warnings of checks in their order, whichever finishes first, and without keeping them all.
+#[derive(Default)]
+struct WarningsMerger {
+    merged: Warnings,
+    n_merged: usize,
+    waiting: BTreeMap<usize, Warnings>,
+}
+
+impl WarningsMerger {
+    fn add(&mut self, index: usize, warnings: Warnings) {
+        self.waiting.insert(index, warnings);
+        while let Some(next) = self.waiting.remove(&self.n_merged) {
+            self.merged.merge(next);
+            self.n_merged += 1;
+        }
     }
-    Ok((checks, all))
 }

@@ -14,7 +14,7 @@ use super::check::{Check, problems_of};
 use super::disruption::DisruptionKind;
 use super::pin::{Pin, inherent_pin, local_volumes, minimum_pin};
 use super::regression::{KnownProblems, Regression};
-use super::runner::Runner;
+use super::runner::{Runner, prepared};
 use crate::autoscaling::{Estimator, Pool, ScaleDownBlocker};
 use crate::causes::ClusterState;
 use crate::explain::resource_uses;
@@ -242,7 +242,7 @@ impl Removal {
         }
 
         let (deletion, rest) = runner.what_if(&drained, Edit::RemoveNode(nodes), Sampling::Once)?;
-        Ok(Self { drain, problems: needs(&deletion), rest })
+        Ok(Self { drain, problems: needs(&deletion), rest: prepared(&rest) })
     }
 
     /// Returns the nodes to which pods have moved.

@@ -10,6 +10,7 @@ use schedscope_sandbox::job::{Canceled, JobHandle};
 use super::check::{Check, inconclusive};
 use super::disruption::{Disruption, DisruptionKind};
 use crate::analysis::AnalysisError;
+use crate::rollout::working_copy;
 use crate::warnings::Warnings;
 use crate::whatif::{Sampling, WhatIfReport, simulate};
 
@@ -82,7 +83,7 @@ impl Runner {
             (0..disruptions.len()).partition(|at| disruptions[*at].kind == DisruptionKind::ZoneOutage);
         let tasks: Vec<&[usize]> = [&*zones].into_iter().chain(nodes.chunks(1)).collect();
 
-        let cluster = Mutex::new(cluster.clone());
+        let cluster = Mutex::new(prepared(cluster));
         let next = AtomicUsize::new(0);
         let results = Mutex::new(Vec::from_iter(disruptions.iter().map(|_| Err(Canceled))));
 
@@ -98,6 +99,16 @@ impl Runner {
 
         lock(&results).drain(..).collect()
     }
+}
+
+/// Returns a copy in which the work is done that every what-if would repeat.
+pub(super) fn prepared(cluster: &Sandbox) -> Sandbox {
+    let mut copy = working_copy(cluster);
+    // A cycle that is under way has to keep its snapshot.
+    if !copy.scheduler().is_in_cycle() {
+        copy.scheduler_mut().update_snapshot();
+    }
+    copy
 }
 
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -1,5 +1,6 @@
 //! Detects a pod that only waits for other pods to terminate.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
@@ -13,15 +14,17 @@ use super::state::ClusterState;
 
 /// Returns the terminating pods whose room may become free.
 pub(crate) fn leaving_pods(cluster: ClusterState<'_>) -> Vec<Arc<Pod>> {
-    // A pod on a node that has failed in the simulation does not leave, so its room is as taken as any other.
-    let may_leave = |it: &Pod| {
-        cluster.inventory.terminating_pods.contains_key(&it.key())
-            || outside::unready_condition(cluster.objects(), &it.spec.node_name).is_none()
-                && !has_lost_node(it)
-    };
+    let objects = cluster.objects();
+    let reported = cluster.inventory.terminating_pods.keys().filter_map(|key| objects.pods.get(key));
 
-    let all = cluster.objects().pods.values();
-    all.filter(|it| it.is_terminating() && it.is_assigned() && may_leave(it)).cloned().collect()
+    // A pod on a node that has failed in the simulation does not leave, so its room is as taken as any other.
+    let nodes = objects.pods.nodes_with_terminating_pods();
+    let ready = nodes.filter(|node| outside::unready_condition(objects, node).is_none());
+    let others = ready.flat_map(|node| objects.pods.on_node(node)).filter(|pod| !has_lost_node(pod));
+
+    let leaving = reported.chain(others).filter(|pod| pod.is_terminating() && pod.is_assigned());
+    let by_key: BTreeMap<_, _> = leaving.map(|pod| (pod.key(), Arc::clone(pod))).collect();
+    by_key.into_values().collect()
 }
 
 /// Evaluates the pod without the terminating pods, and returns the cause if it then fits.

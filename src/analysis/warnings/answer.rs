@@ -141,7 +141,7 @@ impl<'a> Answer<'a> {
                 loaded,
                 inventory,
                 &self.pods.iter().map(|(pod, _)| &pod.metadata.namespace).collect(),
-                &snapshot.as_ref().map(|it| Arc::clone(&it.dangling_references)).unwrap_or_default(),
+                &snapshot.as_ref().map(|it| Arc::clone(&it.signs_of_gaps)).unwrap_or_default(),
             ),
             dependencies: Dependencies::new(objects).with_gates(self.sandbox.scheduler().gates()),
             owners: self.owners_with_pods_in(loaded),

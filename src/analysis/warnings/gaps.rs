@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use schedscope_api::inventory::{Coverage, Inventory, WorkloadWithoutPods};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName, ObjectStore, Str};
-use schedscope_sandbox::Reference;
+use schedscope_sandbox::{Reference, SignsOfGaps};
 
 use super::dependencies::{claim_keys, has_inline_disk, resource_claim_keys};
 use super::recorded::RecordedVerdict;
@@ -90,12 +90,12 @@ impl<'a> Gaps<'a> {
         Self::find_again(objects, inventory, asked, &OnceLock::new())
     }
 
-    /// Like [`Self::find`]. `dangling` keeps the slow part of the result for later calls with the same objects.
+    /// Like [`Self::find`]. `signs` keeps the slow part of the result for later calls with the same objects.
     pub fn find_again(
         objects: &'a ObjectStore,
         inventory: &'a Inventory,
         asked: &BTreeSet<&Str>,
-        dangling: &OnceLock<Vec<Reference>>,
+        signs: &OnceLock<SignsOfGaps>,
     ) -> Self {
         let mut gaps = Self { objects, inventory, evidence: BTreeMap::new(), dangling: BTreeSet::new() };
 
@@ -107,11 +107,12 @@ impl<'a> Gaps<'a> {
         }
 
         if inventory.is_snapshot {
-            for reference in dangling.get_or_init(|| dangling_references(objects)) {
+            let signs = signs.get_or_init(|| signs_of_gaps(objects, inventory));
+            for reference in &signs.dangling_references {
                 gaps.add_dangling(reference);
             }
-            gaps.add_uncounted_nodes();
-            gaps.add_missing_pods();
+            gaps.add_uncounted_nodes(signs.fewest_counted_nodes);
+            gaps.add_missing_pods(signs.has_few_namespaces);
             gaps.add_volumes_without_pods();
             for &kind in Kind::ALL {
                 if matches!(inventory.coverage(kind.as_str()), Coverage::Absent | Coverage::NotRead) {
@@ -254,11 +255,8 @@ impl<'a> Gaps<'a> {
         self.dangling.insert((*kind, key.clone()));
     }
 
-    fn add_uncounted_nodes(&mut self) {
-        let pending = self.objects.pods.unassigned().values();
-        let verdicts = pending.filter_map(|pod| RecordedVerdict::of(pod, self.inventory));
-        // One message may be older than the removal of a node, so all must count more nodes.
-        let fewest = verdicts.filter_map(|verdict| verdict.n_nodes()).min();
+    /// One message may be older than the removal of a node, so even the `fewest` must be more than the input has.
+    fn add_uncounted_nodes(&mut self, fewest: Option<usize>) {
         let loaded = self.objects.nodes.len();
         if let Some(recorded) = fewest.filter(|recorded| *recorded > loaded && !self.is_listed(Kind::Node)) {
             self.add(Kind::Node, || GapEvidence::MoreNodes { recorded, loaded });
@@ -281,7 +279,7 @@ impl<'a> Gaps<'a> {
         }
     }
 
-    fn add_missing_pods(&mut self) {
+    fn add_missing_pods(&mut self, has_few_namespaces: bool) {
         let objects = self.objects;
         if !matches!(self.inventory.coverage("Pod"), Coverage::Absent | Coverage::Present) {
             return;
@@ -295,20 +293,33 @@ impl<'a> Gaps<'a> {
         let has_system_pods =
             with_pods.iter().any(|name| &***name == "kube-system" || name.starts_with("openshift-"));
         let has_kubelets = !self.inventory.kubelet_versions.is_empty();
-        let mut budgets = objects.pod_disruption_budgets.iter();
-        let has_budget_without_pods = budgets
-            .any(|(key, budget)| budget.status.current_healthy > 0 && !with_pods.contains(&key.namespace));
-
-        let others =
-            objects.services.keys().chain(objects.replica_sets.keys()).chain(objects.stateful_sets.keys());
-        let known = others.map(|key| &key.namespace).chain(objects.namespaces.keys().map(|key| &key.name));
-        let without_pods: BTreeSet<&Str> =
-            known.filter(|name| !with_pods.contains(name) && !is_usually_empty(name)).collect();
-        if has_kubelets && !has_system_pods || has_budget_without_pods || without_pods.len() > with_pods.len()
-        {
+        if has_kubelets && !has_system_pods || has_few_namespaces {
             self.add(Kind::Pod, || GapEvidence::FewNamespaces(with_pods.into_iter().cloned().collect()));
         }
     }
+}
+
+fn signs_of_gaps(objects: &ObjectStore, inventory: &Inventory) -> SignsOfGaps {
+    let verdicts = objects.pods.unassigned().values().filter_map(|pod| RecordedVerdict::of(pod, inventory));
+    SignsOfGaps {
+        dangling_references: dangling_references(objects),
+        fewest_counted_nodes: verdicts.filter_map(|verdict| verdict.n_nodes()).min(),
+        has_few_namespaces: has_few_namespaces(objects),
+    }
+}
+
+fn has_few_namespaces(objects: &ObjectStore) -> bool {
+    let with_pods: BTreeSet<&Str> = objects.pods.namespaces().collect();
+    let mut budgets = objects.pod_disruption_budgets.iter();
+    let has_budget_without_pods =
+        budgets.any(|(key, budget)| budget.status.current_healthy > 0 && !with_pods.contains(&key.namespace));
+
+    let others =
+        objects.services.keys().chain(objects.replica_sets.keys()).chain(objects.stateful_sets.keys());
+    let known = others.map(|key| &key.namespace).chain(objects.namespaces.keys().map(|key| &key.name));
+    let without_pods: BTreeSet<&Str> =
+        known.filter(|name| !with_pods.contains(name) && !is_usually_empty(name)).collect();
+    has_budget_without_pods || without_pods.len() > with_pods.len()
 }
 
 /// Returns the references to objects that are not in the input.

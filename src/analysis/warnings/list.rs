@@ -120,11 +120,6 @@ impl Warnings {
         self.assumptions.extend(other.assumptions);
     }
 
-    /// Moves the assumptions to `other`. Unlike [`Self::merge`], the result does not depend on the order of the calls.
-    pub(crate) fn move_assumptions_to(&mut self, other: &mut Self) {
-        other.assumptions.extend(std::mem::take(&mut self.assumptions));
-    }
-
     /// Declares that the verdict does not depend on any of the warnings.
     pub(crate) fn set_conclusive(&mut self) {
         for warning in &mut self.warnings {

@@ -120,6 +120,9 @@ impl RecordedVerdict {
             return None;
         }
         let condition = pod.condition("PodScheduled");
+        if condition.is_none() && inventory.scheduling_events.is_empty() {
+            return None;
+        }
         if condition.is_some_and(|it| matches!(it.reason.as_str(), hold::HELD | hold::RELEASED)) {
             return None;
         }

@@ -282,12 +282,14 @@ pub struct ClusterEventWithHint {
     pub queueing_hint_fn: Option<QueueingHintFn>,
     /// The events that replace `event` in a release with [`Behavior::TargetPodEvents`], if there are any.
     pub narrowed: Vec<ClusterEvent>,
+    /// Whether the hint is QueueSkip for every object in another namespace than the pod's.
+    pub is_namespace_local: bool,
 }
 
 impl ClusterEventWithHint {
     /// Registers an event that always requeues the pod.
     pub const fn always(event: ClusterEvent) -> Self {
-        Self { event, queueing_hint_fn: None, narrowed: Vec::new() }
+        Self { event, queueing_hint_fn: None, narrowed: Vec::new(), is_namespace_local: false }
     }
 
     /// Registers an event that requeues the pod depending on `hint`.
@@ -303,7 +305,18 @@ impl ClusterEventWithHint {
         + Sync
         + 'static,
     ) -> Self {
-        Self { event, queueing_hint_fn: Some(Arc::new(hint)), narrowed: Vec::new() }
+        Self {
+            event,
+            queueing_hint_fn: Some(Arc::new(hint)),
+            narrowed: Vec::new(),
+            is_namespace_local: false,
+        }
+    }
+
+    /// Declares that the hint is QueueSkip for an object in another namespace, so that the queue need not call it.
+    #[must_use]
+    pub fn namespace_local(self) -> Self {
+        Self { is_namespace_local: true, ..self }
     }
 
     /// Restricts a registration for pods to assigned pods, in releases that distinguish them.

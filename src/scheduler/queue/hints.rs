@@ -97,6 +97,20 @@ impl<'a> HintEvaluator<'a> {
         })
     }
 
+    /// Returns the namespace outside of which the strategy is `Skip` for the pods with these rejectors, if there is one
+    /// and no metric counts the calls.
+    pub(super) fn only_namespace(&self, rejectors: &Rejectors) -> Option<&'a Str> {
+        let profile = self.profiles.iter().find(|it| *it.scheduler_name == rejectors.scheduler_name)?;
+        let mut functions = profile.of_plugins(&rejectors.unschedulable, &rejectors.pending).peekable();
+
+        let is_local =
+            functions.peek().is_some() && functions.all(|(function, _)| function.is_namespace_local);
+        if !is_local || self.event.is_wildcard() || profile.handle.framework.metering.stamp().is_some() {
+            return None;
+        }
+        Some(&self.new.or(self.old)?.metadata().namespace)
+    }
+
     /// Returns the queueing strategy for the pod.
     pub(super) fn strategy(&self, info: &QueuedPodInfo) -> QueueingStrategy {
         if !has_rejectors(info) {

@@ -15,7 +15,9 @@ use crate::framework::{
     pod_scheduling_properties_change,
 };
 use schedscope_api::objects::Pod;
-use schedscope_api::{Digest, Digestible, Duration, NamespacedName, Object, SharedHashMap, Time, Uid};
+use schedscope_api::{
+    Digest, Digestible, Duration, NamespacedName, Object, SharedHashMap, SharedMap, Str, Time, Uid,
+};
 
 use super::active_queue::ActiveQueue;
 use super::backoff_policy::{Backoff, BackoffPolicy};
@@ -423,12 +425,15 @@ impl SchedulingQueue {
         let mut changes = NominationChanges::default();
         if self.unschedulable.len() > 0 {
             let hints = HintEvaluator::new(env, event, old, new);
-            let groups = self
-                .unschedulable
-                .by_rejectors()
-                .filter_map(|(rejectors, pods)| Some((hints.for_group(rejectors)?, pods)));
+            let logs_skips = self.log.level == MoveLogLevel::HintEvaluations;
+            let groups = self.unschedulable.by_rejectors().filter_map(|(rejectors, pods)| {
+                let strategy = hints.for_group(rejectors)?;
+                let namespace = if logs_skips { None } else { hints.only_namespace(rejectors) };
+                Some((strategy, in_namespace(pods, namespace)))
+            });
+
             let strategies = groups.flat_map(|(strategy, pods)| {
-                let candidates = pods.iter().filter(|(_, info)| {
+                let candidates = pods.filter(|(_, info)| {
                     can_be_moved_by(info, &event) && pre_check.is_none_or(|check| check(info.pod()))
                 });
                 candidates.map(move |(key, info)| (key, info, strategy(info)))
@@ -720,6 +725,15 @@ struct Move {
     strategy: QueueingStrategy,
     /// The hint evaluation behind the move, for the log.
     hint_evaluation: Option<QueueMove>,
+}
+
+/// Returns the pods of one namespace, or of all.
+fn in_namespace<'a>(
+    pods: &'a SharedMap<NamespacedName, Arc<QueuedPodInfo>>,
+    namespace: Option<&'a Str>,
+) -> impl Iterator<Item = (&'a NamespacedName, &'a Arc<QueuedPodInfo>)> {
+    let first = NamespacedName::new(namespace.cloned().unwrap_or_default(), Str::default());
+    pods.range(first..).take_while(move |(key, _)| namespace.is_none_or(|it| key.namespace == *it))
 }
 
 /// Logs the strategies of pods in unschedulablePods, and returns the pods that the event moves, sorted by name.

@@ -20,6 +20,8 @@ pub struct QueueingHintFunction {
     pub plugin: &'static str,
     /// The hint function. `None` means that the hint is always Queue.
     pub hint: Option<QueueingHintFn>,
+    /// See [`ClusterEventWithHint::namespace_local`].
+    pub is_namespace_local: bool,
 }
 
 impl fmt::Debug for QueueingHintFunction {
@@ -71,21 +73,21 @@ impl QueueingHintMap {
         for resource in UNROLLED_RESOURCES {
             self.insert(
                 ClusterEvent::new(resource, ActionType::ALL),
-                QueueingHintFunction { plugin, hint: None },
+                QueueingHintFunction { plugin, hint: None, is_namespace_local: false },
             );
         }
     }
 
     fn register(&mut self, plugin: &'static str, events: Vec<ClusterEventWithHint>, gates: &FeatureGates) {
         let mut node_actions = ActionType::NONE;
-        for ClusterEventWithHint { event, queueing_hint_fn: hint, narrowed } in events {
+        for ClusterEventWithHint { event, queueing_hint_fn: hint, narrowed, is_namespace_local } in events {
             if event.resource == EventResource::Node {
                 node_actions = node_actions | event.action_type;
             }
 
             let is_narrowed = gates.has(Behavior::TargetPodEvents) && !narrowed.is_empty();
             for event in if is_narrowed { narrowed } else { vec![event] } {
-                self.insert(event, QueueingHintFunction { plugin, hint: hint.clone() });
+                self.insert(event, QueueingHintFunction { plugin, hint: hint.clone(), is_namespace_local });
             }
         }
 
@@ -95,7 +97,10 @@ impl QueueingHintMap {
             && node_actions.intersects(ActionType::ADD)
             && !node_actions.intersects(ActionType::UPDATE_NODE_TAINT)
         {
-            self.insert(NODE_TAINT_UPDATE, QueueingHintFunction { plugin, hint: None });
+            self.insert(
+                NODE_TAINT_UPDATE,
+                QueueingHintFunction { plugin, hint: None, is_namespace_local: false },
+            );
         }
     }
 

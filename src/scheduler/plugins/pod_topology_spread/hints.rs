@@ -25,6 +25,7 @@ impl EnqueueExtensions for PodTopologySpread {
             hinted(EventResource::Pod, assigned | own, move |pod, event| {
                 after_pod_change(&on_pod, placed, pod, event)
             })
+            .namespace_local()
             .narrowed_to(EventResource::AssignedPod, assigned)
             .narrowed_to(EventResource::TargetPod, own),
             hinted(EventResource::Node, nodes, move |pod, event| after_node_change(&on_node, pod, event)),

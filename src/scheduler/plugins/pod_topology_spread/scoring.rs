@@ -105,6 +105,20 @@ fn count_domains<'a>(
     (is_present, size)
 }
 
+/// Like [`count_domains`], for nodes of the snapshot that all have the key. It stops once it has seen every domain.
+fn count_domains_at(domains: &Domains, positions: &[usize]) -> (Vec<bool>, usize) {
+    let mut is_present = vec![false; domains.len()];
+    let mut size = 0;
+
+    for domain in positions.iter().filter_map(|position| domains.at(*position)) {
+        size += usize::from(!std::mem::replace(&mut is_present[domain as usize], true));
+        if size == is_present.len() {
+            break;
+        }
+    }
+    (is_present, size)
+}
+
 /// Counts the matching pods in each domain. The pods on nodes without the key belong to the domain of the empty value.
 fn pods_by_domain(
     snapshot: &Snapshot,
@@ -147,7 +161,14 @@ impl PreScoreState {
                 let included = inclusion().nodes(snapshot, &constraint, required_keys);
                 let counts = pods_by_domain(snapshot, &constraint, pod, domains, included.as_ref());
                 let scored = nodes.with_positions(snapshot).filter(|(node, _)| !is_ignored(&ignored, node));
-                let (is_scored, size) = count_domains(domains, scored);
+                let (is_scored, size) = match nodes.positions() {
+                    Some(positions)
+                        if ignored.is_empty() && domains.labeled().len() == snapshot.num_nodes() =>
+                    {
+                        count_domains_at(domains, positions)
+                    }
+                    _ => count_domains(domains, scored),
+                };
                 (Pods::Domain(DomainCounts::new(counts), is_scored), size)
             };
 
