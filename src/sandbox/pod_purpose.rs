@@ -1,8 +1,11 @@
 //! Recognizes the pods that serve no user, so that stopping them is no outage.
 
+use std::collections::BTreeSet;
+
+use schedscope_api::autoscaling::labels::pool_of;
 use schedscope_api::label::HOSTNAME;
-use schedscope_api::objects::Pod;
-use schedscope_api::{NamespacedName, ObjectStore};
+use schedscope_api::objects::{Node, Pod};
+use schedscope_api::{NamespacedName, ObjectStore, Str};
 
 /// Parts of the names that the documentation of autoscalers gives to placeholder pods and their PriorityClasses.
 const PLACEHOLDER_WORDS: [&str; 4] = ["balloon", "capacity-reservation", "overprovision", "placeholder"];
@@ -27,7 +30,7 @@ pub fn is_placeholder(pod: &Pod, objects: &ObjectStore) -> bool {
         return false;
     }
 
-    let runs_pause = repositories(pod).any(|image| image.split('-').next() == Some("pause"));
+    let runs_pause = repositories(pod).all(|image| image.split('-').next() == Some("pause"));
     let is_named_so = PLACEHOLDER_WORDS
         .iter()
         .any(|word| pod.metadata.name.contains(word) || pod.spec.priority_class_name.contains(word));
@@ -35,7 +38,7 @@ pub fn is_placeholder(pod: &Pod, objects: &ObjectStore) -> bool {
 }
 
 /// Whether a bound pod exists only for its node, as that of a DaemonSet does: it is tied to the node and named after
-/// it, and another node has its counterpart. The guard pods of OpenShift are an example.
+/// it, and so is one on each other node of its role and pool. The guard pods of OpenShift are an example.
 pub fn is_node_agent(pod: &Pod, objects: &ObjectStore) -> bool {
     let has_label =
         |(key, value): &(&str, &str)| pod.metadata.labels.get(*key).is_some_and(|it| **it == **value);
@@ -50,14 +53,26 @@ pub fn is_node_agent(pod: &Pod, objects: &ObjectStore) -> bool {
     let Some(prefix) = name_before_node(pod) else { return false };
 
     let first = NamespacedName::new(pod.metadata.namespace.clone(), prefix);
-    let mut namesakes = objects
+    let namesakes = objects
         .pods
         .range(first..)
         .take_while(|(key, _)| key.namespace == pod.metadata.namespace && key.name.starts_with(prefix));
-    let has_counterpart = namesakes
-        .any(|(_, it)| it.spec.node_name != pod.spec.node_name && name_before_node(it) == Some(prefix));
+    let counterparts = namesakes.filter(|(_, it)| name_before_node(it) == Some(prefix));
+    let covered: BTreeSet<&Str> = counterparts.map(|(_, it)| &it.spec.node_name).collect();
+    if covered.len() < 2 || has_clients_or_data(pod, objects) {
+        return false;
+    }
 
-    has_counterpart && !has_clients_or_data(pod, objects)
+    // A cordoned node may have been drained.
+    let own = objects.node(&pod.spec.node_name).map(|node| roles_and_pool(node));
+    let mut others =
+        objects.nodes.values().filter(|node| !covered.contains(node.name()) && !node.spec.unschedulable);
+    others.all(|node| Some(roles_and_pool(node)) != own)
+}
+
+fn roles_and_pool(node: &Node) -> (Vec<&Str>, Option<&str>) {
+    let roles = node.metadata.labels.keys().filter(|key| key.starts_with("node-role.kubernetes.io/"));
+    (roles.collect(), pool_of(node))
 }
 
 /// Returns `guard` for the pod `guard-n1` or `guard-n1-x7k2p` on the node `n1`.
@@ -68,5 +83,7 @@ fn name_before_node(pod: &Pod) -> Option<&str> {
 
 fn has_clients_or_data(pod: &Pod, objects: &ObjectStore) -> bool {
     let mut services = objects.services.in_namespace(&pod.metadata.namespace);
-    pod.claim_names().next().is_some() || services.any(|service| service.selects(pod))
+    let has_host_port = pod.spec.containers.iter().flat_map(|it| &it.ports).any(|port| port.host_port > 0);
+
+    has_host_port || pod.claim_names().next().is_some() || services.any(|service| service.selects(pod))
 }

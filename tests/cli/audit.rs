@@ -114,6 +114,9 @@ fn workloads_count_together_only_if_they_can_stand_in_for_each_other() {
     let both = dump("members-under-one-budget");
     let only_service = without("PodDisruptionBudget", &both);
     let other_image = with_pods("mon-a", &both, |pod| pod["spec"]["containers"][0]["image"] = "proxy".into());
+    let other_sidecar = with_pods("mon-a", &both, |pod| {
+        pod["spec"]["containers"].as_array_mut().unwrap().push(json!({"name": "mail", "image": "mail"}))
+    });
     let other_role =
         with_pods("mon-a", &both, |pod| pod["metadata"]["labels"]["component"] = "primary".into());
 
@@ -126,6 +129,8 @@ fn workloads_count_together_only_if_they_can_stand_in_for_each_other() {
         (&without("Service", &only_service), "deploy/mon-a", 0),
         (&other_image, "deploy/mon-a", 0),
         (&other_role, "deploy/mon-a", 0),
+        (&other_sidecar, "deploy/mon-a", 0),
+        (&both.replace("mon-", "shard-"), "deploy/shard-a", 0),
     ] {
         let drain = report("whatif drain n1", cluster);
         assert_eq!(strings(&drain["workloads"], "workload"), [unit]);
@@ -212,4 +217,26 @@ fn the_console_selects_namespaces_and_accepts_findings() {
 fn a_cause_with_counts_names_the_disruption_that_it_is_from() {
     let audit = run("audit", &dump("unrelated-harm-makes-block-certain"));
     assert!(audit.stdout.contains("If n1 fails: A pod stays Pending"), "{audit:?}");
+}
+
+/// Returns the nodes `a`, `b` and `c`, and a StatefulSet with a pod on each of `members`.
+fn ensemble(members: [&str; 3]) -> String {
+    let owner =
+        ", ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: zk, uid: u, controller: true}]";
+    let pods = members
+        .iter()
+        .zip(0..)
+        .map(|(node, n)| pod(&format!("zk-{n}"), "1", owner, &format!(", nodeName: {node}")));
+    ["a", "b", "c"].map(|name| node(name, "8")).into_iter().chain(pods).collect()
+}
+
+#[test]
+fn a_new_risk_to_a_quorum_is_neither_advised_nor_covered_by_an_earlier_acceptance() {
+    let spread = ensemble(["a", "b", "c"]);
+    assert_eq!(report("audit", &spread)["removal"]["order"], json!([]));
+
+    for (cluster, code) in [(spread, 0), (ensemble(["a", "a", "c"]), 1)] {
+        let dir = TestDir::with(&[("cluster.yaml", &cluster), ("accepted.yaml", "- {harm: degraded}")]);
+        assert_eq!(dir.run(&["audit", "-f", "cluster.yaml", "--accept", "accepted.yaml"]).code, code);
+    }
 }

@@ -30,8 +30,13 @@ impl Exposure {
         for check in checks {
             for problem in check.problems.iter().filter(|it| !it.weakness.is_due_to_control_plane()) {
                 let workload = problem.workload.as_ref();
-                let key =
-                    (workload.map(|it| &it.key.namespace), workload, problem.harm, problem.weakness.code());
+                let key = (
+                    workload.map(|it| &it.key.namespace),
+                    workload,
+                    problem.harm,
+                    problem.weakness.code(),
+                    problem.loses_majority,
+                );
                 let exposure = exposures.entry(key).or_insert_with(|| Self {
                     problem: problem.clone(),
                     disruptions: Vec::new(),
@@ -45,20 +50,14 @@ impl Exposure {
     }
 
     fn add(&mut self, problem: &Problem, disruption: &Disruption) {
-        self.details_vary |= problem.weakness != self.problem.weakness
-            || problem.loses_majority != self.problem.loses_majority;
+        self.details_vary |= problem.weakness != self.problem.weakness;
         if [self.disruptions.first(), self.disruptions.last()].contains(&Some(disruption)) {
             return;
         }
 
         // What one node can cause is the better example.
         let order = |it: &Problem, of: &Disruption| {
-            (
-                it.certainty.clone(),
-                of.kind == DisruptionKind::ZoneOutage,
-                it.ends_with_repair,
-                !it.loses_majority,
-            )
+            (it.certainty.clone(), of.kind == DisruptionKind::ZoneOutage, it.ends_with_repair)
         };
         if self
             .disruptions

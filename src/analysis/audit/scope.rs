@@ -14,12 +14,15 @@ use crate::whatif::{Harm, Problem, Weakness};
 /// An entry of a file of accepted findings. It matches the problems that have all of its fields, as JSON output
 /// spells them. `Display` lists those fields, and is not sanitized.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct AcceptedFinding {
     namespace: Option<Str>,
     workload: Option<String>,
     harm: Option<Harm>,
     cause: Option<String>,
+    /// Without this, a `harm` or a `cause` does not cover the loss of a quorum.
+    #[serde(default)]
+    loses_majority: bool,
     /// Why it is accepted, for the readers of the file.
     reason: Option<String>,
 }
@@ -64,6 +67,11 @@ impl AcceptedFinding {
 
     fn matches(&self, problem: &Problem) -> bool {
         let workload = problem.workload.as_ref();
+        let is_specific = self.harm.is_some() || self.cause.is_some();
+        if problem.loses_majority && is_specific && !self.loses_majority {
+            return false;
+        }
+
         self.namespace.as_ref().is_none_or(|name| workload.is_some_and(|it| it.key.namespace == *name))
             && self.harm.is_none_or(|harm| harm == problem.harm)
             && self.cause.as_ref().is_none_or(|cause| cause == problem.weakness.code())

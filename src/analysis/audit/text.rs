@@ -31,7 +31,7 @@ pub fn summary(report: &AuditReport) -> String {
     let reason = match &report.findings[..] {
         [] => without_findings(report),
         [only] => headline(only),
-        all @ [first, ..] => format!("{} findings. The worst: {}", all.len(), headline(first)),
+        all @ [first, ..] => format!("{} findings. Most urgent: {}", all.len(), headline(first)),
     };
 
     let mut sentences = vec![format!("{}: {reason}.", report.verdict().label())];
@@ -127,6 +127,13 @@ pub fn notes(report: &AuditReport) -> Vec<String> {
         (
             report.checks.iter().any(|check| check.runs.total == 1 && check.problems.is_empty()),
             "A check that passes its first run is not repeated in other orders. audit --exhaustive repeats all.",
+        ),
+        (
+            report
+                .checks
+                .iter()
+                .any(|check| check.verdict == Verdict::Blocked && check.harm() != Some(Harm::Blocked)),
+            "A drain that does not finish is left out, because of --namespace or --accept.",
         ),
         (report.has_run_first, "The Pending pods that fit were scheduled before the checks, as with --run."),
         (
@@ -235,6 +242,9 @@ pub fn explanation(problem: &Problem) -> String {
         Weakness::Blocker(blocker) => blocker_message(blocker),
         Weakness::ControlPlane(state) => component_message(state),
         Weakness::SingleReplica => "The workload has one ready pod.".to_owned(),
+        Weakness::Colocated { n_pods, .. } if problem.harm == Harm::Down => {
+            format!("All {n_pods} ready pods are there, and none is replaced without the control plane.")
+        }
         Weakness::Colocated { n_pods, .. } => format!("All {n_pods} ready pods are there."),
         Weakness::NotReplaced => "No controller creates a replacement on another node.".to_owned(),
         Weakness::Unschedulable(Some(cause)) => format!("A pod stays Pending: {}.", cause.brief()),

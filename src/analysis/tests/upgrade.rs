@@ -88,13 +88,19 @@ fn in_place_the_guard_pods_return_and_their_budget_allows_the_next_drain() {
 }
 
 #[test]
-fn in_place_a_daemon_set_behind_a_service_is_down_while_its_only_node_reboots() {
+fn in_place_a_daemon_set_behind_a_service_is_down_while_all_of_its_pods_restart() {
     let service =
         "{apiVersion: v1, kind: Service, metadata: {name: ingress}, spec: {selector: {app: ingress}}}\n---\n";
     let ingress = |node| owned("DaemonSet", &format!("ingress-{node}"), node, "", "");
 
-    for (pods, verdict) in [(ingress("a"), Verdict::Downtime), (ingress("a") + &ingress("b"), Verdict::Safe)]
-    {
+    let slow = (ingress("a") + &ingress("b"))
+        .replace("containers: [{", "containers: [{readinessProbe: {initialDelaySeconds: 600}, ");
+
+    for (pods, verdict) in [
+        (ingress("a"), Verdict::Downtime),
+        (slow, Verdict::Downtime),
+        (ingress("a") + &ingress("b"), Verdict::Safe),
+    ] {
         assert_eq!(
             what_if(&[&nodes(&["4", "4"]), service, &pods], "upgrade a b --in-place").verdict(),
             verdict

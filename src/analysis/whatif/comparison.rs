@@ -175,15 +175,19 @@ impl Comparison<'_> {
             let mut all_serving = BTreeSet::new();
             let mut all_losses = Vec::new();
             for (member, pod) in &group.members {
-                measured.remove(member);
                 all_serving.extend(serving.of(self.start, member, pod).iter().cloned());
                 all_losses.extend(losses.get(member).into_iter().flatten());
             }
 
             let members: Vec<_> = group.members.keys().cloned().collect();
-            measured.extend(
-                self.measure(&name, &members, &all_serving, &all_losses).map(|together| (name, together)),
-            );
+            let Some(together) = self.measure(&name, &members, &all_serving, &all_losses) else { continue };
+
+            // A minority may not stand in for the others, so it does not make their downtime harmless.
+            if together.impact() == Impact::Serving && together.loses_majority() {
+                continue;
+            }
+            measured.retain(|workload, _| !group.members.contains_key(workload));
+            measured.insert(name, together);
         }
         measured.into_values().collect()
     }

@@ -1,21 +1,22 @@
 //! Finds the workloads that stand in for each other, such as a canary and its stable release.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::Str;
 use schedscope_api::objects::{Pod, Service};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::pod_purpose::repositories;
 use schedscope_sandbox::store::eviction::covers;
 
 use super::budgets::budgets_of;
 use crate::causes::{ClusterState, WorkloadName};
 
+/// The word for a member whose data no other has.
+const SHARD: &str = "shard";
 /// The labels, with any prefix, that tell apart pods which run one program for different purposes.
-const ROLE_LABELS: [&str; 3] = ["component", "role", "shard"];
+const ROLE_LABELS: [&str; 3] = ["component", "role", SHARD];
 /// The labels, with any prefix, that name an application.
-const APPLICATION_LABELS: [&str; 4] = ["app", "instance", "k8s-app", "name"];
+const APPLICATION_LABELS: [&str; 2] = ["app", "app.kubernetes.io/name"];
 
 /// Several workloads that are all of those behind a Service or under a budget, and do the same work.
 pub(super) struct PeerGroup {
@@ -32,12 +33,7 @@ impl PeerGroup {
             let name = WorkloadName::beside(pod, "PodDisruptionBudget", &budget.metadata.name);
             let group = Self::selected(name, cluster, covers(budget));
 
-            // A budget may cover a whole release, so it alone does not show that its pods do the same work.
-            let is_one_application = services_of(pod, cluster).next().is_some()
-                || group.agrees_on(|_, pod| labels_named(pod, &APPLICATION_LABELS));
-            let is_interchangeable =
-                group.is_numbered() || is_one_application && group.has_same_services(cluster);
-            if group.has_one_role() && is_interchangeable {
+            if group.has_one_role() && group.is_one_application(pod, cluster) {
                 return Some(group);
             }
         }
@@ -59,8 +55,25 @@ impl PeerGroup {
 
     fn has_one_role(&self) -> bool {
         self.members.len() > 1
-            && self.agrees_on(|_, pod| repositories(pod).next())
+            && !self.members.keys().any(|it| it.key.name.contains(SHARD))
+            && self.agrees_on(|_, pod| {
+                BTreeSet::from_iter(pod.spec.containers.iter().map(|it| untagged(&it.image)))
+            })
             && self.agrees_on(|_, pod| labels_named(pod, &ROLE_LABELS))
+    }
+
+    /// A budget may cover a whole release, so it alone does not show that its pods do the same work.
+    fn is_one_application(&self, member: &Pod, cluster: &Sandbox) -> bool {
+        let share_labels = |names: &[&str]| {
+            !labels_named(member, names).is_empty() && self.agrees_on(|_, pod| labels_named(pod, names))
+        };
+        let is_labeled_so = share_labels(&APPLICATION_LABELS) || share_labels(&ROLE_LABELS);
+
+        if self.has_same_services(cluster) {
+            services_of(member, cluster).next().is_some() || is_labeled_so || self.is_numbered()
+        } else {
+            is_labeled_so && self.is_numbered()
+        }
     }
 
     /// A Service that selects only some of the members, such as that of a primary, has no other endpoints.
@@ -95,7 +108,13 @@ fn stem(workload: &WorkloadName) -> Option<&str> {
     (last.len() == 1 || last.parse::<u32>().is_ok()).then_some(stem)
 }
 
+/// Returns an image without its tag and its digest.
+fn untagged(image: &str) -> &str {
+    let name = image.rfind('/').unwrap_or(0);
+    image[name..].find([':', '@']).map_or(image, |length| &image[..name + length])
+}
+
 fn labels_named<'a>(pod: &'a Pod, names: &[&str]) -> Vec<(&'a Str, &'a Str)> {
-    let has_name = |key: &str| key.rsplit('/').next().is_some_and(|name| names.contains(&name));
+    let has_name = |key: &str| names.iter().any(|name| key.ends_with(name));
     pod.metadata.labels.iter().filter(|(key, _)| has_name(key)).collect()
 }

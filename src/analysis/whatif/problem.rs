@@ -202,7 +202,8 @@ impl Problem {
     /// Whether `other` does the same to the workload, or worse. A blocked drain and a loss of pods do not compare.
     pub(crate) fn is_implied_by(&self, other: &Self) -> bool {
         let is_comparable = (self.harm == Harm::Blocked) == (other.harm == Harm::Blocked);
-        is_comparable && other.harm <= self.harm && other.workload == self.workload
+        let severity = |it: &Self| (it.harm, !it.loses_majority);
+        is_comparable && severity(other) <= severity(self) && other.workload == self.workload
     }
 }
 

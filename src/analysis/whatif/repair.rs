@@ -87,7 +87,7 @@ impl Repair {
             lasting(&without.problems).into_iter().filter(|it| !remaining.contains(it) && !is_unknown(*it));
 
         // A replacement takes minutes, also if no toleration has made the run last that long.
-        let is_down_meanwhile = without.problems.iter().any(|it| it.harm == Harm::Down);
+        let is_down_meanwhile = without.problems.iter().any(|it| it.harm == Harm::Down || it.loses_majority);
         let at_best = if is_down_meanwhile { Verdict::Downtime } else { Verdict::Safe };
 
         RepairOutcome {

@@ -132,11 +132,12 @@ fn doubt_sentence(report: &WhatIfReport, reasons: &[String]) -> Option<String> {
 fn repair_sentence(report: &WhatIfReport) -> Option<String> {
     let RepairOutcome { groups, recovered, .. } = report.repair.as_ref()?;
     let condition = match &groups[..] {
-        [group] => format!("node group {group} replaces the stopped instance"),
-        _ => "the node groups replace the stopped instances".to_owned(),
+        [group] => format!("node group {group} replaces stopped instances"),
+        _ => "the node groups replace stopped instances".to_owned(),
     };
     if recovered.is_empty() {
-        return Some(format!("It does not help if {condition}"));
+        let is_doubted = report.problems.iter().any(|it| it.doubt().is_some());
+        return (!is_doubted).then(|| format!("It does not help if {condition}"));
     }
 
     let names = first_and_more(recovered.iter(), MAX_NAMES);

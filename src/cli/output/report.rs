@@ -236,6 +236,7 @@ pub(crate) fn problem_document(problem: &Problem) -> Value {
         "cause": problem.weakness.code(),
         "certain": problem.certainty == Certainty::Certain && problem.harm != Harm::Unknown,
         "doubt": problem.doubt().map(|warning| warning.message()),
+    "losesMajority": problem.loses_majority,
         "endsIfReplaced": problem.ends_with_repair,
         "budgets": budgets.iter().map(ToString::to_string).collect::<Value>(),
         "message": audit::text::explanation(problem),

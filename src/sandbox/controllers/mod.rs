@@ -276,7 +276,9 @@ impl Controllers {
         while let Some(item) = cx.queue.pop_first() {
             self.running.iter_mut().for_each(|controller| controller.reconcile(cx, &item));
         }
-        self.running.upgrade.take_if(|upgrade| !upgrade.advance(cx, &mut self.running.drainer));
+        self.running
+            .upgrade
+            .take_if(|upgrade| !upgrade.advance(cx, &mut self.running.drainer, &mut self.running.prediction));
     }
 
     /// Fires the timers that are due at `now`.

@@ -12,6 +12,7 @@ use super::context::ControllerContext;
 use super::drain::Drainer;
 use super::event_log::EventMessage;
 use super::pod_replacement::{EvictionOutcome, eviction_outcome, recreated_pod};
+use super::prediction::PredictionController;
 use super::timers::Timer;
 use crate::edit::{EditError, UpgradeStrategy, cluster, kubectl, new_node};
 use crate::pod_purpose::is_node_agent;
@@ -68,12 +69,17 @@ impl NodeUpgrade {
     }
 
     /// Takes the steps that are due. Returns whether the upgrade continues.
-    pub fn advance(&mut self, cx: &mut ControllerContext<'_>, drainer: &mut Drainer) -> bool {
+    pub fn advance(
+        &mut self,
+        cx: &mut ControllerContext<'_>,
+        drainer: &mut Drainer,
+        prediction: &mut PredictionController,
+    ) -> bool {
         while let Some(node) = self.nodes.front().cloned() {
             if cx.timers.is_set(&Timer::Upgrade) || drainer.is_draining(&node) {
                 return true;
             }
-            if let Err(error) = self.step(cx, drainer, &node) {
+            if let Err(error) = self.step(cx, drainer, prediction, &node) {
                 cx.log_node_event(NAME, &node, EventMessage::warning("UpgradeFailed", error.to_string()));
                 break;
             }
@@ -85,6 +91,7 @@ impl NodeUpgrade {
         &mut self,
         cx: &mut ControllerContext<'_>,
         drainer: &mut Drainer,
+        prediction: &mut PredictionController,
         node: &Str,
     ) -> Result<(), EditError> {
         match self.stage {
@@ -109,7 +116,7 @@ impl NodeUpgrade {
             }
             Stage::Boot => {
                 match self.strategy {
-                    UpgradeStrategy::InPlace => self.reboot.finish(cx, node)?,
+                    UpgradeStrategy::InPlace => self.reboot.finish(cx, prediction, node)?,
                     UpgradeStrategy::Surge(surge) => {
                         if let Some(original) = self.nodes.get(surge) {
                             new_node::add_copies(cx, original, 1)?;
@@ -154,11 +161,24 @@ impl Reboot {
     fn shut_down(&mut self, cx: &mut ControllerContext<'_>, node: &Str) {
         self.stopped = cluster::pods_on(cx.api, node);
         self.stopped.retain(|pod| is_serving(cx.api.objects(), pod));
-        self.report_ready(cx, "False");
+        for pod in &self.stopped {
+            report_ready(cx, pod, "False");
+        }
     }
 
-    fn finish(&self, cx: &mut ControllerContext<'_>, node: &Str) -> Result<(), EditError> {
-        self.report_ready(cx, "True");
+    fn finish(
+        &self,
+        cx: &mut ControllerContext<'_>,
+        prediction: &mut PredictionController,
+        node: &Str,
+    ) -> Result<(), EditError> {
+        for stopped in &self.stopped {
+            let Some(pod) = cx.pod(&stopped.key()).filter(|pod| pod.uid() == stopped.uid()) else { continue };
+            if !prediction.restart_pod(cx, &pod.key()) {
+                report_ready(cx, &pod, "True");
+            }
+        }
+
         if self.was_cordoned {
             return Ok(());
         }
@@ -178,14 +198,10 @@ impl Reboot {
         }
         Ok(())
     }
+}
 
-    fn report_ready(&self, cx: &mut ControllerContext<'_>, status: &str) {
-        for stopped in &self.stopped {
-            let Some(pod) = cx.pod(&stopped.key()).filter(|pod| pod.uid() == stopped.uid()) else { continue };
-
-            let mut updated = Pod::clone(&pod);
-            set_condition(&mut updated.status, pod_condition("Ready", status, "", ""), cx.now);
-            cx.update_pod(&pod, updated);
-        }
-    }
+fn report_ready(cx: &mut ControllerContext<'_>, pod: &Arc<Pod>, status: &str) {
+    let mut updated = Pod::clone(pod);
+    set_condition(&mut updated.status, pod_condition("Ready", status, "", ""), cx.now);
+    cx.update_pod(pod, updated);
 }

@@ -173,6 +173,16 @@ impl PredictionController {
         }
     }
 
+    /// Starts a pod again after the reboot of its node. Returns false if there is no prediction that times the start.
+    pub(super) fn restart_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) -> bool {
+        if !is_enabled(cx) {
+            return false;
+        }
+        self.waiting.insert(key.clone(), NODE_NOT_READY);
+        self.start_pod(cx, key);
+        true
+    }
+
     fn on_bound(&mut self, cx: &mut ControllerContext<'_>, pod: &Pod) {
         // A StatefulSet's pod has the name of its predecessor.
         self.waiting.remove(&pod.key());
