@@ -194,7 +194,7 @@ impl Analysis for CapacityQuery {
         let mut report = CapacityReport::new(self.pod.key(), self.may_preempt);
         report.n_pending_before = sandbox.scheduler().n_pending();
 
-        let mut copies: Vec<(NamespacedName, Str)> = Vec::new();
+        let mut copies: Vec<Arc<Pod>> = Vec::new();
         let mut rejected = None;
         for name in unused_names(&sandbox, &self.pod) {
             if copies.len() >= self.max_replicas {
@@ -230,14 +230,14 @@ impl Analysis for CapacityQuery {
                 rejected = Some(Arc::clone(pod));
                 break;
             }
-            copies.push((key, pod.spec.node_name.clone()));
+            copies.push(Arc::clone(pod));
         }
 
         sandbox.api().quota.check()?;
         if self.may_preempt {
             let after = &sandbox.api().objects().pods;
             // Do not count copies that were later preempted.
-            copies.retain(|(key, _)| is_running(after.get(key)));
+            copies.retain(|copy| is_running(after.get(&copy.key())));
             // The replacement of a StatefulSet's pod has the same name.
             let stopped = after.changes_since(&before).filter(|it| {
                 let same = it.new.filter(|new| it.old.is_some_and(|old| old.uid() == new.uid()));
@@ -248,8 +248,8 @@ impl Analysis for CapacityQuery {
 
         report.n = copies.len();
         let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
-        for (_, node) in copies {
-            *by_node.entry(node).or_default() += 1;
+        for copy in copies {
+            *by_node.entry(copy.spec.node_name.clone()).or_default() += 1;
         }
         let has_no_copy = report.n == 0 && rejected.is_some();
         if has_no_copy && let Some(cause) = unknown_cause(ClusterState::of(&sandbox), &self.pod) {

@@ -27,8 +27,8 @@ pub struct Check {
     pub(super) restarting: Vec<WorkloadName>,
     /// The webhooks that are assumed to allow the evictions.
     pub(super) webhooks: Vec<Str>,
-    /// What is left if no problem counts: why the result is unknown, if it is.
-    pub(super) inconclusive: Option<Problem>,
+    /// Why the result is unknown even if no problem counts.
+    pub(super) doubt: Option<String>,
     /// The importance of the workloads that have a problem.
     pub(super) importance: BTreeMap<WorkloadName, Importance>,
 }
@@ -45,7 +45,7 @@ impl Check {
             waiting: report.growth.waiting.keys().cloned().collect(),
             restarting: restarting.map(|it| it.workload.clone()).collect(),
             webhooks: report.drain.iter().flat_map(|it| it.webhooks()).cloned().collect(),
-            inconclusive: report.other_doubt.as_ref().map(|doubt| inconclusive(doubt.summary())),
+            doubt: report.other_doubt.as_ref().map(|doubt| doubt.summary()),
             importance: importance_of_harmed(report, cluster),
         }
     }

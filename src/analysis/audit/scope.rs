@@ -6,7 +6,7 @@ use std::fmt;
 use schedscope_api::{ObjectStore, Str};
 use serde::{Deserialize, Serialize};
 
-use super::check::Check;
+use super::check::{Check, inconclusive};
 use crate::analysis::AnalysisError;
 use crate::causes::WorkloadName;
 use crate::whatif::{Harm, Problem, Weakness};
@@ -153,7 +153,7 @@ impl AuditScope {
                 check.problems.retain(|it| !it.weakness.is_due_to_control_plane());
             }
             if check.problems.is_empty() {
-                check.problems.extend(check.inconclusive.take().filter(&mut counts));
+                check.problems.extend(check.doubt.take().map(inconclusive).filter(&mut counts));
             }
         }
 
