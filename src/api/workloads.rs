@@ -143,7 +143,7 @@ pub enum WorkloadSpec {
 }
 
 macro_rules! specs {
-    ($($(#[$doc:meta])* $name:ident { $($(#[$attr:meta])* $field:ident: $type:ty),+ $(,)? })+) => {
+    ($($(#[$doc:meta])* struct $name:ident { $($(#[$attr:meta])* $field:ident: $type:ty),+ $(,)? })+) => {
         $($(#[$doc])*
         #[derive(Clone, Debug, PartialEq, Default, Deserialize, serde::Serialize)]
         #[serde(rename_all = "camelCase")]
@@ -157,7 +157,7 @@ macro_rules! specs {
 specs! {
     /// The `status` fields of any workload that a controller cannot recompute, and its counts of ready pods.
     #[derive(Eq)]
-    WorkloadStatus {
+    struct WorkloadStatus {
         succeeded: i32,
         failed: i32,
         completed_indexes: String,
@@ -171,12 +171,12 @@ specs! {
         number_ready: i32,
     }
     /// The template of a workload's pods.
-    PodTemplate {
+    struct PodTemplate {
         metadata: ObjectMeta,
         spec: PodSpec,
     }
     /// The desired replicas of a Deployment, and how it replaces them when its template changes.
-    DeploymentSpec {
+    struct DeploymentSpec {
         replicas: Option<i32>,
         selector: Option<LabelSelector>,
         template: PodTemplate,
@@ -187,27 +187,27 @@ specs! {
         paused: bool,
     }
     /// An update strategy. Depending on the kind, `type` is `RollingUpdate`, `Recreate` or `OnDelete`.
-    Strategy {
+    struct Strategy {
         #[serde(rename = "type")]
         type_: String,
         rolling_update: RollingUpdate,
     }
     /// Limits on surge and unavailable pods during a rolling update. `partition` applies only to
     /// StatefulSets.
-    RollingUpdate {
+    struct RollingUpdate {
         max_surge: Option<IntOrString>,
         max_unavailable: Option<IntOrString>,
         partition: i32,
     }
     /// The number of interchangeable pods that a ReplicaSet maintains.
-    ReplicaSetSpec {
+    struct ReplicaSetSpec {
         replicas: Option<i32>,
         selector: Option<LabelSelector>,
         template: PodTemplate,
         min_ready_seconds: i32,
     }
     /// The desired replicas of a StatefulSet, which have stable names and their own claims.
-    StatefulSetSpec {
+    struct StatefulSetSpec {
         replicas: Option<i32>,
         selector: Option<LabelSelector>,
         template: PodTemplate,
@@ -219,22 +219,22 @@ specs! {
         min_ready_seconds: i32,
     }
     /// The ordinal of the first pod of a StatefulSet.
-    Ordinals { start: i32 }
+    struct Ordinals { start: i32 }
     /// The retention policy for a StatefulSet's claims when it is deleted or scaled down: `Retain` or
     /// `Delete`.
-    ClaimRetention {
+    struct ClaimRetention {
         when_deleted: String,
         when_scaled: String,
     }
     /// The pod that a DaemonSet runs on each eligible node.
-    DaemonSetSpec {
+    struct DaemonSetSpec {
         selector: Option<LabelSelector>,
         template: PodTemplate,
         update_strategy: Strategy,
         min_ready_seconds: i32,
     }
     /// The pods that a Job runs to completion, and how many run at a time.
-    JobSpec {
+    struct JobSpec {
         parallelism: Option<i32>,
         completions: Option<i32>,
         backoff_limit: Option<i32>,
@@ -247,7 +247,7 @@ specs! {
         template: PodTemplate,
     }
     /// The Job that a CronJob creates on its schedule.
-    CronJobSpec {
+    struct CronJobSpec {
         schedule: String,
         time_zone: String,
         starting_deadline_seconds: Option<i64>,
@@ -258,9 +258,21 @@ specs! {
         failed_jobs_history_limit: Option<i32>,
     }
     /// The template of a CronJob's Jobs.
-    JobTemplate {
+    struct JobTemplate {
         metadata: ObjectMeta,
         spec: JobSpec,
+    }
+}
+
+impl Strategy {
+    /// Returns whether all old pods are deleted before the first new one is created.
+    pub fn is_recreate(&self) -> bool {
+        self.type_ == "Recreate"
+    }
+
+    /// Returns the number of a StatefulSet's lowest ordinals that keep their revision.
+    pub fn partition(&self) -> i32 {
+        if self.is_recreate() { 0 } else { self.rolling_update.partition }
     }
 }
 

@@ -46,7 +46,7 @@ impl Scheduler {
                     (true, false) => return self.object_added(new),
                     (false, false) if old_pod.uid() != new_pod.uid() => {
                         // A watch that missed the deletion in between reports a replacement as an update.
-                        // DIVERGES: kube-scheduler before v1.35.12 and v1.36.8 treats the two pods as one.
+                        // DIVERGES: kube-scheduler before v1.35.11, v1.36.7 and v1.37.3 treats the two pods as one.
                         self.object_deleted(old);
                         return self.object_added(new);
                     }

@@ -32,7 +32,7 @@ fn the_most_trusted_source_selects_the_release() {
             &["-f", "c.yaml", "-f", "server.json", "--kubernetes-version", "1.34"],
             "v1.34",
             "flag",
-            "v1.34.4",
+            "v1.34.13",
             "node-b",
         ),
     ] {
@@ -133,7 +133,7 @@ fn a_recording_keeps_its_release_unless_the_flag_selects_another() {
     let recording = std::fs::read_to_string(dir.path().join("a.rec")).unwrap();
     assert!(recording.starts_with(r#"{"schedscope":"recording","format":6,"#));
     let check = dir.json_of(&["replay", "--check", "a.rec"]);
-    assert_eq!((text(&check["result"]), text(&check["kubernetes"]["release"])), ("equal", "v1.34.4"));
+    assert_eq!((text(&check["result"]), text(&check["kubernetes"]["release"])), ("equal", "v1.34.13"));
     assert_eq!(dir.run(&["replay", "--check", "a.rec", "--kubernetes-version", "1.34"]).code, 0);
     assert_eq!(dir.run(&["replay", "--check", "a.rec", "--kubernetes-version", "1.37"]).code, 2);
 
@@ -150,7 +150,7 @@ fn a_recording_keeps_its_release_unless_the_flag_selects_another() {
     ]);
     assert_eq!(
         dir.json_of(&["recording", "diff", "a.rec", "b.rec"])["releases"],
-        json!({"a": "v1.34.4", "b": "v1.37.3"})
+        json!({"a": "v1.34.13", "b": "v1.37.4"})
     );
 
     let pending = |flags: &[&str]| {
@@ -167,7 +167,7 @@ fn a_recording_keeps_its_release_unless_the_flag_selects_another() {
 fn the_sample_and_scenarios_run_with_every_release() {
     let dir = TestDir::new();
     dir.write("s.yaml", "cluster: {sample: true}\nlasts: 1s\n");
-    for version in ["v1.33.13", "v1.34.4", "v1.35.12", "v1.36.8", "v1.37.3"] {
+    for version in ["v1.33.13", "v1.34.13", "v1.35.12", "v1.36.8", "v1.37.4"] {
         for source in [&[][..], &["--scenario", "s.yaml"]] {
             let done = dir.run(&[&["run", "--kubernetes-version", version], source].concat());
             assert!(done.code < 2 && done.stdout.contains(&format!("Kubernetes {version}")), "{done:?}");

@@ -32,6 +32,7 @@ mod output;
 mod pending;
 mod placement;
 mod recording;
+mod releases;
 mod remedies;
 mod reports;
 mod same_answer;

@@ -20,7 +20,7 @@ fn files_of(archive: &Files, release: Release) -> Files {
 
 fn configurations_are_accepted_and_rejected_as_by_each_release(sweep: Sweep) {
     let archive = packed("releases.tar.zst");
-    for release in sweep.select(Release::all()) {
+    for release in sweep.select(Release::compared()) {
         let tally = compare_all(&files_of(&archive, release), release);
         assert!(tally.mismatches.is_empty(), "{release}: {}", tally.mismatches.join("\n\n"));
         assert!(tally.accepted >= 20 && tally.rejected >= 20, "{release} has too few cases");
@@ -31,7 +31,7 @@ sweep!(configurations_are_accepted_and_rejected_as_by_each_release, one_in = 4);
 #[test]
 fn feature_gates_match_each_release() {
     let archive = packed("releases.tar.zst");
-    for release in Release::all() {
+    for release in Release::compared() {
         let defaults = FeatureGates::for_release(release);
         let lines = release.gates().into_iter().map(|(gate, spec)| {
             let lock = if spec.is_locked { "locked" } else { "unlocked" };
@@ -49,7 +49,7 @@ fn feature_gates_match_each_release() {
 #[test]
 fn every_preset_can_be_built_in_every_release() {
     let registry = in_tree_registry();
-    for release in Release::all() {
+    for release in Release::compared() {
         let gates = FeatureGates::for_release(release);
         let mut config = SchedulerConfig::default_for_gates(&gates);
         for preset in Preset::ALL {

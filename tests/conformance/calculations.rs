@@ -184,7 +184,7 @@ fn calculations_add_up_with_extenders_and_storage(sweep: Sweep) {
 sweep!(calculations_add_up_with_extenders_and_storage, one_in = 12);
 
 fn calculations_add_up_in_the_oldest_and_the_newest_release(sweep: Sweep) {
-    for release in [Release::all().next().unwrap(), Release::all().last().unwrap()] {
+    for release in [Release::compared().next().unwrap(), Release::compared().last().unwrap()] {
         Audit::of(&releases::cases(release), sweep).assert_covers(&["Score NodeResourcesBalancedAllocation"]);
     }
 }

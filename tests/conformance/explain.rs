@@ -272,7 +272,7 @@ sweep!(explanations_agree_with_every_golden_decision, one_in = 12);
 #[test]
 fn explanations_agree_with_the_oldest_and_the_newest_release() {
     // These two have the messages and formulas that v1.36.3 lacks.
-    for release in [Release::all().next().unwrap(), Release::all().last().unwrap()] {
+    for release in [Release::compared().next().unwrap(), Release::compared().last().unwrap()] {
         let families = ["images", "preemption", "taints", "podaffinity", "resources"];
         let is_selected = |name: &str| families.iter().any(|family| name.contains(&format!("{family}-0")));
         let cases = releases::cases(release).into_iter().filter(|(name, _)| is_selected(name));

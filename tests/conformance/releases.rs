@@ -11,7 +11,7 @@ use super::runs::{self, Scope};
 use crate::support::sweep::{Sweep, sweep};
 
 /// In these releases asynchronous preemption races with the event handlers, so the output of a script varies.
-const RACY_VERSIONS: [&str; 2] = ["1.33", "1.34"];
+const RACY_VERSIONS: [&str; 2] = ["1.33.13", "1.34.4"];
 
 fn parse(version: &str) -> Release {
     Release::nearest(version.parse().unwrap())
@@ -74,7 +74,7 @@ impl Selection {
 fn compare(release: Release, selection: Selection) {
     let is_racy = RACY_VERSIONS.iter().any(|version| release == parse(version));
     let scope = if is_racy { Scope::BindsAndEvictions } else { Scope::AllLines };
-    let start = Release::all().take_while(|older| *older < release).count();
+    let start = Release::compared().take_while(|older| *older < release).count();
     let mut tally = Tally::default();
     let mut n_scripts = 0;
     for (position, (name, files)) in (start..).zip(&cases(release)) {
@@ -105,7 +105,7 @@ fn compare(release: Release, selection: Selection) {
 /// Compares the releases in parallel. v1.36.3 has only regressions here, because the other tests cover it.
 fn compare_releases(selection: Selection) {
     std::thread::scope(|threads| {
-        for release in Release::all().chain([Release::default()]) {
+        for release in Release::compared().chain([Release::default()]) {
             threads.spawn(move || compare(release, selection));
         }
     });

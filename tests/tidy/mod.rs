@@ -507,7 +507,7 @@ fn documented_key_table_matches_the_keymap() {
 
 #[test]
 fn documented_behaviors_match_the_release_table() {
-    let releases: BTreeSet<Release> = Release::all().chain([Release::default()]).collect();
+    let releases: BTreeSet<Release> = Release::compared().chain([Release::default()]).collect();
     let row = |name: &str, cell: &dyn Fn(Release) -> String, description: &str| {
         let cells: Vec<String> = releases.iter().copied().map(cell).collect();
         format!("| {name} | {} | {description} |\n", cells.join(" | "))

@@ -92,7 +92,7 @@ fn keeps_all_old_pods(cluster: ClusterState<'_>, pod: &Pod) -> Option<bool> {
         WorkloadSpec::Deployment(spec) => {
             let default = IntOrString::String("25%".to_owned());
             let unavailable = spec.strategy.rolling_update.max_unavailable.as_ref().unwrap_or(&default);
-            Some(spec.strategy.type_ != "Recreate" && unavailable.scaled(workload.replicas()?, false)? == 0)
+            Some(!spec.strategy.is_recreate() && unavailable.scaled(workload.replicas()?, false)? == 0)
         }
         WorkloadSpec::DaemonSet(spec) => {
             let surge = spec.update_strategy.rolling_update.max_surge.as_ref();

@@ -16,6 +16,10 @@ pub(super) fn outdated_pod(cluster: ClusterState<'_>, pod: &Pod, cause: Option<&
         return cause.filter(|it| it.may_be_in_template()).and_then(|_| outdated_unbound_pod(cluster, pod));
     }
     let (set, spec) = stateful_set(cluster, pod)?;
+    if spec.update_strategy.is_recreate() {
+        return None;
+    }
+
     let is_on_delete = spec.update_strategy.type_ == "OnDelete";
     let applies = cause.map_or(is_on_delete, Cause::may_be_in_template) && is_outdated(set, spec, pod);
     applies.then_some(Finding::OldRevision { is_on_delete })
@@ -51,7 +55,7 @@ fn is_outdated(set: &Workload, spec: &StatefulSetSpec, pod: &Pod) -> bool {
     let is_known = !current.is_empty() && set.status.observed_generation >= set.metadata.generation;
     let ordinal = pod.metadata.name.rsplit_once('-').and_then(|(_, it)| it.parse::<i32>().ok());
     // A pod below the partition is recreated from the old revision.
-    let first_updated = spec.ordinals.start.saturating_add(spec.update_strategy.rolling_update.partition);
+    let first_updated = spec.ordinals.start.saturating_add(spec.update_strategy.partition());
     is_known
         && ordinal.is_some_and(|it| it >= first_updated)
         && pod.metadata.labels.get("controller-revision-hash").is_some_and(|it| **it != *current)
@@ -61,7 +65,9 @@ fn is_outdated(set: &Workload, spec: &StatefulSetSpec, pod: &Pod) -> bool {
 fn outdated_unbound_pod(cluster: ClusterState<'_>, pod: &Pod) -> Option<Finding> {
     let workload = cluster.declared_workload(pod, false)?;
     let is_on_delete = match &workload.spec {
-        WorkloadSpec::StatefulSet(spec) => spec.update_strategy.type_ == "OnDelete",
+        WorkloadSpec::StatefulSet(spec) if !spec.update_strategy.is_recreate() => {
+            spec.update_strategy.type_ == "OnDelete"
+        }
         WorkloadSpec::DaemonSet(spec) if spec.update_strategy.type_ == "OnDelete" => true,
         _ => return None,
     };

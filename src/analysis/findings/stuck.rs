@@ -79,7 +79,7 @@ fn is_awaited(cluster: ClusterState<'_>, pod: &Pod) -> bool {
     }
     let workloads = cluster.workloads;
     let Some(Owner::Workload(top)) = workloads.owners(pod).pop() else { return false };
-    matches!(&top.workload.spec, WorkloadSpec::Deployment(spec) if spec.strategy.type_ == "Recreate")
+    matches!(&top.workload.spec, WorkloadSpec::Deployment(spec) if spec.strategy.is_recreate())
         && top.workload.replicas() != Some(0)
         && workloads.pods(top.workload).iter().all(|it| it.is_terminating())
 }

@@ -280,13 +280,12 @@ impl Planner<'_> {
                 self.plan.consequences.push(Consequence::Resumes);
                 return self.plan.steps.push(FixStep::Resume(workload.key()));
             }
-            WorkloadSpec::StatefulSet(spec) => {
+            WorkloadSpec::StatefulSet(spec) if !spec.update_strategy.is_recreate() => {
                 // A pod below the partition is recreated from the old revision.
                 let ordinal = |pod: &Arc<Pod>| pod.metadata.name.rsplit_once('-')?.1.parse::<i32>().ok();
                 let lowest = self.pending.iter().filter_map(ordinal).min();
                 let lowest = lowest.map(|ordinal| ordinal.saturating_sub(spec.ordinals.start).max(0));
-                if let Some(lowest) = lowest.filter(|it| *it < spec.update_strategy.rolling_update.partition)
-                {
+                if let Some(lowest) = lowest.filter(|it| *it < spec.update_strategy.partition()) {
                     let document =
                         json!({"spec": {"updateStrategy": {"rollingUpdate": {"partition": lowest}}}});
                     self.add_patch("StatefulSet", patch_of(workload, document, PatchMode::Update));

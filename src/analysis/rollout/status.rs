@@ -241,7 +241,7 @@ fn hold(workload: &Workload) -> Option<Hold> {
         WorkloadSpec::DaemonSet(spec) => (spec.update_strategy.type_ == "OnDelete").then_some(Hold::OnDelete),
         WorkloadSpec::StatefulSet(spec) if spec.update_strategy.type_ == "OnDelete" => Some(Hold::OnDelete),
         WorkloadSpec::StatefulSet(spec) => {
-            let partition = spec.update_strategy.rolling_update.partition;
+            let partition = spec.update_strategy.partition();
             (partition > 0).then_some(Hold::Partition(partition))
         }
         WorkloadSpec::ReplicaSet(_) | WorkloadSpec::CronJob(_) => None,

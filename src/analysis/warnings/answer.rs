@@ -5,12 +5,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use schedscope_api::inventory::{Coverage, Inventory};
-use schedscope_api::objects::{Pod, ResourceRequirements};
+use schedscope_api::objects::{Pod, PodReadiness, ResourceRequirements};
 use schedscope_api::{Kind, NamespacedName, ObjectStore, SelectedVersion, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::PodResult;
+use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin};
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::config::Behavior;
 use schedscope_scheduler::framework::{Code, ReasonCode, Status};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::plugins::names;
@@ -26,6 +28,7 @@ use super::recorded::{
     ComparedVerdict, RecordedVerdict, VerdictAgreement, VerdictComparison, VerdictDifference,
     is_caused_by_pods, is_known_reason,
 };
+use super::unknown_value::UnknownValue;
 use super::unread::Unwatched;
 use super::warning::{GapEffect, LikelyReason, Severity, WarningSubject};
 use crate::causes::outside::SkippedRequeue;
@@ -69,6 +72,8 @@ pub enum Aspect {
     Certain,
     /// The answer compares the cluster's version with this one, so it depends on both being supported.
     Version(SelectedVersion),
+    /// The verdict depends on this version lacking a fix, although its patch release is unknown.
+    MissingFix(SelectedVersion, Behavior),
 }
 
 /// The result of an analysis, as far as warnings depend on it.
@@ -171,6 +176,7 @@ impl<'a> Answer<'a> {
         review.add_doubts(doubted.values().cloned().collect());
         review.check_owners();
         review.check_aspects();
+        review.check_eviction_policies();
 
         let mut findings = review.findings;
         findings.add_unread(&unwatched, inventory);
@@ -182,6 +188,9 @@ impl<'a> Answer<'a> {
             if let Aspect::Version(target) = aspect {
                 findings.add_unsupported(Severity::Inconclusive, inventory.version);
                 findings.add_unsupported(Severity::Inconclusive, Some(*target));
+            }
+            if let Aspect::MissingFix(target, fix) = *aspect {
+                findings.add_general(Severity::Inconclusive, WarningSubject::UnknownPatch(target, fix));
             }
         }
         if self.has(Aspect::AllPods) {
@@ -384,13 +393,9 @@ impl<'a> Review<'a> {
         }
 
         let is_open = outcome != StatedOutcome::Unchanged && !is_confirmed;
-        let feature = if is_open {
-            Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory())
-        } else {
-            None
-        };
-        if let Some(feature) = feature {
-            let subject = WarningSubject::UnsimulatedFeature(feature);
+        let unsimulated = if is_open { self.unsimulated(pod) } else { None };
+        let is_simulated = unsimulated.is_none();
+        if let Some(subject) = unsimulated {
             self.findings.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
         }
 
@@ -411,7 +416,7 @@ impl<'a> Review<'a> {
             StatedOutcome::Unschedulable => {
                 return is_confirmed
                     || !pod.spec.scheduling_gates.is_empty()
-                    || (!self.check_unschedulable(pod, &gaps) && feature.is_none());
+                    || (!self.check_unschedulable(pod, &gaps) && is_simulated);
             }
             StatedOutcome::Scheduled | StatedOutcome::Counted => {
                 for gap in &gaps {
@@ -433,6 +438,50 @@ impl<'a> Review<'a> {
             }
         }
         false
+    }
+
+    /// Returns something that decides about a pod, and that the simulation does not reproduce.
+    fn unsimulated(&self, pod: &Pod) -> Option<WarningSubject> {
+        let sandbox = self.answer.sandbox;
+        if let Some(feature) = Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory()) {
+            return Some(WarningSubject::UnsimulatedFeature(feature));
+        }
+        UnknownValue::in_pod(pod)
+            .or_else(|| self.unknown_value_in_owners(pod))
+            .map(WarningSubject::UnknownValue)
+    }
+
+    fn unknown_value_in_owners(&self, pod: &Pod) -> Option<UnknownValue> {
+        // No simulated controller has created a pod of a snapshot.
+        let loaded = self.scheduler.and_then(|it| it.objects().pods.get(&pod.key()));
+        if loaded.is_some_and(|it| it.uid() == pod.uid()) {
+            return None;
+        }
+
+        let sandbox = self.answer.sandbox;
+        sandbox.workloads().owners(pod).into_iter().find_map(|owner| {
+            let Owner::Workload(owner) = owner else { return None };
+            let strategy = UnknownValue::in_strategy(owner.workload, sandbox);
+            strategy
+                .filter(|_| self.answer.has(Aspect::Workloads))
+                .or_else(|| UnknownValue::in_policies(owner.workload))
+        })
+    }
+
+    /// Adds the budgets that cover a pod which is not ready, and whose policy for such pods is unknown.
+    fn check_eviction_policies(&mut self) {
+        if !self.answer.has(Aspect::Evictions) {
+            return;
+        }
+
+        for budget in self.loaded.pod_disruption_budgets.values() {
+            let Some(value) = UnknownValue::in_budget(budget) else { continue };
+            let is_covered = covers(budget);
+            let mut pods = self.loaded.pods_in(&budget.metadata.namespace);
+            if pods.any(|pod| is_covered(pod) && pod.readiness() == PodReadiness::NotReady) {
+                self.findings.add_general(Severity::Inconclusive, WarningSubject::UnknownValue(value));
+            }
+        }
     }
 
     fn add(&mut self, pod: &Pod, gap: &Gap, severity: Severity, effect: GapEffect) {

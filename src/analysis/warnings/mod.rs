@@ -28,6 +28,7 @@ pub(crate) mod gaps;
 mod list;
 mod recorded;
 mod render;
+mod unknown_value;
 mod unread;
 mod warning;
 
@@ -44,5 +45,6 @@ pub use recorded::{
     ComparedVerdict, RecordedVerdict, VerdictAgreement, VerdictComparison, VerdictDifference,
 };
 pub use render::{WarningsDocument, json, write_caveats, write_doubt, write_qualified, write_verdicts};
+pub use unknown_value::UnknownValue;
 pub use unread::Unread;
 pub use warning::{CODES, GapEffect, LikelyReason, Severity, Warning, WarningSubject};

@@ -3,12 +3,13 @@
 use schedscope_api::fact::Outage;
 use schedscope_api::inventory::{Approximation, UnusedSetting, WorkloadWithoutPods};
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
-use schedscope_scheduler::config::{NotEvaluated, Release};
+use schedscope_scheduler::config::{Behavior, NotEvaluated, Release};
 
 use super::doubt::Doubt;
 use super::features::Feature;
 use super::gaps::GapEvidence;
 use super::recorded::VerdictDifference;
+use super::unknown_value::UnknownValue;
 use super::unread::Unread;
 use crate::explain::{counted, listed};
 
@@ -106,6 +107,8 @@ pub enum WarningSubject {
     NotSimulated(Vec<String>),
     /// Pods use a feature for which the simulation lacks the gates.
     UnsimulatedFeature(Feature),
+    /// A strategy or a policy has a value that is not simulated.
+    UnknownValue(UnknownValue),
     /// These plugins of the configuration do not run.
     OmittedPlugins(Vec<String>),
     /// These extenders of the configuration are not called.
@@ -118,6 +121,8 @@ pub enum WarningSubject {
     InferredOwners(Vec<String>),
     /// The version is outside the supported range, so the nearest release is simulated.
     UnsupportedVersion(SelectedVersion),
+    /// The patch release is newer than the simulated one, which lacks a fix that other minor versions received.
+    UnknownPatch(SelectedVersion, Behavior),
     /// The cluster's control plane has a setting that the simulation does not use.
     UnusedSetting(UnusedSetting),
     /// These pods and ConfigMaps resemble a scheduler, but a tenant may have created them.
@@ -168,13 +173,14 @@ impl Warning {
             WarningSubject::NotEvaluated(_) => "scheduler-not-evaluated",
             WarningSubject::NotSimulated(_)
             | WarningSubject::UnappliedFiles(_)
+            | WarningSubject::UnknownValue(_)
             | WarningSubject::UnsimulatedFeature(_) => "not-simulated",
             WarningSubject::OmittedPlugins(_) => "plugins-omitted",
             WarningSubject::OmittedExtenders(_) => "extenders-omitted",
             WarningSubject::Approximate(..) => "profile-approximate",
             WarningSubject::Absent(_) => "kind-absent",
             WarningSubject::InferredOwners(_) => "owners-inferred",
-            WarningSubject::UnsupportedVersion(_) => "version-unsupported",
+            WarningSubject::UnknownPatch(..) | WarningSubject::UnsupportedVersion(_) => "version-unsupported",
             WarningSubject::UnusedSetting(_) => "setting-unused",
             WarningSubject::UntrustedSchedulers(_) => "scheduler-untrusted",
         }
@@ -236,6 +242,10 @@ impl Warning {
                 format!("{} omitted", counted(extenders.len(), "extender"))
             }
             WarningSubject::UnsimulatedFeature(feature) => format!("{} not simulated", feature.name()),
+            WarningSubject::UnknownValue(value) => format!("{} not simulated", value.path),
+            WarningSubject::UnknownPatch(selected, _) => {
+                format!("{} may have a fix", selected.cluster.version)
+            }
             WarningSubject::Approximate(..) => "approximate profile".to_owned(),
             WarningSubject::Absent(kinds) => format!("{} absent", counted(kinds.len(), "kind")),
             WarningSubject::InferredOwners(_) => "owners inferred".to_owned(),
@@ -316,6 +326,13 @@ impl Warning {
             WarningSubject::UnusedSetting(UnusedSetting::UnsupportedGates(gates)) => {
                 format!("{gates} is not simulated for this Kubernetes version, so the default is used.")
             }
+            WarningSubject::UnknownValue(value) => {
+                format!("The {value} is not simulated for this Kubernetes version.")
+            }
+            WarningSubject::UnknownPatch(SelectedVersion { cluster, release }, fix) => format!(
+                "{} is simulated as {release}, but may have the fix {fix}, which other minor versions received.",
+                cluster.version
+            ),
             WarningSubject::NotSimulated(types) => format!(
                 "Not simulated: {}. Pods that these objects would create are not part of the result.",
                 listed(types, 6)
@@ -400,7 +417,12 @@ impl Warning {
                     .to_owned()
             }
             WarningSubject::Doubt(doubt) => doubt.remedy().to_owned(),
-WarningSubject::Unread(unread) => unread.remedy(),
+            WarningSubject::Unread(unread) => unread.remedy(),
+            WarningSubject::UnknownValue(value) => format!(
+                "The known values are {}. Check that the cluster accepts this one: kubectl apply --dry-run=server",
+                listed(value.known, usize::MAX)
+            ),
+            WarningSubject::UnknownPatch(..) => "Check the release notes of that version.".to_owned(),
             WarningSubject::Missing(kind, GapEvidence::Forbidden) => {
                 format!(
                     "Use credentials for which this succeeds: kubectl auth can-i list {} -A",

@@ -13,8 +13,8 @@ use schedscope_recording::{BranchReader, ReadError, Record, Replayer};
 use schedscope_sandbox::run::run_with_observer;
 use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::config::{
-    ConfigReadOptions, FeatureGates, ImportError, ImportedConfig, PortableConfig, PortedGates,
-    SchedulerConfig, UnknownPlugins,
+    Behavior, ConfigReadOptions, FeatureGates, GateDifference, ImportError, ImportedConfig, PortableConfig,
+    PortedGates, Release, SchedulerConfig, UnknownPlugins,
 };
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 use schedscope_scheduler::input::Input;
@@ -245,5 +245,22 @@ fn answer<'a>(report: &VersionReport, end: &'a Sandbox) -> Answer<'a> {
     pods.extend(harmed.map(|finding| (Arc::clone(&finding.pod), StatedOutcome::Counted)));
     let mut aspects = vec![Aspect::AllPods, Aspect::Version(report.target)];
     aspects.extend((!report.rejected.is_empty()).then_some(Aspect::Certain));
+    aspects.extend(possible_fix(report).map(|fix| Aspect::MissingFix(report.target, fix)));
     Answer { sandbox: end, pods, aspects }
+}
+
+/// Returns a backport that the target may have, if it is newer than the release table and all harm is for lack of one.
+fn possible_fix(report: &VersionReport) -> Option<Behavior> {
+    let target = report.target;
+    if !target.is_supported() || target.cluster.version <= target.release {
+        return None;
+    }
+
+    let missing_backport = |cause: &GateDifference| match *cause {
+        GateDifference::Behavior(behavior, false) if Release::is_backport(behavior) => Some(behavior),
+        _ => None,
+    };
+    let harmed = report.findings.iter().filter(|finding| finding.change.is_harmful());
+    let fixes: Option<Vec<Behavior>> = harmed.map(|it| it.causes.iter().find_map(missing_backport)).collect();
+    fixes?.first().copied()
 }

@@ -355,6 +355,30 @@ fn a_stateful_set_with_on_delete_keeps_outdated_pods() {
     assert!(pods(&sandbox, "web-").iter().all(|pod| pod.spec.containers[0].image.ends_with("0.24")));
 }
 
+/// The API reference: "all existing pods will be deleted and fully terminated before any new-revision pods are created."
+#[test]
+fn a_stateful_set_with_recreate_never_has_two_revisions() {
+    for (policy, expected_starting) in [("OrderedReady", 1), ("Parallel", 3)] {
+        let set = stateful_set_with(&format!(
+            "updateStrategy: {{type: Recreate}}\n  podManagementPolicy: {policy}"
+        ));
+        let mut sandbox = started(&(nodes(2) + &set), 120);
+
+        apply(&mut sandbox, &set.replace("0.24", "0.25")).unwrap();
+        let mut most_starting = 0;
+        run_checked(&mut sandbox, 200 * SECOND, |sandbox| {
+            let (new, old): (Vec<_>, Vec<_>) = pods(sandbox, "web-")
+                .into_iter()
+                .partition(|pod| pod.spec.containers[0].image.ends_with("0.25"));
+            assert!(new.is_empty() || old.is_empty(), "{policy}");
+            most_starting = most_starting.max(new.iter().filter(|pod| !is_ready(pod)).count());
+        });
+
+        assert_eq!(most_starting, expected_starting, "{policy}");
+        assert_eq!(ready(&sandbox, "web-"), 3);
+    }
+}
+
 /// The documentation, "Forced rollback": the rollout stops at a pod that never becomes ready.
 #[test]
 fn a_stateful_set_stops_its_update_at_a_pod_that_is_not_ready() {

@@ -223,7 +223,7 @@ impl FeatureGates {
     }
 
     /// Returns whether the feature of the gate exists, enabled or not: the release or an earlier one has the gate.
-    pub(super) fn has_feature(&self, gate: Gate) -> bool {
+    pub fn has_feature(&self, gate: Gate) -> bool {
         self.is_enabled(gate) || self.release.gate_defaults().any(|(known, _)| known == gate)
     }
 

@@ -8,6 +8,7 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
     MinorRelease {
         minor: 33,
         newest_patch: 13,
+        compared_patch: 13,
         gates: gate_changes::V1_33,
         gate_patches: &[],
         unsupported_gates: &[
@@ -22,7 +23,8 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
     },
     MinorRelease {
         minor: 34,
-        newest_patch: 4,
+        newest_patch: 13,
+        compared_patch: 4,
         gates: gate_changes::V1_34,
         gate_patches: &[(2, gate_changes::V1_34_2)],
         unsupported_gates: &[
@@ -44,11 +46,14 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
         ],
         backports: &[
             (2, B::UnnamedTaintMessage),
+            (12, B::ClaimLimitPerRequest),
+            (13, B::NamespaceSelectorFix),
         ],
     },
     MinorRelease {
         minor: 35,
         newest_patch: 12,
+        compared_patch: 12,
         gates: gate_changes::V1_35,
         gate_patches: &[(1, gate_changes::V1_35_1), (4, gate_changes::V1_35_4)],
         unsupported_gates: &[
@@ -85,6 +90,7 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
     MinorRelease {
         minor: 36,
         newest_patch: 8,
+        compared_patch: 8,
         gates: gate_changes::V1_36,
         gate_patches: &[],
         unsupported_gates: &[
@@ -120,7 +126,8 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
     },
     MinorRelease {
         minor: 37,
-        newest_patch: 3,
+        newest_patch: 4,
+        compared_patch: 3,
         gates: gate_changes::V1_37,
         gate_patches: &[],
         unsupported_gates: &[
@@ -169,6 +176,7 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
         backports: &[
             (1, B::ClaimLimitPerRequest),
             (1, B::TaintRuleSelectorRequired),
+            (4, B::SharedAdminAccess),
         ],
     },
 ];

@@ -114,7 +114,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dep
         return resize(cx, managed, spec, &sets);
     }
 
-    if spec.strategy.type_ == "Recreate" {
+    if spec.strategy.is_recreate() {
         recreate(cx, managed, spec, &sets);
     } else {
         rolling_update(cx, managed, spec, &sets);
@@ -169,7 +169,7 @@ fn new_set(
     }
 
     let name = Str::from(format!("{}-{hash}", managed.workload.metadata.name));
-    let replicas = if spec.strategy.type_ == "Recreate" {
+    let replicas = if spec.strategy.is_recreate() {
         managed.replicas()
     } else {
         new_replicas(spec, total(&sets.old), 0)
@@ -274,7 +274,7 @@ fn resize(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSp
         vec![replicas]
     } else if let Some(new) = sets.new.as_ref().filter(|new| is_fully_available(cx, managed, new)) {
         targets.iter().map(|set| if Arc::ptr_eq(set, new) { replicas } else { 0 }).collect()
-    } else if spec.strategy.type_ == "Recreate" {
+    } else if spec.strategy.is_recreate() {
         // Proportional scaling applies to rolling updates only.
         current.clone()
     } else {

@@ -1,8 +1,9 @@
 //! The StatefulSet controller, which manages pods with ordinals, stable names and their own claims.
 //!
 //! See <https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/>. `OrderedReady` scales up and down
-//! one pod at a time, and `Parallel` all at once. Updates proceed one pod at a time from the highest ordinal down to
-//! the partition. `maxUnavailable` is ignored, as it is with the default feature gates of v1.36.
+//! one pod at a time, and `Parallel` all at once. A rolling update proceeds one pod at a time from the highest ordinal
+//! down to the partition, and `Recreate` creates no pod until all outdated ones are gone (KEP-3541). `maxUnavailable`
+//! is ignored, as it is with the default feature gates of v1.36.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -23,6 +24,11 @@ use crate::store::ApiError;
 /// Reconciles a StatefulSet: scales it and, once no scaling is left to wait for, continues its rolling update.
 pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &StatefulSetSpec) {
     let set = ObservedSet::new(cx, managed, spec);
+    if spec.update_strategy.is_recreate() && set.outdated_pods().next().is_some() {
+        set.delete_outdated_pods(cx);
+        return;
+    }
+
     let scaling = if spec.pod_management_policy == "Parallel" {
         set.scale_in_parallel(cx)
     } else {
@@ -107,6 +113,20 @@ impl<'a> ObservedSet<'a> {
         }
     }
 
+    fn outdated_pods(&self) -> impl Iterator<Item = (&i32, &Arc<Pod>)> {
+        self.pods.iter().filter(|(_, pod)| !self.managed.is_updated(pod))
+    }
+
+    fn delete_outdated_pods(&self, cx: &mut ControllerContext<'_>) {
+        for (number, pod) in self.outdated_pods().filter(|(_, pod)| !pod.is_terminating()) {
+            if desired_ordinals(self.spec).contains(number) {
+                delete_pod(cx, self.managed, pod);
+            } else {
+                self.remove(cx, pod);
+            }
+        }
+    }
+
     /// Iterates over the pods outside the desired ordinals, highest first.
     fn surplus_pods(&self) -> impl Iterator<Item = &Arc<Pod>> {
         let desired = desired_ordinals(self.spec);
@@ -154,7 +174,7 @@ pub(super) fn ordinal(set: &str, pod: &str) -> Option<i32> {
 
 /// Returns the lowest ordinal that a rolling update applies to.
 pub(super) fn partition(spec: &StatefulSetSpec) -> i32 {
-    spec.ordinals.start.saturating_add(spec.update_strategy.rolling_update.partition)
+    spec.ordinals.start.saturating_add(spec.update_strategy.partition())
 }
 
 /// Builds the pod with an ordinal, and creates its claims.

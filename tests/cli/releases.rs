@@ -1,0 +1,76 @@
+//! Answers that depend on the release. The expected values are from the release notes and the API reference.
+
+use super::{RunOutput, TestDir};
+
+const ADMIN_ACCESS: &str = include_str!("../data/releases/admin-access.yaml");
+const NAMESPACE_SELECTOR: &str = include_str!("../data/releases/namespace-selector.yaml");
+const RECREATE: &str = include_str!("../data/releases/statefulset-recreate.yaml");
+
+fn ask(cluster: &str, command: &str) -> RunOutput {
+    let arguments: Vec<&str> = command.split_whitespace().chain(["-f", "cluster.yaml"]).collect();
+    let workload = cluster.rsplit("---").next().unwrap();
+    TestDir::with(&[("cluster.yaml", cluster), ("release.yaml", &workload.replace("db:1", "db:2"))])
+        .run(&arguments)
+}
+
+#[track_caller]
+fn assert_answer(done: &RunOutput, code: i32, phrase: &str) {
+    let output = format!("{} {}", done.stdout, done.stderr);
+    let unwrapped = output.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(done.code == code && unwrapped.contains(phrase), "exit code {}: {output}", done.code);
+}
+
+#[test]
+fn a_patch_release_without_an_oracle_has_its_backports() {
+    assert_answer(&ask(NAMESPACE_SELECTOR, "explain shop/web"), 1, "affinity");
+    assert_answer(&ask(NAMESPACE_SELECTOR, "explain shop/web --kubernetes-version 1.34.12"), 0, "n1");
+
+    assert_answer(&ask(ADMIN_ACCESS, "whatif version 1.37.4 --kubernetes-version 1.36.8"), 0, "SAFE");
+    assert_answer(
+        &ask(ADMIN_ACCESS, "whatif version 1.37.3 --kubernetes-version 1.36.8"),
+        1,
+        "SharedAdminAccess",
+    );
+}
+
+#[test]
+fn an_unknown_patch_release_may_have_a_fix_of_other_minor_versions() {
+    assert_answer(&ask(ADMIN_ACCESS, "whatif version 1.34"), 1, "UNSAFE");
+    assert_answer(&ask(ADMIN_ACCESS, "whatif version 1.34.99"), 3, "may have the fix SharedAdminAccess");
+}
+
+#[test]
+fn the_release_of_a_stateful_set_with_recreate_has_downtime() {
+    assert_answer(&ask(RECREATE, "whatif add release.yaml --run"), 0, "DOWNTIME");
+}
+
+#[test]
+fn a_strategy_that_the_release_lacks_makes_a_rollout_unknown() {
+    let too_old = ask(RECREATE, "whatif add release.yaml --run --kubernetes-version 1.36");
+    assert_answer(
+        &too_old,
+        3,
+        r#"updateStrategy.type "Recreate" of StatefulSet default/db is not simulated"#,
+    );
+
+    let unknown = RECREATE.replace("Recreate", "InPlace");
+    assert_answer(&ask(&unknown, "whatif add release.yaml --run"), 3, r#""InPlace""#);
+    assert_answer(&ask(&unknown, "whatif delete pod default/db-0 --run"), 0, "SAFE");
+}
+
+#[test]
+fn an_unknown_policy_makes_the_replacement_of_a_pod_unknown() {
+    let of_workload = RECREATE.replace("serviceName: db", "podManagementPolicy: Staggered");
+    assert_answer(
+        &ask(&of_workload, "whatif delete pod default/db-0 --run"),
+        3,
+        r#"podManagementPolicy "Staggered""#,
+    );
+
+    let of_pod = RECREATE.replace("{containers:", "{preemptionPolicy: PreemptAny, containers:");
+    assert_answer(
+        &ask(&of_pod, "whatif delete pod default/db-0 --run"),
+        3,
+        r#"preemptionPolicy "PreemptAny""#,
+    );
+}
