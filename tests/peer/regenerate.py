@@ -235,7 +235,9 @@ def add_directory(archive, directory):
 
 
 def version(release):
-    return tuple(int(number) for number in release.split("."))
+    """Returns the key that sorts releases. A prerelease, such as 1.38.0-rc.0, precedes its release."""
+    numbers, _, prerelease = release.partition("-")
+    return *map(int, numbers.split(".")), not prerelease, prerelease
 
 
 def add_release(release):
@@ -257,15 +259,15 @@ def add_release(release):
 
 def feature_gates(release):
     """Returns the name, stage, default and lock of each feature gate that the source of a release lists."""
-    command = ["go", "mod", "download", "-json", f"k8s.io/kubernetes@v{release}"]
-    module = json.loads(subprocess.run(command, cwd=ROOT.anchor, stdout=subprocess.PIPE, check=True).stdout)
+    command = [PEER / "go-release", release, "list", "-m", "-json", "k8s.io/kubernetes"]
+    module = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)
     lines = []
     for entry in (Path(module["Dir"]) / GATE_LIST).read_text().split("\n- name: ")[1:]:
         name, *specs = entry.split("\n  - ")
         name = name.split()[0]
         specs = [dict(re.findall(r'(\w+): "?([^\s"]+)', spec)) for spec in specs]
         # By default, a component is compatible with the previous minor version.
-        spec = [spec for spec in specs if spec.get("minCompatibilityVersion") != release.rpartition(".")[0]][-1]
+        spec = [spec for spec in specs if spec.get("minCompatibilityVersion") != f"1.{version(release)[1]}"][-1]
         lock = "locked" if spec["lockToDefault"] == "true" else "unlocked"
         if name not in FOREIGN_GATES:
             lines.append(f"{name} {spec['preRelease'].upper()} {spec['default']} {lock}\n")

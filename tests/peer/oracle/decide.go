@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 
 	v1 "k8s.io/api/core/v1"
@@ -320,7 +321,7 @@ func (e *env) dryRun(d *decisionJSON, fw framework.Framework, state fwk.CycleSta
 	var pdbs []*policyv1.PodDisruptionBudget
 	pdbs, _ = e.factory.Policy().V1().PodDisruptionBudgets().Lister().List(everything)
 	d.DryRun = map[string]victimsJSON{}
-	var found []preemption.Candidate
+	var found []preemptionCandidate
 	for _, ni := range nodes {
 		if fit.Diagnosis.NodeToStatus.Get(ni.Node().Name).Code() != fwk.Unschedulable {
 			continue
@@ -331,11 +332,12 @@ func (e *env) dryRun(d *decisionJSON, fw framework.Framework, state fwk.CycleSta
 			v.Victims = append(v.Victims, podKey(p))
 		}
 		d.DryRun[ni.Node().Name] = v
-		if s.IsSuccess() && len(victims) > 0 {
+		if s.IsSuccess() && (len(victims) > 0 || extendersAddVictims) {
 			found = append(found, candidate{ni.Node().Name, &extenderv1.Victims{Pods: victims, NumPDBViolations: int64(violations)}})
 		}
 	}
 	found = e.afterPreemptExtenders(d, dp, pod, found)
+	found = slices.DeleteFunc(found, func(c preemptionCandidate) bool { return len(c.Victims().Pods) == 0 })
 	if len(found) == 0 {
 		return
 	}
@@ -344,7 +346,7 @@ func (e *env) dryRun(d *decisionJSON, fw framework.Framework, state fwk.CycleSta
 
 // tiedNodes returns the sorted names of the candidates that the evaluator can select. Its choice among equally good
 // ones depends on the random order of a Go map, so it is repeated until missing one is practically impossible.
-func tiedNodes(ctx context.Context, evaluator *preemption.Evaluator, candidates []preemption.Candidate) []string {
+func tiedNodes(ctx context.Context, evaluator *preemption.Evaluator, candidates []preemptionCandidate) []string {
 	selected := map[string]bool{}
 	for range 100 * len(candidates) {
 		selected[evaluator.SelectCandidate(ctx, candidates).Name()] = true

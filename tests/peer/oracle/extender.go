@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,14 +31,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-//go:linkname findNodesThatPassExtenders k8s.io/kubernetes/pkg/scheduler.findNodesThatPassExtenders
-func findNodesThatPassExtenders(ctx context.Context, extenders []fwk.Extender, pod *v1.Pod, feasible []fwk.NodeInfo, statuses *framework.NodeToStatus) ([]fwk.NodeInfo, error)
-
-//go:linkname prioritizeNodes k8s.io/kubernetes/pkg/scheduler.prioritizeNodes
-func prioritizeNodes(ctx context.Context, extenders []fwk.Extender, fw framework.Framework, state fwk.CycleState, pod *v1.Pod, nodes []fwk.NodeInfo) ([]fwk.NodePluginScores, error)
-
 //go:linkname callExtenders k8s.io/kubernetes/pkg/scheduler/framework/preemption.(*Evaluator).callExtenders
-func callExtenders(ev *preemption.Evaluator, logger klog.Logger, pod *v1.Pod, candidates []preemption.Candidate) ([]preemption.Candidate, *fwk.Status)
+func callExtenders(ev *preemption.Evaluator, logger klog.Logger, pod *v1.Pod, candidates []preemptionCandidate) ([]preemptionCandidate, *fwk.Status)
 
 type extendersFile struct {
 	Extenders []extenderScript `json:"extenders"`
@@ -162,12 +155,12 @@ var fakeExtendersOf = map[*env]*fakeExtenders{}
 
 // simulateExtenders replaces the network of each extender with the rules of extenders.yaml.
 func (e *env) simulateExtenders() error {
-	if extendersYAML == "" || len(e.sched.Extenders) == 0 {
+	if extendersYAML == "" || len(e.extenders()) == 0 {
 		return nil
 	}
 	st := &fakeExtenders{e: e, transports: map[string]*fakeTransport{}, order: map[string]int{}}
 	fakeExtendersOf[e] = st
-	for _, x := range e.sched.Extenders {
+	for _, x := range e.extenders() {
 		h, ok := x.(*scheduler.HTTPExtender)
 		if !ok {
 			return fmt.Errorf("extender %s is a %T", x.Name(), x)
@@ -206,7 +199,7 @@ func (st *fakeExtenders) load(file string) error {
 		}
 		st.scripts[p.URLPrefix] = p
 	}
-	for i, x := range st.e.sched.Extenders {
+	for i, x := range st.e.extenders() {
 		p := st.scripts[x.Name()]
 		if p == nil || p.Name == "" {
 			return fmt.Errorf("%s: the extender %q has no name here", file, x.Name())
@@ -659,7 +652,7 @@ func (a *fakeTransport) bind(script *extenderScript, args *extenderv1.ExtenderBi
 func (e *env) scoreAfterExtenders(d *decisionJSON, fw framework.Framework, state fwk.CycleState, pod *v1.Pod, feasible []fwk.NodeInfo) error {
 	st := fakeExtendersOf[e]
 	defer st.reset()
-	left, err := findNodesThatPassExtenders(e.ctx, e.sched.Extenders, pod, feasible, framework.NewDefaultNodeToStatus())
+	left, err := findNodesThatPassExtenders(e.ctx, e.extenders(), pod, feasible, framework.NewDefaultNodeToStatus())
 	if err != nil || len(left) == 0 {
 		return err
 	}
@@ -674,7 +667,7 @@ func (e *env) scoreAfterExtenders(d *decisionJSON, fw framework.Framework, state
 	if err := e.score(d, fw, state, pod, once); err != nil {
 		return err
 	}
-	final, err := prioritizeNodes(e.ctx, e.sched.Extenders, fw, state, pod, left)
+	final, err := prioritizeNodes(e.ctx, e.extenders(), fw, state, pod, left)
 	if err != nil {
 		return err
 	}
@@ -704,7 +697,7 @@ func (e *env) scoreAfterExtenders(d *decisionJSON, fw framework.Framework, state
 }
 
 func (e *env) extender(name string) fwk.Extender {
-	for _, x := range e.sched.Extenders {
+	for _, x := range e.extenders() {
 		if x.Name() == name {
 			return x
 		}
@@ -713,7 +706,7 @@ func (e *env) extender(name string) fwk.Extender {
 }
 
 // afterPreemptExtenders returns the candidates that pass the extenders. Its calls are not recorded.
-func (e *env) afterPreemptExtenders(d *decisionJSON, dp *defaultpreemption.DefaultPreemption, pod *v1.Pod, found []preemption.Candidate) []preemption.Candidate {
+func (e *env) afterPreemptExtenders(d *decisionJSON, dp *defaultpreemption.DefaultPreemption, pod *v1.Pod, found []preemptionCandidate) []preemptionCandidate {
 	st := fakeExtendersOf[e]
 	if st == nil || len(found) == 0 {
 		return found
@@ -810,8 +803,8 @@ func (e *env) watchExtenders() {
 	if st == nil {
 		return
 	}
-	for i, x := range e.sched.Extenders {
-		e.sched.Extenders[i] = watchedExtender{x, st}
+	for i, x := range e.extenders() {
+		e.extenders()[i] = watchedExtender{x, st}
 	}
 	e.aroundSchedulePod(func(pod *v1.Pod, schedule scheduleFunc) (scheduler.ScheduleResult, error) {
 		st.scores, st.added = nil, map[string]int64{}

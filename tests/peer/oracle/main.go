@@ -5,6 +5,7 @@
 //	oracle run [--config FILE] [--feature-gates LIST] --script FILE FILE|DIR...
 //	oracle calls [--config FILE] [--feature-gates LIST] FILE...
 //	oracle config [--feature-gates LIST] [FILE]
+//	oracle gates
 //
 // A DIR expands to its cluster.yaml, pending.yaml and extenders.yaml, and to its config.yaml unless --config is given.
 package main
@@ -62,7 +63,7 @@ var printCalls = func([]string, *config.KubeSchedulerConfiguration, io.Writer) e
 
 func run(args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("usage: oracle decide|run|calls|config ...")
+		return fmt.Errorf("usage: oracle decide|run|calls|config|gates ...")
 	}
 	fs := flag.NewFlagSet(args[0], flag.ExitOnError)
 	cfgFile := fs.String("config", "", "KubeSchedulerConfiguration")
@@ -91,6 +92,9 @@ func run(args []string) error {
 	metrics.Register()
 	if err := setGates(*emulated, *gates); err != nil {
 		return err
+	}
+	if args[0] == "gates" {
+		return printGates(os.Stdout)
 	}
 	var files []string
 	dir := "."

@@ -61,9 +61,9 @@ func defaultPodResources(pod *v1.Pod) error {
 // queued returns the queue's entry for a pod. A member of a group has the backoff of its group.
 func queued(q *queue.PriorityQueue, pod *v1.Pod) (*framework.QueuedPodInfo, bool) {
 	group := pod.Spec.SchedulingGroup
-	pi, ok := q.GetPod(pod.Name, pod.Namespace, group)
+	pi, ok := queuedPod(q, pod)
 	if ok && group != nil && group.PodGroupName != nil {
-		if g, ok := q.GetPodGroup(*group.PodGroupName, pod.Namespace, fwk.PodGroupKeyType); ok {
+		if g, ok := queuedGroup(q, *group.PodGroupName, pod.Namespace); ok {
 			pi = pi.DeepCopy()
 			pi.BackoffExpiration = g.BackoffExpiration
 		}
@@ -79,11 +79,6 @@ func ownUpdateEvents(oldPod, newPod *v1.Pod) []fwk.ClusterEvent {
 	return framework.PodSchedulingPropertiesChange(newPod, oldPod, true)
 }
 
-func (w *watchedQueue) AddUnschedulablePodIfNotPresent(logger klog.Logger, pi *framework.QueuedPodInfo, cycle int64) error {
-	w.beforeReturn(pi)
-	return w.PriorityQueue.AddUnschedulablePodIfNotPresent(logger, pi, cycle)
-}
-
 func (e *env) watchPop() {
 	e.sched.NextEntity = func(logger klog.Logger) (framework.QueuedEntityInfo, error) {
 		from := e.popsFrom()
@@ -94,10 +89,9 @@ func (e *env) watchPop() {
 		case *framework.QueuedPodGroupInfo:
 			e.current, e.permit.group = "", true
 			e.popped = fmt.Sprintf("cycle podgroup:%s/%s attempt=%d from=%s", x.GetNamespace(), x.GetName(), x.Attempts, from)
-			x.ForEachPodInfo(func(pi *framework.QueuedPodInfo) bool {
+			for pi := range members(x) {
 				e.log(fmt.Sprintf("also %s attempt=%d", podKey(pi.Pod), pi.Attempts))
-				return true
-			})
+			}
 		}
 		return entity, err
 	}
@@ -124,8 +118,9 @@ func (w *watchedFramework) RunPlacementScorePlugins(ctx context.Context, state f
 
 // watchPreemption delays an asynchronous preemption until the scheduling cycle has ended.
 func (e *env) watchPreemption(dp *defaultpreemption.DefaultPreemption) {
-	preempt := dp.Executor.PreemptPod
-	dp.Executor.PreemptPod = func(ctx context.Context, c preemption.Candidate, p preemption.ExecutorPreemptor, victim *v1.Pod, plugin string) (bool, error) {
+	executor := any(dp.Executor).(*preemption.Executor) // an interface since v1.38
+	preempt := executor.PreemptPod
+	executor.PreemptPod = func(ctx context.Context, c preemptionCandidate, p preemption.ExecutorPreemptor, victim *v1.Pod, plugin string) (bool, error) {
 		e.takeBindTurn(0, e.permit.bindOrder[p.UID()], false)
 		return preempt(ctx, c, p, victim, plugin)
 	}
@@ -139,5 +134,3 @@ func selectVictims(ctx context.Context, dp *defaultpreemption.DefaultPreemption,
 	}
 	return dp.SelectVictimsOnNode(ctx, state.Clone(), pod, node.Snapshot(), possible, pdbs)
 }
-
-func (candidate) NumPodGroupDisruptions() int { return 0 } // used only in a metric

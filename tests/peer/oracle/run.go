@@ -354,8 +354,8 @@ func (e *env) print(out io.Writer) {
 				lines = append(lines, "assumed "+podKey(podOf(p))+" -> "+n)
 			}
 		}
-		for _, p := range e.pq().NominatedPodsForNode(n) {
-			lines = append(lines, "nominated "+podKey(podOf(p))+" -> "+n)
+		for _, p := range e.nominatedPods(n) {
+			lines = append(lines, "nominated "+podKey(p)+" -> "+n)
 		}
 	}
 	sort.Strings(lines)

@@ -72,11 +72,8 @@ type watchedQueue struct {
 
 func (w *watchedQueue) MoveAllToActiveOrBackoffQueue(logger klog.Logger, event fwk.ClusterEvent, oldObj, newObj interface{}, preCheck queue.PreEnqueueCheck) {
 	for _, p := range w.UnschedulablePods() {
-		if preCheck != nil && !preCheck(p) {
-			continue
-		}
 		if pi, ok := queued(w.PriorityQueue, p); ok {
-			if gatedAgainst(pi, event) {
+			if preCheck != nil && !passes(preCheck, pi) || gatedAgainst(pi, event) {
 				continue
 			}
 			w.logHints("hint", pi, pi.Pod, event, oldObj, newObj)
@@ -196,7 +193,7 @@ func (f firstByName) GetOffsetAndNumCandidates(n int32) (int32, int32) {
 
 // OrderedScoreFuncs prefers the first of the nodes that the unmodified plugin can select.
 func (f firstByName) OrderedScoreFuncs(ctx context.Context, nodes map[string]*extenderv1.Victims) []func(node string) int64 {
-	var candidates []preemption.Candidate
+	var candidates []preemptionCandidate
 	for _, name := range sortedKeys(nodes) {
 		candidates = append(candidates, candidate{name, nodes[name]})
 	}
