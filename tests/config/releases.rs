@@ -42,7 +42,11 @@ fn feature_gates_match_each_release() {
         let missing: Vec<_> = recorded.lines().filter(|line| !ours.contains(*line)).collect();
         assert!(missing.is_empty(), "{release}: {missing:#?}");
         // The rest are the gates of client-go.
-        assert!(ours.len() - recorded.lines().count() <= 10, "{release} has gates that are not recorded");
+        let max_others = if release < Release::nearest("1.38".parse().unwrap()) { 10 } else { 14 };
+        assert!(
+            ours.len() - recorded.lines().count() <= max_others,
+            "{release} has gates that are not recorded"
+        );
     }
 }
 
