@@ -192,7 +192,7 @@ impl Analysis for CapacityQuery {
 
         let before = sandbox.api().objects().pods.clone();
         let mut report = CapacityReport::new(self.pod.key(), self.may_preempt);
-        report.n_pending_before = sandbox.scheduler().n_pending();
+        report.n_pending_before = sandbox.scheduler().n_unscheduled();
 
         let mut copies: Vec<Arc<Pod>> = Vec::new();
         let mut rejected = None;

@@ -486,6 +486,11 @@ impl Engine {
     fn proceed(&mut self) {
         loop {
             self.dispatch_effects();
+            if self.finishes_cycle && self.has_unplanned_binding_cycle() {
+                self.handle(Input::Command(Command::ScheduleOne));
+                self.dispatch_effects();
+            }
+
             self.finishes_cycle &= self.scheduler.is_in_cycle() && self.proposal().is_none();
             if !self.finishes_cycle || !self.scheduler.can_schedule() {
                 return;
@@ -493,6 +498,13 @@ impl Engine {
             self.heartbeat.beat();
             self.admit(Input::Command(Command::ScheduleOne));
         }
+    }
+
+    /// Returns whether all that remains of the cycle is a binding cycle with nothing to confirm, as for a resize.
+    fn has_unplanned_binding_cycle(&self) -> bool {
+        !self.scheduler.is_in_cycle()
+            && self.scheduler.has_stepped_binding_cycle()
+            && Plan::preview(&self.scheduler, &Input::Command(Command::NextPhase)).is_none()
     }
 
     /// Sets what the configuration approximates or omits. The informers add what they know about the cluster.

@@ -45,7 +45,9 @@ impl Holds {
             return Vec::new();
         }
 
-        self.next_check = hold::held_pods(scheduler).next().map(|_| now + RETRY_INTERVAL);
+        // No condition reports the hold of a resize.
+        let has_pending = hold::held_pods(scheduler).any(|(pod, _)| !pod.is_assigned());
+        self.next_check = has_pending.then_some(now + RETRY_INTERVAL);
         unreported(scheduler).collect()
     }
 
@@ -101,13 +103,15 @@ fn command(pod: &Pod, message: &str) -> Command {
     Command::Hold { uid: pod.uid().clone(), message: message.to_owned() }
 }
 
-/// Returns a pending pod, and the pending members of its group.
+/// Returns a queued pod, and the pending members of its group.
 fn with_group<'a>(scheduler: &'a Scheduler, key: &'a NamespacedName) -> impl Iterator<Item = &'a Arc<Pod>> {
     let pods = &scheduler.objects().pods;
-    let group = pods.get(key).and_then(|pod| pod.pod_group_name());
+    let pod = pods.get(key);
+    let group = pod.and_then(|pod| pod.pod_group_name());
 
-    pods.unassigned_in(&key.namespace).filter(move |pod| match group {
+    let members = pods.unassigned_in(&key.namespace).filter(move |pod| match group {
         Some(_) => pod.pod_group_name() == group,
         None => pod.metadata.name == key.name,
-    })
+    });
+    members.chain(pod.filter(|pod| pod.has_deferred_resize()))
 }

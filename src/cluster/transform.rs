@@ -50,7 +50,7 @@ pub(crate) fn strip_unused_pod_fields(pod: &mut Map<String, Value>) {
         retain(pod, "status", statuses, |status| is_resized(status, &requests));
     }
 
-    retain(pod, "spec", "volumes", |volume| !PLAIN_VOLUMES.iter().any(|kind| volume.get(*kind).is_some()));
+    retain(pod, "spec", "volumes", |volume| !is_plain_volume(volume));
     retain(pod, "status", "conditions", |condition| {
         condition.get("type").and_then(Value::as_str).is_none_or(|type_| !UNUSED_CONDITIONS.contains(&type_))
     });
@@ -67,12 +67,24 @@ fn requests_by_name(pod: &mut Map<String, Value>, containers: &str) -> Map<Strin
         .collect()
 }
 
+/// The key of a pod certificate can require a feature of the node.
+fn is_plain_volume(volume: &Value) -> bool {
+    let mut sources = volume.pointer("/projected/sources").and_then(Value::as_array).into_iter().flatten();
+    PLAIN_VOLUMES.iter().any(|kind| volume.get(*kind).is_some())
+        && sources.all(|source| source.get("podCertificate").is_none())
+}
+
 /// Returns whether a container's allocated resources differ from its requests, as during a resize.
 fn is_resized(status: &Value, requests: &Map<String, Value>) -> bool {
     let name = status.get("name").and_then(Value::as_str).unwrap_or_default();
     let requested = requests.get(name).unwrap_or(&Value::Null);
     let differs = |actual: Option<&Value>| actual.is_some_and(|actual| actual != requested);
-    differs(status.get("allocatedResources")) || differs(status.pointer("/resources/requests"))
+    let runs_without_requests =
+        status.get("resources").is_some() && status.pointer("/resources/requests").is_none();
+
+    runs_without_requests && !requested.is_null()
+        || differs(status.get("allocatedResources"))
+        || differs(status.pointer("/resources/requests"))
 }
 
 fn map_in<'a>(object: &'a mut Map<String, Value>, path: &[&str]) -> Option<&'a mut Map<String, Value>> {
@@ -93,6 +105,22 @@ fn retain(pod: &mut Map<String, Value>, section: &str, list: &str, predicate: im
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn an_assigned_pod_keeps_its_certificates_and_the_status_of_a_container_that_gains_requests() {
+        let pod = json!({
+            "spec": {
+                "nodeName": "a",
+                "containers": [{"name": "c", "resources": {"requests": {"cpu": "1"}}}],
+                "volumes": [{"name": "v", "projected": {"sources": [{"podCertificate": {"keyType": "MLDSA44"}}]}}],
+            },
+            "status": {"containerStatuses": [{"name": "c", "resources": {}}]},
+        });
+
+        let mut stripped = pod.clone();
+        strip_unused_pod_fields(stripped.as_object_mut().unwrap());
+        assert_eq!(stripped, pod);
+    }
 
     fn pod(node: &str) -> Value {
         json!({

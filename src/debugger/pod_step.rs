@@ -4,7 +4,7 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::reevaluation::Reevaluation;
 use schedscope_scheduler::trace::CycleOutcome;
-use schedscope_scheduler::{Scheduler, hold};
+use schedscope_scheduler::{Scheduler, deferred_resize, hold};
 
 /// The reason why the scheduler cannot attempt a pod.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -45,12 +45,14 @@ pub(crate) fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<R
     let is_current = scheduler
         .newest_trace()
         .is_some_and(|trace| trace.pod_info.uid() == pod.uid() && trace.outcome == CycleOutcome::InProgress);
-    if is_current && scheduler.is_in_cycle() {
+    if is_current && (scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle()) {
         return Ok(Readiness::InCycle);
     }
 
     let scheduled = if pod.is_assigned() { Some(pod) } else { scheduler.assumed_pod(pod) };
-    if let Some(scheduled) = scheduled {
+    if let Some(scheduled) = scheduled
+        && !deferred_resize::is_queued(scheduler, pod)
+    {
         return Err(CannotStep::Scheduled { pod: key.clone(), node: scheduled.spec.node_name.clone() });
     }
 

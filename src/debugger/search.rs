@@ -182,6 +182,7 @@ fn outcome_text(outcome: &CycleOutcome) -> String {
         CycleOutcome::Tried { node } => format!("fits on {node} in a trial"),
         CycleOutcome::Waiting { node } => format!("waits at Permit for {node}"),
         CycleOutcome::Binding { node } => format!("is assigned to {node}"),
+        CycleOutcome::ResizeFits { node } => format!("has room for its resize on {node}"),
         CycleOutcome::Bound { node } => format!("is bound to {node}"),
         CycleOutcome::Unschedulable { message, nominated_node: None } => {
             format!("is unschedulable: {message}")

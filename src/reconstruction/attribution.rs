@@ -11,6 +11,7 @@ use schedscope_api::fact::{PodReference, PreemptedEvent};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Str};
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
+use schedscope_scheduler::{Scheduler, deferred_resize};
 
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::reconstruction::Reconstruction;
@@ -24,7 +25,8 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The pod for which a victim was preempted.
 #[derive(Clone, Debug, Default)]
 pub struct Preemptor {
-    /// The pods of higher priority whose nomination fits the eviction, in the order of their nominations. May be empty.
+    /// The pods of higher priority whose nomination fits the eviction, in the order of their nominations, and then those
+    /// that needed room for a resize on the node. May be empty.
     pub pods: Vec<Arc<Pod>>,
     /// Whether Events name all of `pods`. A pod can be selected as a victim again before it has terminated.
     pub is_named_by_events: bool,
@@ -41,6 +43,30 @@ impl Preemptor {
     /// Returns whether a dry run yields the preemption.
     pub fn is_reproduced(&self) -> bool {
         self.preemption.as_ref().is_some_and(|preemption| preemption.verdict.is_possible())
+    }
+}
+
+/// Returns the pods on a victim's node that may preempt it for their resize. They are never nominated.
+pub(crate) fn resizing_preemptors(state: &Scheduler, victim: &Pod) -> Vec<Arc<Pod>> {
+    let may_preempt = |pod: &&Arc<Pod>| {
+        let Some(trace) = deferred_resize::evaluate(state, pod) else { return false };
+        // Once the first victim terminates, a dry run no longer selects the others.
+        let is_waiting = trace.post_filter.is_some()
+            && trace.preemption().is_none()
+            && pod.spec.preemption_policy.as_deref() != Some("Never");
+        is_waiting || trace.victims().next().is_some()
+    };
+
+    let on_node = state.objects().pods.on_node(&victim.spec.node_name).into_iter();
+    on_node.filter(|pod| pod.priority() > victim.priority()).filter(may_preempt).cloned().collect()
+}
+
+/// Returns the Event that names the preemptor of a victim.
+pub(crate) fn preempted_event(victim: &Pod, preemptor: &Pod) -> PreemptedEvent {
+    PreemptedEvent {
+        victim: PodReference::from(victim),
+        node: victim.spec.node_name.clone(),
+        preemptor: preemptor.uid().clone(),
     }
 }
 
@@ -213,12 +239,7 @@ impl<'a> Evidence<'a> {
     }
 
     fn is_named(&self, nomination: usize, victim: usize) -> bool {
-        let victim = &*self.event(victim).pod;
-        self.events.contains(&PreemptedEvent {
-            victim: PodReference::from(victim),
-            node: victim.spec.node_name.clone(),
-            preemptor: self.event(nomination).pod.uid().clone(),
-        })
+        self.events.contains(&preempted_event(&self.event(victim).pod, &self.event(nomination).pod))
     }
 
     /// Returns whether the nominated pod was not preempting at the time of the eviction.

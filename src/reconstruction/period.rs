@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::fact::Fact;
+use schedscope_api::fact::{Fact, PreemptedEvent};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Str, Time, Uid};
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::config::Gate;
 use schedscope_scheduler::input::Input;
 
-use crate::attribution::{Attribution, Entry, MAX_WRITE_DELAY, Preemptor, attribute};
+use crate::attribution::{
+    Attribution, Entry, MAX_WRITE_DELAY, Preemptor, attribute, preempted_event, resizing_preemptors,
+};
 use crate::outages::Outages;
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::preemption::Evictions;
@@ -34,6 +37,7 @@ pub(crate) struct Period {
     entries: Vec<Entry>,
     /// By the position of the eviction in `entries`.
     attributions: BTreeMap<usize, Attribution>,
+    preempted_events: BTreeSet<PreemptedEvent>,
     /// The watch events, of which the first has the number `first_number`.
     inputs: Vec<(Time, Input)>,
     first_number: u64,
@@ -90,10 +94,19 @@ impl Period {
         }
         by_pod.into_values().for_each(|events| outages.set_times(events));
 
-        let attributions = attribute(&entries, preempted_events);
+        let attributions = attribute(&entries, preempted_events.clone());
         let first_number = pending.len() as u64;
         let states = BTreeMap::from([(0, initial)]);
-        Self { timeline, entries, attributions, inputs, first_number, states, nominations: BTreeMap::new() }
+        Self {
+            timeline,
+            entries,
+            attributions,
+            preempted_events,
+            inputs,
+            first_number,
+            states,
+            nominations: BTreeMap::new(),
+        }
     }
 
     /// Reconstructs the decision that an event reveals.
@@ -198,6 +211,11 @@ impl Period {
         };
 
         let attribution = self.attributions.get(&victim).cloned().unwrap_or_default();
+        if !attribution.is_named_by_events
+            && let Some(preemptor) = self.preemptor_among_resizes(victim, &attribution)
+        {
+            return preemptor;
+        }
         if attribution.is_named_by_events
             && attribution.pods.len() > 1
             && let Some(confirmed) = self.confirm_shared(event, &attribution)
@@ -211,6 +229,28 @@ impl Period {
             self.preemption_of(victim, &attribution.nominations)
         };
         Preemptor { pods: attribution.pods, is_named_by_events: attribution.is_named_by_events, preemption }
+    }
+
+    /// Returns the possible preemptors of a victim if a resize is among them. Only an Event can then tell them apart.
+    fn preemptor_among_resizes(&mut self, victim: usize, nominated: &Attribution) -> Option<Preemptor> {
+        if !self.scheduler()?.gates().is_enabled(Gate::InPlacePodVerticalScalingSchedulerPreemption) {
+            return None;
+        }
+
+        let state = self.state_before(self.entries[victim].number)?;
+        let evicted = &self.entries[victim].event.pod;
+        let resizing = resizing_preemptors(&state, evicted);
+        if resizing.is_empty() {
+            return None;
+        }
+
+        let named =
+            resizing.iter().find(|pod| self.preempted_events.contains(&preempted_event(evicted, pod)));
+        let pods = match named {
+            Some(pod) => vec![Arc::clone(pod)],
+            None => nominated.pods.iter().chain(&resizing).cloned().collect(),
+        };
+        Some(Preemptor { pods, is_named_by_events: named.is_some(), preemption: None })
     }
 
     /// Keeps those of several named preemptors that needed the victim, if any did. A tenant may have named the others.

@@ -83,6 +83,8 @@ pub enum PodEventKind {
     },
     /// An attempt ended with this error, such as a binding that admission denied.
     SchedulerError(Str),
+    /// The pod's kubelet deferred its resize. Since v1.38, the pod may then preempt on its node.
+    ResizeDeferred,
     /// The scheduler selected the pod as a victim.
     Preempted,
     /// Another component disrupts the pod, with this reason in the `DisruptionTarget` condition.
@@ -217,6 +219,10 @@ fn changes(old: &Pod, new: &Pod) -> Vec<PodEventKind> {
         && error != old_error
     {
         kinds.push(PodEventKind::SchedulerError(message.into()));
+    }
+
+    if new.has_deferred_resize() && !old.has_deferred_resize() {
+        kinds.push(PodEventKind::ResizeDeferred);
     }
 
     match disruption(new).filter(|reason| disruption(old) != Some(*reason)) {

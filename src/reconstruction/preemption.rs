@@ -12,7 +12,7 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence};
 use schedscope_scheduler::framework::{Code, PodInfo, Status};
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::plugins::default_preemption::best_candidates;
+use schedscope_scheduler::plugins::default_preemption::{best_candidates, default_start_time};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 
 use crate::pod_event::PodEvent;
@@ -59,7 +59,8 @@ impl Evictions {
             let trace = scheduler.evaluate_with_post_filter(pod)?;
             let verdict = self.verdict(&trace, scheduler.now());
 
-            let rivals = trace.preemption().map(|evidence| self.tied_rivals(evidence, scheduler.now()));
+            let default_start = default_start_time(&trace.gates, scheduler.now());
+            let rivals = trace.preemption().map(|evidence| self.tied_rivals(evidence, default_start));
             let rivals = rivals.unwrap_or_default();
             let can_vary = match &verdict {
                 DecisionVerdict::Impossible(Contradiction::BetterCandidate(_)) => !rivals.is_empty(),
@@ -116,7 +117,8 @@ impl Evictions {
             return DecisionVerdict::Impossible(Contradiction::OtherVictims(self.node.clone()));
         }
 
-        let (best, _) = best_candidates(&evidence.candidates, now);
+        let default_start = default_start_time(&trace.gates, now);
+        let (best, _) = best_candidates(&evidence.candidates, default_start);
         let best: Vec<Str> = best.into_iter().map(|it| evidence.candidates[it].node_name.clone()).collect();
         match best.first() {
             Some(_) if best.contains(&self.node) => DecisionVerdict::Best(best),
@@ -128,9 +130,10 @@ impl Evictions {
     }
 
     /// Returns the nodes that are better candidates, and whose victims depend on the order of their pods.
-    fn tied_rivals(&self, evidence: &PreemptionEvidence, now: Time) -> Vec<Str> {
+    fn tied_rivals(&self, evidence: &PreemptionEvidence, default_start: Time) -> Vec<Str> {
         let Some(own) = self.candidate(evidence) else { return Vec::new() };
-        let is_better = |other: &Candidate| best_candidates(&[own.clone(), other.clone()], now).0 == [1];
+        let is_better =
+            |other: &Candidate| best_candidates(&[own.clone(), other.clone()], default_start).0 == [1];
         let rivals =
             evidence.candidates.iter().filter(|other| n_spared_equals(other) > 0 && is_better(other));
         rivals.map(|rival| rival.node_name.clone()).collect()
@@ -147,7 +150,9 @@ impl Evictions {
             evidence.selected = Some(self.node.clone());
             evidence.criterion = match verdict {
                 DecisionVerdict::Best(nodes) if nodes.len() > 1 => Some(Criterion::Random),
-                DecisionVerdict::Best(_) => Some(best_candidates(&evidence.candidates, now).1),
+                DecisionVerdict::Best(_) => {
+                    Some(best_candidates(&evidence.candidates, default_start_time(&trace.gates, now)).1)
+                }
                 _ => None,
             };
             for own in evidence.candidates.iter_mut().filter(|candidate| candidate.node_name == self.node) {

@@ -63,7 +63,7 @@ fn unreserve(scheduler: &mut Scheduler, status: &Status) -> Vec<Cycle> {
 
     let mut current = scheduler.cycle.take();
     if let Some(cycle) = current.as_mut().filter(|cycle| cycle.assumed.is_some())
-        && let Some(framework) = framework_of(&profiles, &cycle.profile_name)
+        && let Some(framework) = framework_of(&profiles, cycle.queued.pod())
     {
         scheduler.unreserve_and_forget(cycle, framework);
     }
@@ -84,7 +84,9 @@ fn requeue(scheduler: &mut Scheduler, cycle: Cycle, status: &Status) {
     // The ranking assumes that the pod is on the selected node.
     scheduler.batches.remove(&cycle.profile_name);
     let current = scheduler.objects().pods.get(&cycle.queued.pod().key());
-    if current.is_some_and(|pod| pod.uid() == cycle.queued.uid() && !pod.is_assigned()) {
+    if current
+        .is_some_and(|pod| pod.uid() == cycle.queued.uid() && cycle.queued.operation().is_needed_by(pod))
+    {
         // A nomination stays, because pods may have been evicted for it.
         scheduler.handle_scheduling_failure(cycle, Failure::Status(status.clone()), &NominatingInfo::Noop);
     } else {

@@ -17,7 +17,6 @@ use crate::framework::{BindAction, ClusterEvent, Code, Framework, NominatingInfo
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Object, Str, Time, Uid};
 
-use super::Scheduler;
 use super::binding_cycles::BindingNumber;
 use super::cycle::{BindingCycle, BindingStage, Cycle, Failure, framework_of};
 use super::effect::{ApiFailure, EffectKind};
@@ -27,6 +26,7 @@ use super::schedule_one::rejection_while_waiting;
 use super::tasks::TaskMode;
 use super::trace::{CycleOutcome, Phase};
 use super::view::ObjectEvent;
+use super::{Scheduler, deferred_resize};
 
 /// The result of running one stage of a binding cycle.
 pub(super) enum Progress {
@@ -46,7 +46,10 @@ impl Scheduler {
         let host = cycle.host.clone().unwrap_or_default();
         let uid = cycle.queued.uid().clone();
 
-        let outcome = if self.shared.waiting_pods.get(&uid).is_some() {
+        let stage = if cycle.is_resize() { BindingStage::Bind } else { BindingStage::Begin };
+        let outcome = if cycle.is_resize() {
+            CycleOutcome::InProgress
+        } else if self.shared.waiting_pods.get(&uid).is_some() {
             self.record_stage(&cycle.queued.pod().key(), PodStage::Permit);
             CycleOutcome::Waiting { node: host.clone() }
         } else {
@@ -54,13 +57,13 @@ impl Scheduler {
         };
         cycle.update_trace(|trace| {
             trace.outcome = outcome;
-            trace.next = Some(Phase::WaitOnPermit);
+            trace.next = Some(stage.phase());
         });
 
         let binding = BindingCycle {
             host,
             since: self.shared.now,
-            stage: BindingStage::Begin,
+            stage,
             stage_stamp: None,
             next_binder: 0,
             has_pre_bind_work: false,
@@ -79,7 +82,7 @@ impl Scheduler {
 
         let is_stepped = binding.cycle.is_stepped;
         self.binding_cycles.push(binding);
-        if is_stepped {
+        if is_stepped && stage == BindingStage::Begin {
             // When stepping, PreBindPreFlight and the nomination are part of the Permit phase.
             self.advance_binding_cycle(&uid);
         }
@@ -131,7 +134,7 @@ impl Scheduler {
     pub(super) fn advance_binding_cycle(&mut self, uid: &Uid) -> bool {
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return false };
         let profiles = Arc::clone(&self.shared.profiles);
-        let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) else { return false };
+        let Some(framework) = framework_of(&profiles, binding.cycle.queued.pod()) else { return false };
         let stage = binding.stage;
         // PreBindPreFlight is reported with the PreBind calls that it decides on.
         self.report_phase(
@@ -159,6 +162,10 @@ impl Scheduler {
                 binding.has_waited |= !has_moved;
                 self.binding_cycles.put_back(number, binding);
                 has_moved
+            }
+            Progress::Bound if binding.cycle.is_resize() => {
+                deferred_resize::complete(self, binding.cycle);
+                true
             }
             Progress::Bound => {
                 self.counts.bound += 1;
@@ -280,7 +287,7 @@ impl Scheduler {
     fn bind(&mut self, binding: &mut BindingCycle, framework: &Framework) -> Progress {
         let assumed = binding.cycle.assumed_pod();
         binding.stage_stamp = framework.metering.stamp();
-        if self.call_binder(binding, &assumed) {
+        if !binding.cycle.is_resize() && self.call_binder(binding, &assumed) {
             return Progress::Blocked;
         }
 
@@ -294,12 +301,12 @@ impl Scheduler {
                 bind.bind(&self.shared.handle(framework), &mut binding.cycle.state, &assumed, &binding.host);
             let status = match &action {
                 BindAction::Skip => Status::skip(),
-                BindAction::PostBinding => Status::SUCCESS,
+                BindAction::PostBinding | BindAction::SetCondition(_) => Status::SUCCESS,
                 BindAction::Done(status) => status.clone(),
             };
 
-            let returned =
-                if action == BindAction::PostBinding { Returned::Blocked } else { Returned::Status(&status) };
+            let call = bind_call(&action, &assumed.pod, &binding.host);
+            let returned = if call.is_some() { Returned::Blocked } else { Returned::Status(&status) };
             binding.cycle.state.end_call(|| Call::new(Method::Bind, name, returned));
             verdicts.push(PluginVerdict::new(name, &status));
 
@@ -311,12 +318,8 @@ impl Scheduler {
                 trace.bind = Some(verdicts);
                 trace.phase = Phase::Bind;
             });
-            if action == BindAction::PostBinding {
-                let id = self.emit(EffectKind::Bind {
-                    pod: assumed.pod.key(),
-                    uid: assumed.uid().clone(),
-                    node: binding.host.clone(),
-                });
+            if let Some(call) = call {
+                let id = self.emit(call);
                 self.pending_effects
                     .insert(id, PendingEffect::Bind { uid: assumed.uid().clone(), plugin: name });
                 binding.stage = BindingStage::BindCalled;
@@ -324,6 +327,7 @@ impl Scheduler {
             }
 
             return match bind_failure(name, status) {
+                None if binding.cycle.is_resize() => Progress::Bound,
                 None => self.binding_done(binding),
                 Some(failure) => Progress::Failed(failure),
             };
@@ -351,6 +355,7 @@ impl Scheduler {
         });
 
         match bind_failure(plugin, status) {
+            None if binding.cycle.is_resize() => deferred_resize::complete(self, binding.cycle),
             None => {
                 self.binding_done(&mut binding);
                 self.resume_after_bind(number, binding);
@@ -390,7 +395,7 @@ impl Scheduler {
 
     pub(super) fn fail_bind(&mut self, binding: BindingCycle, failure: Failure) {
         let profiles = Arc::clone(&self.shared.profiles);
-        if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
+        if let Some(framework) = framework_of(&profiles, binding.cycle.queued.pod()) {
             self.handle_binding_cycle_error(binding, framework, failure);
         }
     }
@@ -461,6 +466,10 @@ impl Scheduler {
         framework: &Framework,
         failure: Failure,
     ) {
+        if binding.cycle.is_resize() {
+            return deferred_resize::fail_at_bind(self, binding.cycle, failure);
+        }
+
         let assumed_pod = Arc::clone(&binding.cycle.assumed_pod().pod);
         // With two pod handlers, forgetting a pod that is no longer cached is an error.
         let can_forget = self.options.gates.has(Behavior::SinglePodEventHandler)
@@ -535,6 +544,23 @@ impl Scheduler {
                 binding.ready_since.get_or_insert(deadline);
             }
         }
+    }
+}
+
+/// Returns the API call that a Bind plugin has asked for, if any.
+fn bind_call(action: &BindAction, pod: &Arc<Pod>, node: &Str) -> Option<EffectKind> {
+    match action {
+        BindAction::Skip | BindAction::Done(_) => None,
+        BindAction::PostBinding => {
+            Some(EffectKind::Bind { pod: pod.key(), uid: pod.uid().clone(), node: node.clone() })
+        }
+        BindAction::SetCondition(condition) => Some(EffectKind::PatchPodStatus {
+            pod: pod.key(),
+            uid: pod.uid().clone(),
+            condition: Some(condition.clone()),
+            nominated_node_name: None,
+            base: Arc::clone(pod),
+        }),
     }
 }
 

@@ -12,6 +12,7 @@ use crate::framework::{
     PreFilterResult, QueuedPodInfo, Snapshot, Status,
 };
 use crate::queue::{PoppedFrom, QueueProfile};
+use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, Str, Time};
 
 use super::trace::{CycleTrace, Phase};
@@ -87,6 +88,11 @@ impl Cycle {
     /// Returns the pod as it was popped.
     pub fn pod_info(&self) -> &Arc<PodInfo> {
         &self.queued.pod_info
+    }
+
+    /// Returns whether the cycle evaluates the resize of a pod that has a node.
+    pub fn is_resize(&self) -> bool {
+        self.queued.operation().is_resize()
     }
 
     /// Updates the trace, if tracing is enabled.
@@ -260,13 +266,12 @@ impl Failure {
     }
 }
 
-/// Returns the framework of a profile that existed at the start of the cycle. Profiles do not change while
-/// the scheduler runs.
+/// Returns the plugins that run for a pod, as it was queued. Profiles do not change while the scheduler runs.
 pub(super) fn framework_of<'a>(
     profiles: &'a std::collections::BTreeMap<Str, QueueProfile>,
-    name: &str,
+    pod: &Pod,
 ) -> Option<&'a crate::framework::Framework> {
-    profiles.get(name).map(|profile| &profile.framework)
+    profiles.get(&pod.spec.scheduler_name).map(|profile| profile.framework_for(pod))
 }
 
 /// Only a cycle that has not run PreFilter or has passed Permit is saved, so the results of Filter and Score are omitted.

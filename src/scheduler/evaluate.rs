@@ -68,7 +68,7 @@ impl Scheduler {
     /// Runs the dry run in place. `self` must be a clone: afterward it is usable only for further queries.
     pub(super) fn dry_run_in_place(&mut self, pod: &Arc<Pod>, has_post_filter: bool) -> Option<CycleTrace> {
         let profiles = Arc::clone(&self.shared.profiles);
-        self.dry_run_with(framework_of(&profiles, &pod.spec.scheduler_name)?, pod, has_post_filter)
+        self.dry_run_with(framework_of(&profiles, pod)?, pod, has_post_filter)
     }
 
     fn dry_run_with(
@@ -132,7 +132,7 @@ impl Scheduler {
                     break unschedulable(self.fit_error(&mut cycle).message(), &nominating);
                 }
                 Next::Failed(failure, _) => break CycleOutcome::Error { message: failure.message() },
-                Next::Bind | Next::Tried(_) => break CycleOutcome::InProgress,
+                Next::Bind | Next::Tried(_) => cycle.next = Phase::Bind,
             }
         };
 

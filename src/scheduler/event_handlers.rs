@@ -14,8 +14,8 @@ use crate::framework::{
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Kind, Object};
 
-use super::Scheduler;
 use super::pod_stages::PodStage;
+use super::{Scheduler, deferred_resize};
 
 impl Scheduler {
     /// Handles an added object.
@@ -186,7 +186,8 @@ impl Scheduler {
 
     fn add_pod(&mut self, pod: Arc<Pod>) {
         if pod.is_assigned() {
-            self.add_assigned_pod_to_cache(pod);
+            self.add_assigned_pod_to_cache(Arc::clone(&pod));
+            deferred_resize::update_queue(self, None, Some(&pod));
         } else if self.is_responsible_for(&pod) {
             self.add_pod_to_scheduling_queue(pod);
         } else {
@@ -196,7 +197,8 @@ impl Scheduler {
 
     fn update_pod(&mut self, old: &Arc<Pod>, new: Arc<Pod>) {
         if old.is_assigned() {
-            self.update_assigned_pod_in_cache(old, new);
+            self.update_assigned_pod_in_cache(old, Arc::clone(&new));
+            deferred_resize::update_queue(self, Some(old), Some(&new));
         } else if new.is_assigned() {
             self.handle_pod_assigned(old, new);
         } else if self.is_responsible_for(old) {
@@ -252,6 +254,7 @@ impl Scheduler {
         self.log.foreign_pods.remove(&pod.key());
         if pod.is_assigned() {
             self.delete_assigned_pod_from_cache(pod);
+            deferred_resize::update_queue(self, Some(pod), None);
         } else if self.is_responsible_for(pod) {
             self.record_stage(&pod.key(), PodStage::Removed);
             self.delete_pod_from_scheduling_queue(pod);
@@ -319,7 +322,7 @@ impl Scheduler {
         );
     }
 
-    fn remove_from_queue_and_nominator(&mut self, pod: &Arc<Pod>) {
+    pub(super) fn remove_from_queue_and_nominator(&mut self, pod: &Arc<Pod>) {
         let since = self.shared.metering().stamp();
         let changes = self.queue.delete(pod);
         self.shared.nominator.apply(&self.shared.objects, changes);

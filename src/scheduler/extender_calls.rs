@@ -25,6 +25,7 @@ impl Scheduler {
     /// Returns whether any extender filters nodes for the cycle's pod.
     pub(super) fn has_filter_extender(&self, cycle: &Cycle) -> bool {
         self.shared.extenders.iter().any(|it| it.is_filter() && it.is_interested(cycle.queued.pod()))
+            && !cycle.is_resize()
     }
 
     /// Calls the filter extenders in sequence and returns the nodes that pass. Rejected nodes are recorded in

@@ -5,18 +5,18 @@
 use std::sync::Arc;
 
 use crate::config::{Behavior, Gate};
-use crate::framework::NominatingInfo;
 use crate::framework::meter::Measurement;
+use crate::framework::{Diagnosis, NominatingInfo, PodInfo, QueuedPodInfo};
 use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Str, Uid};
 
-use super::Scheduler;
 use super::cycle::{Cycle, Failure};
 use super::effect::{EffectId, EffectKind};
 use super::pending_effect::PendingEffect;
 use super::tasks::TaskMode;
 use super::trace::CycleOutcome;
 use super::view::ObjectEvent;
+use super::{Scheduler, deferred_resize};
 
 /// Maximum length of an Event's note in bytes (`validation.NoteLengthLimit`).
 const NOTE_LENGTH_LIMIT: usize = 1024;
@@ -29,16 +29,16 @@ impl Scheduler {
         failure: Failure,
         nominating_info: &NominatingInfo,
     ) -> Option<EffectId> {
+        if cycle.is_resize() {
+            deferred_resize::fail(self, cycle, failure);
+            return None;
+        }
+
         self.counts.failed += 1;
         let message = failure.message();
         let is_rejection = failure.is_rejection();
-        let mut queued = cycle.queued.clone();
-        queued.unschedulable_plugins.clear();
-        queued.pending_plugins.clear();
-        if let Failure::Fit(fit_error) = failure {
-            queued.unschedulable_plugins = fit_error.diagnosis.unschedulable_plugins;
-            queued.pending_plugins = fit_error.diagnosis.pending_plugins;
-        }
+        let is_skip = matches!(&failure, Failure::Status(status) if status.is_skip());
+        let queued = &cycle.queued;
 
         let current = self.shared.objects.pods.get(&queued.pod().key()).cloned();
         let mut pod_info = Arc::clone(&queued.pod_info);
@@ -55,20 +55,23 @@ impl Scheduler {
                 }
                 pod_info = self.shared.pod_info(current);
             }
-            Some(current) if !current.is_assigned() => {
+            Some(current)
+                if !current.is_assigned()
+                    || current.uid() == queued.uid() && deferred_resize::is_waiting(self, &current) =>
+            {
                 pod_info = self.shared.pod_info(current);
-                queued.pod_info = Arc::clone(&pod_info);
-                let env = self.shared.queue_env();
-                let uid = queued.uid().clone();
-                if let Err(error) = self.queue.add_unschedulable_pod_if_not_present(&env, queued) {
-                    self.record_internal_error(&error.to_string());
-                    self.queue.done(&uid);
-                }
+                self.return_to_queue(&cycle, Arc::clone(&pod_info), failure);
             }
             // The pod was deleted, or bound by another component.
             Some(_) | None => is_dropped = true,
         }
         self.shared.nominator.add_nominated_pod(&self.shared.objects, Arc::clone(&pod_info), nominating_info);
+
+        // If every Bind plugin skips the pod, there is no error to report.
+        if is_skip {
+            self.finish_failed(cycle, message, is_rejection, nominating_info);
+            return None;
+        }
 
         let uses_latest = self.options.gates.has(Behavior::StatusPatchFromLatestPod);
         let pod = if uses_latest { &pod_info.pod } else { cycle.queued.pod() };
@@ -94,6 +97,21 @@ impl Scheduler {
         }
         self.finish_failed(cycle, message, is_rejection, nominating_info);
         patch
+    }
+
+    /// Requeues the latest version of a cycle's pod, with the plugins that have rejected it.
+    pub(super) fn return_to_queue(&mut self, cycle: &Cycle, pod_info: Arc<PodInfo>, failure: Failure) {
+        let Diagnosis { unschedulable_plugins, pending_plugins, .. } = match failure {
+            Failure::Fit(fit_error) => fit_error.diagnosis,
+            Failure::NoNodes | Failure::Status(_) => Diagnosis::default(),
+        };
+        let queued =
+            QueuedPodInfo { pod_info, unschedulable_plugins, pending_plugins, ..cycle.queued.clone() };
+
+        if let Err(error) = self.queue.add_unschedulable_pod_if_not_present(&self.shared.queue_env(), queued)
+        {
+            self.record_internal_error(&error.to_string());
+        }
     }
 
     /// Ends the attempt of a failed pod that is not requeued. kube-scheduler does so after the status patch, which
@@ -124,7 +142,7 @@ impl Scheduler {
         if is_tracked { pod.metadata.generation } else { 0 }
     }
 
-    fn finish_failed(
+    pub(super) fn finish_failed(
         &mut self,
         mut cycle: Cycle,
         message: String,
@@ -134,6 +152,11 @@ impl Scheduler {
         cycle.update_trace(|trace| trace.next = None);
 
         self.shared.metering().record_with(|meter| {
+            // The metrics of attempts count only initial placements.
+            if cycle.is_resize() {
+                return;
+            }
+
             let profile = &*cycle.profile_name;
             let pod = &cycle.queued.pod().key();
             let message = message.as_str();
@@ -190,7 +213,7 @@ pub(super) fn is_new_condition(pod: &Pod, new: &PodCondition) -> bool {
     pod.condition(&new.type_).is_none_or(|old| !old.has_same_state(new))
 }
 
-fn truncate_message(message: &str) -> String {
+pub(super) fn truncate_message(message: &str) -> String {
     const SUFFIX: &str = " ...";
     if message.len() <= NOTE_LENGTH_LIMIT {
         return message.to_owned();

@@ -106,7 +106,7 @@ impl Scheduler {
     /// others. It updates the snapshot, so call it on a clone.
     pub fn into_rejections(mut self, pod: &Arc<Pod>, node: &Str) -> Option<Vec<Rejection>> {
         self.update_snapshot();
-        let framework = framework_of(&self.shared.profiles, &pod.spec.scheduler_name)?;
+        let framework = framework_of(&self.shared.profiles, pod)?;
         let at = self.shared.snapshot.list().iter().position(|it| it.name() == node)?;
         let pod = Arc::new(PodInfo::with_options(Arc::clone(pod), self.shared.request_options));
         let mut evaluator = Evaluator::new(framework, self.shared.handle(framework), pod);
@@ -124,7 +124,7 @@ impl Scheduler {
         let assigned_to = (!pod.spec.node_name.is_empty()).then(|| pod.spec.node_name.clone());
         let (mut scheduler, pod) = self.without_pod(pod);
         let profiles = Arc::clone(&scheduler.shared.profiles);
-        let framework = framework_of(&profiles, &pod.spec.scheduler_name)?;
+        let framework = framework_of(&profiles, &pod)?;
         let trace = scheduler.dry_run_in_place(&pod, has_post_filter)?;
 
         scheduler.cache.update_snapshot(&mut scheduler.shared.snapshot);

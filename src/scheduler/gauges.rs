@@ -34,7 +34,12 @@ pub struct Gauges {
 impl Scheduler {
     /// Returns the current values. Takes time linear in the number of pending pods and nodes.
     pub fn gauges(&self) -> Gauges {
-        let pending = self.queue.pending_pods(self.shared.now);
+        // A pod that is queued for a resize is not pending.
+        let mut pending = self.queue.pending_pods(self.shared.now);
+        pending.active.retain(|info| !info.operation().is_resize());
+        pending.backoff.retain(|pod| !pod.info.operation().is_resize());
+        pending.unschedulable.retain(|pod| !pod.info.operation().is_resize());
+
         let gated = pending.unschedulable.iter().filter(|pod| pod.info.is_gated()).count();
 
         let mut unschedulable_by: BTreeMap<(Str, Str), u64> = BTreeMap::new();

@@ -23,8 +23,7 @@ pub fn reported(pod: &Pod) -> Option<&str> {
 
 /// Returns the pods that a scheduler holds, each with the message of its hold.
 pub fn held_pods(scheduler: &Scheduler) -> impl Iterator<Item = (&Arc<Pod>, &Str)> {
-    let pending = scheduler.objects().pods.unassigned().values();
-    let held = pending.filter(|pod| scheduler.queue.get(pod.uid()).is_some_and(|(info, _)| info.is_held()));
+    let held = scheduler.queue.held().filter_map(|key| scheduler.objects().pods.get(key));
     held.filter_map(|pod| Some((pod, scheduler.last_messages.get(pod.uid())?)))
 }
 
@@ -45,6 +44,11 @@ pub(crate) fn release(scheduler: &mut Scheduler, uid: &Uid) {
 }
 
 fn set_condition(scheduler: &mut Scheduler, pod: &Arc<Pod>, reason: &str, message: &str) {
+    // A pod whose resize is held remains scheduled.
+    if pod.is_assigned() {
+        return;
+    }
+
     let condition = PodCondition {
         type_: "PodScheduled".to_owned(),
         status: "False".to_owned(),

@@ -5,22 +5,23 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Object, PodTable, Time};
 
-use crate::Scheduler;
 use crate::framework::PodResources;
 use crate::input::Input;
 use crate::internals_builder::EVENTS_MAX;
+use crate::{Scheduler, deferred_resize};
 
 impl Scheduler {
     /// Has the effect of an [`Input::Added`] for each assigned pod of `table`, in order.
     ///
-    /// If the scheduler has no pods yet, no event can affect its queue. It then shares the table's memory and updates
-    /// each node once.
+    /// If the scheduler has no pods yet and none is queued for a resize, no event can affect its queue. It then shares
+    /// the table's memory and updates each node once.
     pub fn add_assigned_pods(&mut self, now: Time, table: &PodTable) {
         let (mut pods, others): (Vec<_>, Vec<_>) =
             table.values().partition(|pod| pod.is_assigned() && !pod.is_terminal());
 
+        let has_resizes = || pods.iter().any(|pod| deferred_resize::is_waiting(self, pod));
         // Metrics count each event.
-        if self.shared.objects.pods.is_empty() && !self.shared.metering().is_enabled() {
+        if self.shared.objects.pods.is_empty() && !has_resizes() && !self.shared.metering().is_enabled() {
             // The last events are displayed, so they are handled one by one.
             let last = pods.split_off(pods.len().saturating_sub(EVENTS_MAX));
             self.shared.objects.pods = table.clone();

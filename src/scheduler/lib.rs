@@ -78,6 +78,7 @@ mod binding_cycles;
 mod commands;
 mod cycle;
 pub mod cycle_observer;
+pub mod deferred_resize;
 mod diagnostic_log;
 #[cfg(test)]
 #[path = "tests/differential/mod.rs"]

@@ -3,14 +3,17 @@
 use std::sync::Arc;
 
 use crate::framework::meter::{Meter, Metering};
+use crate::queue::QueueProfile;
 
 use super::Scheduler;
 
 impl Scheduler {
     /// Enables metrics for every profile.
     pub fn measure(&mut self, meter: &Arc<dyn Meter>) {
-        for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
-            profile.framework = profile.framework.clone().with_meter(Arc::clone(meter));
+        for framework in
+            Arc::make_mut(&mut self.shared.profiles).values_mut().flat_map(QueueProfile::frameworks_mut)
+        {
+            *framework = framework.clone().with_meter(Arc::clone(meter));
         }
     }
 
@@ -24,8 +27,10 @@ impl Scheduler {
     /// Disables metrics, so that dry runs on a clone are not counted as work of the scheduler.
     pub fn disable_metrics(&mut self) {
         if self.has_metrics() {
-            for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
-                profile.framework.metering = Metering::default();
+            for framework in
+                Arc::make_mut(&mut self.shared.profiles).values_mut().flat_map(QueueProfile::frameworks_mut)
+            {
+                framework.metering = Metering::default();
             }
         }
     }

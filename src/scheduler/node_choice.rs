@@ -58,7 +58,9 @@ pub fn command(scheduler: &Scheduler, pod: &NamespacedName, node: &Str) -> Resul
 /// Executes [`Command::SelectNode`]. After a refusal, the cycle continues with the node that it had.
 pub(crate) fn select(scheduler: &mut Scheduler, uid: &Uid, node: &Str) -> Result<(), NodeRefusal> {
     let is_waiting = scheduler.is_waiting_in_cycle();
-    let is_open = |cycle: &mut Cycle| cycle.queued.uid() == uid && cycle.next > Phase::Filter && !is_waiting;
+    let is_open = |cycle: &mut Cycle| {
+        cycle.queued.uid() == uid && cycle.next > Phase::Filter && !is_waiting && !cycle.is_resize()
+    };
     let mut cycle = scheduler.cycle.take_if(is_open).ok_or(NodeRefusal::WrongPhase)?;
     let result = select_in(scheduler, &mut cycle, node);
     let next = cycle.next;
@@ -69,7 +71,7 @@ pub(crate) fn select(scheduler: &mut Scheduler, uid: &Uid, node: &Str) -> Result
 
 fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result<(), NodeRefusal> {
     let profiles = Arc::clone(&scheduler.shared.profiles);
-    let framework = framework_of(&profiles, &cycle.profile_name).ok_or(NodeRefusal::WrongPhase)?;
+    let framework = framework_of(&profiles, cycle.queued.pod()).ok_or(NodeRefusal::WrongPhase)?;
 
     if cycle.assumed.is_some() {
         scheduler.unreserve_and_forget(cycle, framework);

@@ -265,7 +265,7 @@ impl PodLogs {
         };
         self.store_attempt(&pod, attempt);
 
-        if matches!(trace.outcome, CycleOutcome::Bound { .. }) {
+        if matches!(trace.outcome, CycleOutcome::Bound { .. } | CycleOutcome::ResizeFits { .. }) {
             self.log_mut(&pod).moves.clear();
             self.retain_bound_pod(pod);
         }
@@ -316,7 +316,9 @@ impl PodLogs {
         let is_bound = |log: &Arc<PodLog>| {
             let last = log.attempts.back();
             log.moves.is_empty()
-                && last.is_some_and(|last| matches!(last.outcome, CycleOutcome::Bound { .. }))
+                && last.is_some_and(|last| {
+                    matches!(last.outcome, CycleOutcome::Bound { .. } | CycleOutcome::ResizeFits { .. })
+                })
         };
         if self.logs.get(&oldest).is_some_and(is_bound) {
             self.forget(&oldest);

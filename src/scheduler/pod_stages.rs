@@ -21,7 +21,7 @@ pub enum PodStage {
     Binding,
     /// Bound, after the wait that `scheduler_pod_scheduling_sli_duration_seconds` measures.
     Bound(Duration),
-    /// Deleted before it was bound, or bound by another scheduler.
+    /// Deleted before it was bound, bound by another scheduler, or done with a resize.
     Removed,
 }
 

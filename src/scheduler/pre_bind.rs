@@ -159,7 +159,7 @@ impl Scheduler {
             }
 
             let Some((number, mut binding)) = self.binding_cycles.take(&uid) else { continue };
-            if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
+            if let Some(framework) = framework_of(&profiles, binding.cycle.queued.pod()) {
                 let due = binding.wake_at.unwrap_or(now);
                 binding.pre_bind_outcome = self.poll_pre_bind(&mut binding, framework);
                 if binding.pre_bind_outcome.is_some() {

@@ -344,7 +344,12 @@ impl Scheduler {
                 // The victim is already deleted, which counts as success.
                 Err(failure)
                     if failure.reason == ApiFailureReason::NotFound
-                        && (entry.is_deleting || self.gates_until_evicted()) => {}
+                        && (entry.is_deleting || self.gates_until_evicted()) =>
+                {
+                    let is_last = run.last.is_none();
+                    run.should_activate_preemptor |=
+                        is_last && self.gates().has(Behavior::MissingVictimActivation);
+                }
                 Err(failure) => {
                     self.record_internal_error(&format!("preempting pod {}: {failure}", entry.pod.key()));
                     run.fail(failure, self.options.parallelism);

@@ -20,7 +20,6 @@ use schedscope_api::{Str, Uid};
 
 use crate::plugins::dynamic_resources::node_allocatable_claim_statuses;
 
-use super::Scheduler;
 use super::batch::{self, RankedNode, Ranking};
 use super::cycle::{Cycle, Failure, FeasibleNodes, Next, Suspended, framework_of};
 use super::effect::ApiFailure;
@@ -31,6 +30,7 @@ use super::trace::{
     PriorBinding, ScoreTrace, SearchExtent, SelectionReason, SelectionTrace,
 };
 use super::view::ObjectEvent;
+use super::{Scheduler, deferred_resize};
 
 impl Scheduler {
     /// Runs one phase of the current cycle, or starts a new cycle. Returns `false` if there is no cycle and
@@ -52,7 +52,7 @@ impl Scheduler {
         cycle.is_stepped |= is_stepped;
 
         let profiles = Arc::clone(&self.shared.profiles);
-        let Some(framework) = framework_of(&profiles, &cycle.profile_name) else {
+        let Some(framework) = framework_of(&profiles, cycle.queued.pod()) else {
             self.queue.done(cycle.queued.uid());
             return true;
         };
@@ -239,6 +239,11 @@ impl Scheduler {
     }
 
     pub(super) fn pre_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+        if framework.operation.is_resize()
+            && let Some(error) = deferred_resize::missing_node(&self.shared.snapshot, cycle.queued.pod())
+        {
+            return Next::failed(error);
+        }
         if self.num_nodes(cycle) == 0 {
             return Next::Failed(Failure::NoNodes, NominatingInfo::clear());
         }
@@ -283,7 +288,8 @@ impl Scheduler {
     }
 
     pub(super) fn fit_error(&self, cycle: &mut Cycle) -> FitError {
-        FitError { num_all_nodes: self.num_nodes(cycle), diagnosis: std::mem::take(&mut cycle.diagnosis) }
+        let num_all_nodes = if cycle.is_resize() { 1 } else { self.num_nodes(cycle) };
+        FitError { num_all_nodes, diagnosis: std::mem::take(&mut cycle.diagnosis) }
     }
 
     /// Runs the part of `findNodesThatFitPod` after PreFilter. Uses only the nominated node if it passes.
@@ -376,7 +382,9 @@ impl Scheduler {
         }
         evidence.search = Some(SearchExtent { sampling, n_feasible, n_processed });
         self.counts.evaluated += u64::try_from(n_processed).unwrap_or(u64::MAX);
-        self.next_start_node_index = (self.next_start_node_index + n_processed) % n_nodes.max(1);
+        if sampling.n_nodes > 0 || !self.options.gates.has(Behavior::SearchEndsAtLastNode) {
+            self.next_start_node_index = (self.next_start_node_index + n_processed) % n_nodes.max(1);
+        }
         let passed =
             passed.and_then(|nodes| self.run_extender_filters(cycle, framework, nodes, &mut evidence));
         cycle.update_trace(|trace| trace.filter = Some(evidence));
@@ -417,8 +425,9 @@ impl Scheduler {
         if self.signs_pods()
             && let Some(profile) = self.shared.profile(&cycle.profile_name)
         {
-            let handle = self.shared.handle(&profile.framework);
-            profile.framework.report_signing(&handle, &cycle.state, self.signed_pod(cycle));
+            let framework = profile.framework_for(cycle.queued.pod());
+            let handle = self.shared.handle(framework);
+            framework.report_signing(&handle, &cycle.state, self.signed_pod(cycle));
         }
     }
 
@@ -677,8 +686,12 @@ impl Scheduler {
             cycle.update_trace(|trace| trace.selection = Some(evidence));
         }
 
-        self.shared.metering().record_algorithm(cycle.stamp);
         cycle.host = Some(host);
+        if cycle.is_resize() {
+            return deferred_resize::after_selection(self, cycle);
+        }
+
+        self.shared.metering().record_algorithm(cycle.stamp);
         Next::Phase(Phase::Assume)
     }
 

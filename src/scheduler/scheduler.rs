@@ -122,7 +122,7 @@ impl Scheduler {
             if !options.extenders.is_empty() {
                 hints.register_every_event(EXTENDER_NAME);
             }
-            if by_name.insert(name.clone(), QueueProfile { framework, hints }).is_some() {
+            if by_name.insert(name.clone(), QueueProfile::new(framework, hints)).is_some() {
                 return Err(SchedulerError::DuplicateProfile(name.to_string()));
             }
         }

@@ -100,7 +100,7 @@ impl SharedState {
             framework,
             waiting_pods: &self.waiting_pods,
             preemption: &self.preemption,
-            extenders: &self.extenders,
+            extenders: if framework.operation.is_resize() { &[] } else { &self.extenders },
             states: &self.states,
             call_results: &self.call_results,
             tie_break: self.tie_break,
@@ -155,7 +155,7 @@ impl SharedState {
 
 impl HandleSource for SharedState {
     fn handle_for(&self, pod: &PodInfo) -> Option<Handle<'_>> {
-        Some(self.handle(&self.profile(&pod.pod.spec.scheduler_name)?.framework))
+        Some(self.handle(self.profile(&pod.pod.spec.scheduler_name)?.framework_for(&pod.pod)))
     }
 }
 

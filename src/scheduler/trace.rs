@@ -11,8 +11,8 @@ use crate::framework::explain::Explainers;
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::runtime::{PluginScores, PluginVerdict, ScoreOutcome};
 use crate::framework::{
-    CycleState, ExplainContext, FilterEvidence, NodeInfo, PodInfo, ScoreOrigin, ScoreTerm, Snapshot,
-    StateContext, StateDescription, StateEntry, Status,
+    CycleState, ExplainContext, FilterEvidence, NodeInfo, PodInfo, SchedulingOperation, ScoreOrigin,
+    ScoreTerm, Snapshot, StateContext, StateDescription, StateEntry, Status,
 };
 use crate::named_enum::named_enum;
 use crate::sampling::NodeSampling;
@@ -244,6 +244,11 @@ pub enum CycleOutcome {
         /// The node.
         node: Str,
     },
+    /// The pod's deferred resize needs no further preemption. It is left to the kubelet.
+    ResizeFits {
+        /// The pod's node.
+        node: Str,
+    },
     /// No node is feasible, or a plugin rejected the pod.
     Unschedulable {
         /// The message of the Event and the condition.
@@ -268,7 +273,11 @@ impl CycleOutcome {
     pub const fn is_final(&self) -> bool {
         matches!(
             self,
-            Self::Bound { .. } | Self::Unschedulable { .. } | Self::Error { .. } | Self::Skipped { .. }
+            Self::Bound { .. }
+                | Self::ResizeFits { .. }
+                | Self::Unschedulable { .. }
+                | Self::Error { .. }
+                | Self::Skipped { .. }
         )
     }
 }
@@ -339,6 +348,17 @@ pub struct CycleTrace {
 }
 
 impl CycleTrace {
+    /// Returns whether the cycle evaluates the resize of a pod that has a node.
+    pub fn is_resize(&self) -> bool {
+        SchedulingOperation::of(&self.pod_info.pod).is_resize()
+    }
+
+    /// Returns the pods that the cycle's preemption has selected, if it has succeeded.
+    pub fn victims(&self) -> impl Iterator<Item = &Arc<PodInfo>> {
+        let selected = self.preemption().and_then(PreemptionEvidence::selected_candidate);
+        selected.into_iter().flat_map(|candidate| &candidate.victims.pods)
+    }
+
     /// Returns the namespace and name of the pod.
     pub fn pod_key(&self) -> NamespacedName {
         self.pod_info.pod.key()

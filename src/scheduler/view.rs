@@ -193,6 +193,8 @@ pub struct Counts {
     pub unschedulable: usize,
     /// Gated pods.
     pub gated: usize,
+    /// Pods in the three queues that have a node, and wait for room for a resize.
+    pub resizing: usize,
     /// Pods that wait at Permit.
     pub waiting: usize,
     /// Running binding cycles, excluding those that wait at Permit.
@@ -302,5 +304,5 @@ pub struct View {
 // The scheduler computes the omitted counts on demand.
 saved_struct!(Counts {
     bound, cycles, failed, preempted, evaluated;
-    active: 0, backoff: 0, unschedulable: 0, gated: 0, waiting: 0, binding: 0, nodes: 0, assigned: 0
+    active: 0, backoff: 0, unschedulable: 0, gated: 0, waiting: 0, binding: 0, nodes: 0, assigned: 0, resizing: 0
 });

@@ -62,11 +62,13 @@ impl Scheduler {
         let nodes: Vec<Arc<NodeInfo>> =
             self.cache.nodes().filter(|node| node.node().is_some()).cloned().collect();
 
+        let queued = active_q.iter().chain(&backoff_q).chain(&unschedulable_pods);
         let counts = Counts {
             active: active_q.len(),
             backoff: backoff_q.len(),
             unschedulable: unschedulable_pods.len(),
             gated: unschedulable_pods.iter().filter(|row| row.gated_by.is_some()).count(),
+            resizing: queued.filter(|row| row.pod.is_assigned()).count(),
             waiting: waiting.len(),
             binding: binding.len(),
             nodes: nodes.len(),

@@ -338,7 +338,7 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
     let counts = &cx.view.scheduler.counts;
     // A pod with a predicted or unconfirmed node has left the queues, and is still Pending in the cluster.
     let pending = if cx.view.scheduler.observed_periods.is_empty() {
-        counts.active + counts.backoff + counts.unschedulable
+        counts.active + counts.backoff + counts.unschedulable - counts.resizing
     } else {
         cx.view.scheduler.n_unscheduled
     };

@@ -713,3 +713,29 @@ fn a_segment_that_a_question_does_not_need_is_not_read() {
         assert!(!done.stderr.contains("damaged"), "{done:?}");
     }
 }
+
+#[test]
+fn a_resize_is_a_possible_preemptor_beside_a_nominated_pod_and_an_event_decides() {
+    for (has_event, expected) in [(true, "the resize of shop/db"), (false, "one of shop/web and shop/db")] {
+        let mut cluster = Cluster::with_header(&Header { kubernetes: "v1.38.0".to_owned(), ..header() });
+        cluster.place("db", 4, 9, "n0");
+        cluster.place("batch", 6, 0, "n0");
+        cluster.place("other", 10, 9, "n1");
+
+        cluster.update("db", |pod| {
+            pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] = "5".into();
+            pod["status"]["conditions"] =
+                json!([{"type": "PodResizePending", "status": "True", "reason": "Deferred"}]);
+        });
+        cluster.create("web", 1, 5);
+        cluster.reject("web", "n0");
+        if has_event {
+            cluster.preempt_for("batch", "db");
+        } else {
+            cluster.preempt("batch");
+        }
+
+        let done = cluster.finish().explain("batch", "");
+        assert!(done.stdout.contains(expected), "{done:?}");
+    }
+}

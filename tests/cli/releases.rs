@@ -3,6 +3,7 @@
 use super::{RunOutput, TestDir};
 
 const ADMIN_ACCESS: &str = include_str!("../data/releases/admin-access.yaml");
+const DEFERRED_RESIZE: &str = include_str!("../data/releases/deferred-resize.yaml");
 const NAMESPACE_SELECTOR: &str = include_str!("../data/releases/namespace-selector.yaml");
 const RECREATE: &str = include_str!("../data/releases/statefulset-recreate.yaml");
 
@@ -73,4 +74,53 @@ fn an_unknown_policy_makes_the_replacement_of_a_pod_unknown() {
         3,
         r#"preemptionPolicy "PreemptAny""#,
     );
+}
+
+#[test]
+fn a_deferred_resize_is_explained_with_its_victims_or_with_what_prevents_preemption() {
+    assert_answer(&ask(DEFERRED_RESIZE, "explain db"), 1, "would preempt default/batch");
+    assert!(!ask(DEFERRED_RESIZE, "explain db --kubernetes-version 1.37").stdout.contains("preempt"));
+
+    for (old, new, phrase) in [
+        ("[]", "[example.com/scaler]", "disables preemption for it (example.com/scaler)"),
+        ("PreemptLowerPriority", "Never", "Its preemptionPolicy is Never"),
+        ("priority: 100", "priority: 0", "would not free enough"),
+    ] {
+        assert_answer(&ask(&DEFERRED_RESIZE.replace(old, new), "explain db"), 1, phrase);
+    }
+}
+
+#[test]
+fn an_upgrade_is_unsafe_if_a_deferred_resize_starts_to_preempt() {
+    let upgrade = "whatif version 1.38 --kubernetes-version 1.37";
+
+    let done = ask(DEFERRED_RESIZE, upgrade);
+    assert_answer(&done, 1, "default/db, for its resize: deferred -> n1, preempting default/batch");
+    assert_answer(&done, 1, "InPlacePodVerticalScalingSchedulerPreemption");
+
+    assert_answer(&ask(&DEFERRED_RESIZE.replace("[]", "[example.com/scaler]"), upgrade), 0, "SAFE");
+}
+
+#[test]
+fn a_redacted_recording_keeps_the_decisions_about_a_resize() {
+    for (policy, expected) in
+        [("[]", "SchedulerEvaluationCompleted"), ("[acme.example/scaler]", "disableResizePreemption")]
+    {
+        let dir = TestDir::with(&[("cluster.yaml", &DEFERRED_RESIZE.replace("[]", policy))]);
+        dir.run(&["run", "-f", "cluster.yaml", "--record", "a.rec"]);
+
+        assert_answer(&dir.run(&["recording", "redact", "a.rec", "b.rec"]), 0, "the decisions are unchanged");
+        let redacted = dir.run(&["dump", "--rec", "b.rec", "-o", "-"]).stdout;
+        assert!(redacted.contains(expected) && !redacted.contains("acme"), "{redacted}");
+    }
+}
+
+#[test]
+fn a_pod_that_fits_only_after_a_resize_has_preempted_is_told_the_victim() {
+    let pending = "---\n{apiVersion: v1, kind: Pod, metadata: {name: web}, \
+                   spec: {containers: [{name: main, image: web, resources: {requests: {cpu: 1}}}]}}";
+    let cluster = DEFERRED_RESIZE.replace("{name: n2}", "{name: n2}\nspec: {unschedulable: true}") + pending;
+
+    assert_answer(&ask(&cluster, "explain web"), 1, "would preempt default/batch");
+    assert_answer(&ask(&cluster, "fix web"), 0, "would preempt default/batch");
 }

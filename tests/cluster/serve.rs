@@ -3,7 +3,7 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::harness::{ControlPlane, Options, is_bound};
 use super::serve_process::ServeProcess;
@@ -138,4 +138,40 @@ fn consoles_attach_and_only_one_has_control() {
     assert!(!socket.exists());
     operator.wait_exit();
     operator.assert_restored();
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn serve_preempts_for_a_deferred_resize_with_the_role_of_kube_scheduler() {
+    let cluster = ControlPlane::start(Options {
+        tokens: "scheduler,system:kube-scheduler,scheduler,\"\"\n",
+        ..Options::default()
+    });
+    cluster.create_node("n0", "z0");
+    cluster.create_pod_with("batch", "ours", "2", json!({"nodeName": "n0"}));
+    cluster.create_pod_with(
+        "db",
+        "ours",
+        "3",
+        json!({"nodeName": "n0", "priorityClassName": "system-cluster-critical"}),
+    );
+    let flags = ["--leader-elect=false", "--kubernetes-version=1.38"];
+    let served = ServeProcess::start_as(&cluster, &cluster.kubeconfig_of("scheduler"), &flags);
+
+    let status = json!({"status": {
+        "conditions": [{"type": "PodResizePending", "status": "True", "reason": "Deferred"}],
+        "containerStatuses": [{"name": "c", "allocatedResources": {"cpu": "1", "memory": "64Mi"}}],
+    }});
+    let path = "/api/v1/namespaces/default/pods/db/status";
+    cluster.send("PATCH", path, "application/merge-patch+json", &status).unwrap();
+
+    let condition = |type_: &str| {
+        let pod = cluster.pod("db")?;
+        pod["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == type_).cloned()
+    };
+    wait_for("the resize is evaluated", || condition("SchedulerEvaluationCompleted").is_some());
+
+    assert_eq!(condition("SchedulerEvaluationCompleted").unwrap()["observedGeneration"], 1);
+    assert_eq!(condition("PodScheduled"), None);
+    assert_eq!(cluster.pod("batch"), None, "{}", served.log());
 }

@@ -12,9 +12,10 @@ use crate::support::sweep::{Sweep, sweep};
 
 /// Returns the files in the directory of a release.
 fn files_of(archive: &Files, release: Release) -> Files {
-    let directory = format!("{release}/");
-    let file =
-        |(name, text): (&String, &String)| Some((name.strip_prefix(&directory)?.to_owned(), text.clone()));
+    let file = |(path, text): (&String, &String)| {
+        let (directory, name) = path.split_once('/')?;
+        (directory.parse() == Ok(release.version())).then(|| (name.to_owned(), text.clone()))
+    };
     archive.iter().filter_map(file).collect()
 }
 
@@ -38,7 +39,7 @@ fn feature_gates_match_each_release() {
             format!("{gate} {} {} {lock}", spec.stage.as_str(), defaults.is_enabled(gate))
         });
         let ours: BTreeSet<String> = lines.collect();
-        let recorded = &archive[&format!("{release}/feature-gates.txt")];
+        let recorded = &files_of(&archive, release)["feature-gates.txt"];
         let missing: Vec<_> = recorded.lines().filter(|line| !ours.contains(*line)).collect();
         assert!(missing.is_empty(), "{release}: {missing:#?}");
         // The rest are the gates of client-go.

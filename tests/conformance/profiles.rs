@@ -48,7 +48,7 @@ fn plugins_at(framework: &Framework, point: ExtensionPoint) -> Vec<(&'static str
         Bind => &points.bind,
         PostBind => &points.post_bind,
         PlacementGenerate => &points.placement_generate,
-        ExtensionPoint::PodGroupPostFilter => return Vec::new(),
+        ExtensionPoint::PlacementFeasible | ExtensionPoint::PodGroupPostFilter => return Vec::new(),
     };
     list.iter().map(|plugin| (plugin.name(), 0)).collect()
 }

@@ -38,10 +38,13 @@ static ANSWERS: LazyLock<Texts> = LazyLock::new(|| read_packed("releases.tar.zst
 pub fn cases(release: Release) -> Texts {
     let version = release.to_string().replace('v', "");
     let mut cases = read_packed("regressions.tar.zst");
-    cases.retain(|_, files| files["release"].trim() == version);
+    cases.retain(|_, files| parse(files["release"].trim()) == release);
     for (name, answers) in &*ANSWERS {
-        for (extension, file) in [("jsonl", "decisions.jsonl"), ("txt", "expected.txt"), ("err", "error")] {
-            if let Some(answer) = answers.get(&format!("{version}.{extension}")) {
+        for (extension, file) in [(".jsonl", "decisions.jsonl"), (".txt", "expected.txt"), (".err", "error")]
+        {
+            let is_answer =
+                |file: &str| file.strip_suffix(extension).is_some_and(|stem| parse(stem) == release);
+            if let Some((_, answer)) = answers.iter().find(|(file, _)| is_answer(file)) {
                 let mut files = INPUTS[name].clone();
                 files.extend([(file.to_owned(), answer.clone()), ("release".to_owned(), version.clone())]);
                 let other = cases.insert(name.clone(), files);

@@ -131,6 +131,7 @@ pub fn sources(files: &Files) -> CaseSources {
         manifests: manifests.into_iter().filter_map(source).collect(),
         config: source("config.yaml"),
         extenders: source("extenders.yaml"),
+        inverted: None,
         feature_gates: files.get("gates").cloned().unwrap_or_default(),
         release: files
             .get("release")

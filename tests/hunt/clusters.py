@@ -5,15 +5,16 @@ import copy
 import profiles
 from case import DECIDE, Case
 from devices import Devices
-from features import Features
+from features import RESIZE_PREEMPTION, Features
 from objects import HOSTNAME, NAMESPACES, NODE_LABELS, POD_LABELS, Random, api_object, fields
-from pods import GPU, IMAGES, NODE_FEATURE, TAINT_KEYS, TAINT_VALUES, Pods
+from pods import GPU, IMAGES, ISOLATION_FEATURES, NODE_FEATURE, TAINT_KEYS, TAINT_VALUES, Pods
 from storage import Storage
 
 # The share of clusters that use each topic.
 TOPICS = {
     "containers": 0.45,
     "devices": 0.3,
+    "exabytes": 0.06,
     "images": 0.25,
     "node-affinity": 0.35,
     "pod-affinity": 0.35,
@@ -24,6 +25,7 @@ TOPICS = {
     "scalars": 0.25,
     "spread": 0.35,
     "taints": 0.35,
+    "twins": 0.3,
     "volumes": 0.3,
 }
 # With more than 12 preemptible pods on a node, the order of equal victims is a documented difference.
@@ -40,6 +42,8 @@ class Cluster:
         self.topics = {topic for topic, share in TOPICS.items() if random.chance(share)}
         if "DynamicResourceAllocation" not in self.features:
             self.topics.discard("devices")
+        if "SaturatingScores" not in self.features:
+            self.topics.discard("exabytes")
         self.config = profiles.configuration(self) if "profiles" in self.topics else None
         self.objects = [
             api_object("v1", "Namespace", name, metadata={"labels": {"kubernetes.io/metadata.name": name, **labels}})
@@ -79,16 +83,32 @@ class Cluster:
         for resource, amounts in (GPU, "0124"), ("hugepages-2Mi", ["128Mi", "1Gi"]), ("ephemeral-storage", ["20Gi"]):
             if self.uses("scalars", 0.7):
                 allocatable[resource] = random.choice(amounts)
+        if self.uses("exabytes", 0.7):
+            allocatable["memory"] = random.pick("200P", "4Ei", "7Ei")
         status = {"allocatable": allocatable}
         if "images" in self.topics:
             images = random.some(IMAGES.items(), 0, 4)
             status |= fields(images=[{"names": [image], "sizeBytes": size} for image, size in images])
-        if "NodeDeclaredFeatures" in self.features and self.uses("containers", 0.5):
-            status["declaredFeatures"] = [NODE_FEATURE]
+        status |= fields(declaredFeatures=self.declared_features())
         taints = self.taints() if self.uses("taints", 0.5) else None
         spec = fields(taints=taints, unschedulable=self.uses("taints", 0.1) or None)
+        if RESIZE_PREEMPTION in self.features and self.uses("resize", 0.15):
+            spec["podPreemptionPolicy"] = self.preemption_policy()
         labels = {HOSTNAME: name, **random.labels(NODE_LABELS, 0.85)}
         return api_object("v1", "Node", name, metadata={"labels": labels}, spec=spec, status=status)
+
+    def declared_features(self):
+        names = []
+        if "NodeDeclaredFeatures" in self.features and self.uses("containers", 0.5):
+            names.append(NODE_FEATURE)
+        if "IsolationFeatures" in self.features and "containers" in self.topics:
+            names += self.random.some(ISOLATION_FEATURES, 0, 6)
+        if "DRAOptionalNodeOperations" in self.features and self.uses("devices", 0.5):
+            names.append("DRAOptionalNodeOperations")
+        return sorted(names)
+
+    def preemption_policy(self):
+        return fields(disableResizePreemption=self.random.some(["example.com/a", "example.com/b"], 0, 2))
 
     def taints(self):
         random = self.random

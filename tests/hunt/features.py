@@ -1,5 +1,6 @@
 """The API fields and feature gates that generated cases can use in each release."""
 
+RESIZE_PREEMPTION = "InPlacePodVerticalScalingSchedulerPreemption"
 # The first minor version in which the API server stores the fields of a feature by default.
 ENABLED_SINCE = {
     "DynamicResourceAllocation": 34,
@@ -19,9 +20,18 @@ ENABLED_SINCE = {
     "DRADeviceTaintRules": 37,
     "StorageCapacityScoring": 37,
     "VolumeLimitScaling": 37,
+    "DRAFractionalCapacityRange": 38,
+    "DRAListTypeAttributes": 38,
+    "DRAOptionalNodeOperations": 38,
+    RESIZE_PREEMPTION: 38,
+    # These are behaviors. Earlier releases drop the fields, or overflow in ways that schedscope does not reproduce.
+    "IsolationFeatures": 38,
+    "QualifiedCapacityNames": 38,
+    "SaturatingScores": 38,
 }
 # Gates that some cases disable where they are enabled by default.
 DISABLED_AT_TIMES = [
+    RESIZE_PREEMPTION,
     "NominatedNodeNameForExpectation",
     "OpportunisticBatching",
     "SchedulerAsyncPreemption",

@@ -8,6 +8,16 @@ from objects import HOSTNAME, NAMESPACES, NODE_LABELS, POD_LABELS, ZONE, api_obj
 GPU = "example.com/gpu"
 IMAGES = {"app:1": 40 << 20, "app:latest": 300 << 20, "data:2": 900 << 20, "model:3": 2500 << 20, "tiny:1": 5 << 20}
 NODE_FEATURE = "RestartAllContainersOnContainerExits"
+CERTIFICATE = {"podCertificate": {"signerName": "example.com/a", "keyType": "MLDSA65"}}
+# The fields of a pod and of a container that need each of these features of a node.
+ISOLATION_FEATURES = {
+    "CgroupNamespacesSupport": ({}, {"hostCgroupNamespace": False}),
+    "CgroupOptions": ({}, {"securityContext": {"cgroupOptions": {"mountMode": "Writable"}}}),
+    "NetworkIsolatedPods": ({"podNetwork": "Isolated"}, {}),
+    "PerPodPIDLimit": ({"resources": {"limits": {"pids": "2048"}}}, {}),
+    "PodCertificateMLDSA": ({"volumes": [{"name": "key", "projected": {"sources": [CERTIFICATE]}}]}, {}),
+    "SecurityProfileOCI": ({"securityContext": {"seccompProfile": {"type": "OCI"}}}, {}),
+}
 TAINT_KEYS, TAINT_VALUES = ["dedicated", "spot", "level"], ["a", "b", "5", "20"]
 TOPOLOGY_KEYS = [HOSTNAME, HOSTNAME, ZONE, ZONE, "rack"]
 NAMESPACE_LABELS = {"tier": ["prod", "test"], "audit": ["yes"]}
@@ -29,6 +39,10 @@ class Pods:
         pod = self.pod(node, priorities=[-5, 0, 0, 10, 10, 100])
         pod["spec"]["nodeName"] = node
         pod["status"] |= {"phase": "Running", "startTime": random.timestamp()}
+        if cluster.uses("twins", 0.8):
+            # Replicas start in the same second, and their UIDs are not in the order of their names.
+            pod["status"]["startTime"] = "2025-12-31T12:00:00Z"
+            pod["metadata"].setdefault("uid", f"{random.randrange(1000)}-{pod['metadata']['name']}")
         if cluster.uses("resize", 0.6):
             pod["status"] |= self.resize_status(pod["spec"])
         if cluster.uses("preemption", 0.12):
@@ -95,6 +109,8 @@ class Pods:
         random = self.random
         cpu = ["10m", "100m", "250m"] if is_small else ["0", "100m", "333m", "0.5", "1", "1", "1500m", "2", "3"]
         memory = ["16Mi", "100M", "256Mi"] if is_small else ["64Mi", "500M", "1Gi", "1Gi", "1536Mi", "3Gi", "5Gi"]
+        if not is_small and self.cluster.uses("exabytes", 0.5):
+            memory = ["150P", "1Ei", "3Ei", "6Ei"]
         return fields(cpu=random.maybe(0.88, random.choice(cpu)), memory=random.maybe(0.8, random.choice(memory)))
 
     def container(self, name, is_small=False):
@@ -135,6 +151,10 @@ class Pods:
         if "NodeDeclaredFeatures" in self.features and random.chance(0.1):
             rule = {"action": "RestartAllContainers", "exitCodes": {"operator": "In", "values": [3]}}
             spec["containers"][0] |= {"restartPolicy": "Never", "restartPolicyRules": [rule]}
+        if "IsolationFeatures" in self.features and random.chance(0.15):
+            of_pod, of_container = copy.deepcopy(random.choice(list(ISOLATION_FEATURES.values())))
+            spec |= of_pod
+            random.choice(spec["containers"] + spec.get("initContainers", [])).update(of_container)
 
     def resize_status(self, spec):
         """Returns the status of a pod whose resize is pending or in progress."""

@@ -5,6 +5,7 @@ import copy
 import profiles
 from case import RUN
 from clusters import Cluster
+from features import RESIZE_PREEMPTION
 from objects import HOSTNAME, NODE_LABELS, POD_LABELS, Random, key_of
 
 TEST_PREFIX = "test.schedscope.dev/"
@@ -148,6 +149,37 @@ class Script:
             pod["metadata"].setdefault("annotations", {})["note"] = str(len(self.steps))
         self.apply([pod])
 
+    def resize_pod(self):
+        """Changes the size of an assigned pod, and reports what its kubelet makes of that."""
+        random = self.random
+        for pod in random.some(self.of_kind("Pod"), 1, 2):
+            container = pod["spec"]["containers"][0]
+            allocated = container["resources"].get("requests", {})
+            if random.chance(0.8):
+                larger = {"cpu": random.pick("1", "2", "3", "3500m"), "memory": random.pick("1Gi", "3Gi", "6Gi")}
+                container["resources"] = {"requests": larger}
+                pod["metadata"]["generation"] = pod["metadata"].get("generation", 0) + 1
+            status = {"name": container["name"], "allocatedResources": allocated, "resources": {"requests": allocated}}
+            pod["status"].setdefault("containerStatuses", [status | {"state": {"running": {}}}])
+            reason = random.pick("Infeasible", *["Deferred"] * 6)
+            pod["status"]["conditions"] = [{"type": "PodResizePending", "status": "True", "reason": reason}]
+            self.apply([pod])
+            # Later changes keep the conditions that the scheduler has written.
+            del pod["status"]["conditions"]
+            if random.chance(0.1):
+                self.command(f"fail patch {key_of(pod)} 1 {random.pick('error', 'forbidden')}")
+        self.schedule()
+
+    def change_preemption_policy(self):
+        node = self.random.choice(self.of_kind("Node"))
+        node["spec"]["podPreemptionPolicy"] = self.cluster.preemption_policy()
+        self.apply([node])
+
+    def shrink_node(self):
+        node = self.random.choice(self.of_kind("Node"))
+        node["status"]["allocatable"] |= self.random.pick({"cpu": "900m"}, {"memory": "900Mi"})
+        self.apply([node])
+
     def remove_gate(self):
         for pod in self.random.some([pod for pod in self.unassigned if pod["spec"].get("schedulingGates")], 1, 2):
             pod["spec"]["schedulingGates"].pop()
@@ -254,17 +286,21 @@ class Script:
 
     def build(self):
         cluster = self.cluster
+        has_resizes = RESIZE_PREEMPTION in cluster.features and "resize" in cluster.topics
         weights = {
             self.schedule: 20,
             self.pass_time: 16,
             self.create_pods: 9,
             self.create_assigned_pod: 2,
             self.update_pod: 7,
+            self.resize_pod: 20 if has_resizes else 0,
+            self.change_preemption_policy: 4 if has_resizes else 0,
             self.remove_gate: 3,
             self.delete_pod: 9,
             self.bind_externally: 1,
             self.create_node: 2,
             self.update_node: 7,
+            self.shrink_node: 2,
             self.delete_node: 1,
             self.recreate_object: 3,
             self.change_storage: 8 if cluster.storage else 0,

@@ -13,7 +13,7 @@ use schedscope_scheduler::framework::{
 };
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::plugins::default_preemption::{
-    DefaultPreemption, best_candidates, select_victims_on_node,
+    DefaultPreemption, best_candidates, default_start_time, may_add_victims, select_victims_on_node,
 };
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, SelectionReason};
 
@@ -102,6 +102,7 @@ impl Attempt<'_> {
             | CycleOutcome::Tried { .. }
             | CycleOutcome::Waiting { .. }
             | CycleOutcome::Binding { .. }
+            | CycleOutcome::ResizeFits { .. }
             | CycleOutcome::Bound { .. } => record_selection(decision, &trace),
         }
         Ok(())
@@ -136,7 +137,7 @@ impl Attempt<'_> {
             };
             decision.preemption_by_node.insert(node.name().to_string(), dry_run);
             if let Ok(victims) = found
-                && !victims.pods.is_empty()
+                && (!victims.pods.is_empty() || may_add_victims(handle, &pod.pod))
             {
                 candidates.push(Candidate { node_name: node.name().clone(), victims });
             }
@@ -151,7 +152,7 @@ impl Attempt<'_> {
             }
             candidates = remaining;
         }
-        let (best, _) = best_candidates(&candidates, handle.now);
+        let (best, _) = best_candidates(&candidates, default_start_time(&handle.framework.gates, handle.now));
         let best = best.into_iter().filter_map(|index| candidates.get(index));
         decision.nominated_tie = best.map(|candidate| candidate.node_name.to_string()).collect();
         decision.nominated_tie.sort();

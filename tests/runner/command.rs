@@ -20,7 +20,7 @@ use schedscope_api::{KubernetesVersion, NamespacedName};
 use schedscope_files::{BaseDirectory, InputBudget, read_regular_text};
 use schedscope_recording::recorder::{Recorder, RecorderOptions};
 use schedscope_recording::{Compression, Header};
-use schedscope_scheduler::config::{ConfigLoadOptions, Release, SchedulerConfig};
+use schedscope_scheduler::config::{Behavior, ConfigLoadOptions, FeatureGates, Release, SchedulerConfig};
 use schedscope_scheduler::framework::Evaluation;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
@@ -54,6 +54,8 @@ enum Command {
     Bench(BenchArgs),
     /// Run a script against a cluster and print the result of each command
     Run(ScriptArgs),
+    /// List the behaviors of a release
+    Behaviors(GateArgs),
 }
 
 #[derive(Debug, Args)]
@@ -112,6 +114,17 @@ struct GateArgs {
     /// Reproduce the scheduler of this Kubernetes version, such as 1.35 or 1.35.12 [default: 1.36.3]
     #[arg(long, value_name = "VERSION")]
     kubernetes_version: Option<KubernetesVersion>,
+    /// Add this behavior to the release or remove it, to find out whether a case depends on it
+    #[arg(long, value_name = "BEHAVIOR", value_parser = parse_behavior)]
+    invert: Option<Behavior>,
+}
+
+fn parse_behavior(name: &str) -> anyhow::Result<Behavior> {
+    Behavior::ALL
+        .iter()
+        .copied()
+        .find(|behavior| behavior.as_str() == name)
+        .context("no behavior has this name")
 }
 
 impl GateArgs {
@@ -147,7 +160,16 @@ fn execute(command: &Command, out: &mut dyn Write) -> anyhow::Result<()> {
         Command::Decide(args) => print_decisions(args, out),
         Command::Bench(args) => print_benchmarks(args, out),
         Command::Run(args) => print_script_output(args, out),
+        Command::Behaviors(args) => print_behaviors(args, out),
     }
+}
+
+fn print_behaviors(args: &GateArgs, out: &mut dyn Write) -> anyhow::Result<()> {
+    let gates = FeatureGates::parse_for(args.release(), &args.feature_gates)?;
+    for behavior in Behavior::ALL.iter().filter(|behavior| gates.has(**behavior)) {
+        writeln!(out, "{}", behavior.as_str())?;
+    }
+    Ok(())
 }
 
 fn print_decisions(args: &DecideArgs, out: &mut dyn Write) -> anyhow::Result<()> {
@@ -256,6 +278,7 @@ fn read_sources(paths: &[PathBuf], config: Option<&Path>, gates: &GateArgs) -> a
         extenders: extenders.map(read).transpose()?,
         feature_gates: gates.feature_gates.clone(),
         release: gates.release(),
+        inverted: gates.invert,
     })
 }
 
@@ -313,5 +336,6 @@ mod tests {
         let named_taint = "untolerated taint {gpu: present}";
         assert!(output("decide --kubernetes-version 1.33 DIR", "").unwrap().contains(named_taint));
         assert!(!output("decide DIR", "").unwrap().contains(named_taint));
+        assert!(output("decide --invert UnnamedTaintMessage DIR", "").unwrap().contains(named_taint));
     }
 }

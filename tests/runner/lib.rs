@@ -25,7 +25,8 @@ use schedscope_sandbox::store::ApiError;
 use schedscope_sandbox::store::admission::{PodLevelDefaulting, PriorityClasses, admit};
 use schedscope_scheduler::config::plugin_args::DefaultPreemptionArgs;
 use schedscope_scheduler::config::{
-    ConfigReadOptions, Diagnostics, FeatureGates, GateErrors, PluginCatalog, Release, SchedulerConfig,
+    Behavior, ConfigReadOptions, Diagnostics, FeatureGates, GateDifference, GateErrors, PluginCatalog,
+    Release, SchedulerConfig,
 };
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{ProfileError, build_profiles};
@@ -62,6 +63,18 @@ pub struct CaseSources {
     pub feature_gates: String,
     /// The release of kube-scheduler to reproduce.
     pub release: Release,
+    /// A behavior in which the scheduler differs from that release.
+    pub inverted: Option<Behavior>,
+}
+
+impl CaseSources {
+    fn gates(&self) -> Result<FeatureGates, CaseError> {
+        let gates = FeatureGates::parse_for(self.release, self.feature_gates.trim())?;
+        Ok(match self.inverted {
+            Some(behavior) => gates.with_difference(GateDifference::Behavior(behavior, !gates.has(behavior))),
+            None => gates,
+        })
+    }
 }
 
 /// An error loading or evaluating a case.
@@ -133,7 +146,7 @@ impl Case {
     /// # Errors
     /// Returns an error if the feature gates, configuration, manifests or extender rules are invalid.
     pub fn new(sources: CaseSources) -> Result<Self, CaseError> {
-        let gates = FeatureGates::parse_for(sources.release, sources.feature_gates.trim())?;
+        let gates = sources.gates()?;
         let config = read_config(sources.config.as_ref(), &gates)?;
         let registry = in_tree_registry();
         let frameworks = build_profiles(&config.profiles, &registry, &gates)?;

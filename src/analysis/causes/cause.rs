@@ -890,6 +890,8 @@ pub enum DeviceProblem {
     },
     /// A node has enough free devices, but some of them have this untolerated taint.
     Tainted(Box<TaintEvidence>),
+    /// The matching devices have `skipNodeOperations`, which their nodes do not support.
+    NodeFeatureMissing,
     /// Too few of the matching devices are free on any one node.
     Exhausted {
         /// The DeviceClass.

@@ -16,6 +16,8 @@ struct Supply {
     class: Str,
     requested: i64,
     has_match: bool,
+    /// Whether the node of a matching device declares the features that the device needs.
+    is_supported: bool,
     /// Of the devices of the class, the fewest selectors that one fails, and the first of those.
     closest: Option<(usize, Str)>,
     most_free: usize,
@@ -71,6 +73,7 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
                     match failed.first() {
                         None => {
                             supply.has_match = true;
+                            supply.is_supported |= device.is_supported;
                             supply.holders.extend(device.holders);
                         }
                         Some(first) if failed.iter().all(|it| !it.is_from_class) => {
@@ -85,7 +88,7 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
     }
 
     for ((claim, _), supply) in supplies {
-        let Supply { class, requested, has_match, closest, most_free, holders, taint } = supply;
+        let Supply { class, requested, has_match, is_supported, closest, most_free, holders, taint } = supply;
         if !has_match {
             let problem =
                 DeviceProblem::NoMatch { class, selector: closest.map(|(_, expression)| expression) };
@@ -95,6 +98,7 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
         if usize::try_from(requested).is_ok_and(|requested| most_free < requested) {
             let problem = match taint {
                 Some(taint) => DeviceProblem::Tainted(Box::new(taint)),
+                None if !is_supported => DeviceProblem::NodeFeatureMissing,
                 None => DeviceProblem::Exhausted {
                     class,
                     requested,

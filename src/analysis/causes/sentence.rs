@@ -408,6 +408,9 @@ pub(super) fn device_problem(wording: Wording, problem: &DeviceProblem) -> Strin
                 wording.aside("check its selectors and the DRA driver")
             )
         }
+        DeviceProblem::NodeFeatureMissing => {
+            "needs devices whose nodes do not declare the feature DRAOptionalNodeOperations".to_owned()
+        }
         DeviceProblem::Tainted(taint) => format!("needs devices that have the untolerated taint {taint}"),
         DeviceProblem::Exhausted { class, requested, most_free, holders } => {
             let held = if holders.is_empty() {

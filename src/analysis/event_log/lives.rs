@@ -154,6 +154,13 @@ fn link_preemptions(lives: &mut [PodLife]) {
             continue;
         };
 
+        // A pod that already has the node preempts for its resize, without a nomination.
+        if preemptor.node == preemption.node
+            && preemptor.bound.is_some_and(|bound| bound.saturating_add(MAX_SKEW) < at)
+        {
+            continue;
+        }
+
         let rejections = &mut preemptor.rejections;
         let first_near = rejections.partition_point(|it| it.at.saturating_add(MAX_SKEW) < at);
         let nominated = Some(preemption.node.clone());

@@ -72,6 +72,13 @@ fn outcome_text(trace: &CycleTrace, decision: DecisionMode) -> String {
             Some(selection) => format!("{bound} to {node}: {}", selection_text(trace, selection, node)),
             None => format!("{bound} to {node}"),
         },
+        CycleOutcome::ResizeFits { node } => format!("the resize fits on {node}, and is left to the kubelet"),
+        CycleOutcome::Unschedulable { message, .. } if trace.is_resize() => {
+            let predicted = if is_predicted { "predicted: " } else { "" };
+            let node = &trace.pod_info.pod.spec.node_name;
+            let cause = resize_rejection(trace).unwrap_or_else(|| message.clone());
+            format!("{predicted}the resize waits on {node}{}; {cause}", preempted(trace))
+        }
         CycleOutcome::Unschedulable { message, nominated_node } => {
             let cause = why_unschedulable(trace).unwrap_or_else(|| message.clone());
             match nominated_node {
@@ -88,15 +95,26 @@ fn outcome_text(trace: &CycleTrace, decision: DecisionMode) -> String {
     }
 }
 
+/// Returns why the only node of a resize has rejected it.
+fn resize_rejection(trace: &CycleTrace) -> Option<String> {
+    trace.filter.as_ref()?.verdicts.iter().find_map(|verdict| match verdict {
+        NodeVerdict::Rejected(status) => Some(status.message()),
+        _ => None,
+    })
+}
+
 /// Names the victims of the cycle's preemption: `, preempting batch/train-3`. Empty if there are none.
 fn preempted(trace: &CycleTrace) -> String {
-    let selected = trace.preemption().and_then(PreemptionEvidence::selected_candidate);
-    let victims = selected.into_iter().flat_map(|candidate| &candidate.victims.pods);
-    let names: Vec<String> = victims.map(|victim| victim.pod.key().to_string()).collect();
+    let names: Vec<String> = trace.victims().map(|victim| victim.pod.key().to_string()).collect();
     if names.is_empty() { String::new() } else { format!(", preempting {}", listed(&names, N_VICTIMS_NAMED)) }
 }
 
 fn progress_text(trace: &CycleTrace) -> String {
+    if trace.is_resize()
+        && let Some(node) = trace.selected_node()
+    {
+        return format!("the resize fits on {node}");
+    }
     if let Some(text) = selection(trace) {
         return text;
     }

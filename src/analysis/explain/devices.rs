@@ -177,6 +177,9 @@ fn device(evidence: &DeviceEvidence) -> DeviceEvaluation {
     if !evidence.is_on_node {
         why_not.push("it is not on this node".to_owned());
     }
+    if !evidence.is_supported {
+        why_not.push("the node does not declare DRAOptionalNodeOperations".to_owned());
+    }
     if evidence.is_taken {
         why_not.push(match holders.as_slice() {
             [] => "it was already allocated during the attempt".to_owned(),

@@ -49,8 +49,8 @@ impl<'a> PodLocation<'a> {
     }
 
     /// Returns whether the pod is assumed on or bound to a node.
-    pub const fn is_on_node(&self) -> bool {
-        matches!(self, Self::Waiting(_) | Self::Binding(_) | Self::Assigned(..))
+    pub fn is_on_node(&self) -> bool {
+        matches!(self, Self::Waiting(_) | Self::Binding(_) | Self::Assigned(..)) || self.pod().is_assigned()
     }
 
     /// Returns the pod's queue row, if it is in a queue.
@@ -99,6 +99,13 @@ pub fn locate_pod<'a>(view: &'a View, key: &NamespacedName) -> Option<PodLocatio
         return None;
     }
     let reported = view.pods.get(key)?;
+    // Such a pod can be on its node and in a queue at once.
+    if reported.has_deferred_resize()
+        && let Some(queued) = locate_in_queues(view, |pod| is_match(pod))
+    {
+        return Some(queued);
+    }
+
     // Until a watch reports the binding, only the last attempt has the node.
     let attempt = view.pod_logs.get(key).and_then(|log| log.attempts.back());
     let bound = attempt.and_then(|attempt| match &attempt.outcome {
@@ -152,7 +159,24 @@ impl PodDescription {
 
 /// Describes a pod's state, or returns `None` if the scheduler does not track it.
 pub fn describe_pod(view: &View, key: &NamespacedName, decision: DecisionMode) -> Option<PodDescription> {
-    Some(match locate_pod(view, key)? {
+    let location = locate_pod(view, key)?;
+    let mut description = describe_location(view, key, location, decision);
+
+    let pod = location.pod();
+    if pod.has_deferred_resize() && !matches!(location, PodLocation::Assigned(..)) {
+        description.headline =
+            format!("On {}, and queued for its resize. {}", pod.spec.node_name, description.headline);
+    }
+    Some(description)
+}
+
+fn describe_location(
+    view: &View,
+    key: &NamespacedName,
+    location: PodLocation<'_>,
+    decision: DecisionMode,
+) -> PodDescription {
+    match location {
         PodLocation::Active(position, row) => active(view, position, row),
         PodLocation::Backoff(row) => backoff(view, row),
         PodLocation::Unschedulable(row) if decision == DecisionMode::Predicted && row.gated_by.is_none() => {
@@ -167,6 +191,9 @@ pub fn describe_pod(view: &View, key: &NamespacedName, decision: DecisionMode) -
         }
         PodLocation::InGroup(_) => in_group(view, key),
         PodLocation::Waiting(row) => waiting(view, row),
+        PodLocation::Binding(row) if row.pod.has_deferred_resize() => {
+            PodDescription::new("The resize fits.", "Bind sets the condition SchedulerEvaluationCompleted.")
+        }
         PodLocation::Binding(BindingRow { node, .. }) if decision == DecisionMode::Predicted => {
             PodDescription::new(
                 format!(
@@ -183,7 +210,7 @@ pub fn describe_pod(view: &View, key: &NamespacedName, decision: DecisionMode) -
             let state = if pod.is_terminating() { "Terminating" } else { "Scheduled" };
             PodDescription::new(format!("{state} on {node}."), "")
         }
-    })
+    }
 }
 
 /// Describes a pod whose group is currently trying another member.

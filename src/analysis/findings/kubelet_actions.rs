@@ -7,8 +7,8 @@ use schedscope_api::time::format_age;
 use schedscope_api::{Duration, NamespacedName, Quantity, Str};
 
 use crate::causes::outside::resize::{deferred, unallocated};
-use crate::causes::{Cause, ClusterState, OutsideCause, as_clause, outside};
-use crate::explain::request_text;
+use crate::causes::{Cause, ClusterState, OutsideCause, ResizePreemption, as_clause, outside};
+use crate::explain::{listed, request_text};
 
 /// The last pod of the same workload that a kubelet has rejected or evicted. `Display` gives one sentence without a
 /// final period.
@@ -54,6 +54,8 @@ pub struct ResizeReservation {
     node: Str,
     resource: Str,
     amount: Quantity,
+    /// The pods that the scheduler would evict for the resize.
+    victims: Vec<String>,
 }
 
 impl ResizeReservation {
@@ -73,18 +75,29 @@ impl ResizeReservation {
             if amount.is_zero() || unallocated(objects, node, resource)? < requested {
                 return None;
             }
-            Some(Self { pod: pod.key(), node: node.clone(), resource: resource.clone(), amount })
+
+            let victims = match ResizePreemption::of(cluster.scheduler, pod) {
+                Some(ResizePreemption::Victims(pods)) => pods.iter().map(ToString::to_string).collect(),
+                _ => Vec::new(),
+            };
+            Some(Self { pod: pod.key(), node: node.clone(), resource: resource.clone(), amount, victims })
         })
     }
 }
 
 impl Display for ResizeReservation {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self { pod, node, resource, amount } = self;
+        let Self { pod, node, resource, amount, victims } = self;
+        let preemption = if victims.is_empty() {
+            String::new()
+        } else {
+            format!(", and would preempt {} for it", listed(victims, 3))
+        };
+
         write!(
             f,
-            "The scheduler reserves {} {resource} for the deferred resize of pod {pod}. Without deferred resizes, \
-             {node} has enough",
+            "The scheduler reserves {} {resource} for the deferred resize of pod {pod}{preemption}. \
+             Without deferred resizes, {node} has enough",
             request_text(resource, *amount)
         )
     }

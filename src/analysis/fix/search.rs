@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
@@ -21,7 +22,7 @@ use crate::causes::{
     self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, diagnose_causes, missing_pods,
 };
 use crate::explain::report::Summary;
-use crate::findings::{Stuck, workload_findings, workload_reports};
+use crate::findings::{Finding, Stuck, workload_findings, workload_reports};
 use crate::placement::{AcceptingExtenders, Placement, PlacementReport};
 use crate::rollout::{roll_out, working_copy};
 use crate::warnings::{Action, Answer, Aspect, StatedOutcome};
@@ -73,6 +74,10 @@ impl Analysis for FixQuery {
 
         let owner = Ownership::of(&cluster, &pod, self.is_hypothetical);
         let mut diagnosis = diagnose(ClusterState::of(&cluster), &pod);
+        if pod.is_assigned() && !is_bound {
+            diagnosis.findings.extend(resize_reservation(base, &loaded, &pod.spec.node_name));
+        }
+
         let mut lacks_pods = false;
         // The pods that exist may all run while the API server or a kubelet rejects the others.
         if diagnosis.cause().is_none() && !self.is_hypothetical {
@@ -201,6 +206,18 @@ fn depends_on_other_pods(base: &Sandbox, settled: &Sandbox, pod: &Pod, diagnosis
 
     let before = diagnose_causes(ClusterState::of(base), original);
     before.cause().map(Cause::brief) != diagnosis.cause().map(Cause::brief)
+}
+
+/// Returns the resize that keeps a pod from a node now. The pod gets that node only after the resize has preempted.
+fn resize_reservation(base: &Sandbox, pod: &Arc<Pod>, node: &Str) -> Option<Finding> {
+    let cluster = ClusterState::of(base);
+    if !cluster.objects().pods.on_node(node).into_iter().any(|other| other.has_deferred_resize()) {
+        return None;
+    }
+    diagnose(cluster, pod)
+        .findings
+        .into_iter()
+        .find(|finding| matches!(finding, Finding::ResizeReservation(_)))
 }
 
 /// Returns the report for a pod that is stuck only in the cluster, so that no simulation can verify a fix.

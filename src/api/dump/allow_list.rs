@@ -97,7 +97,7 @@ const CONDITION_FIELDS: &str = "type status reason lastTransitionTime observedGe
 const CONDITION: Retain = Fields(CONDITION_FIELDS, &[("message", &Text)]);
 
 const SECURITY_CONTEXT: Retain = Fields(
-    "allowPrivilegeEscalation capabilities privileged procMount runAsNonRoot runAsUser",
+    "allowPrivilegeEscalation capabilities cgroupOptions privileged procMount runAsNonRoot runAsUser",
     &[
         ("appArmorProfile", &Fields("type", &[])),
         ("seLinuxOptions", &Fields("role type user", &[])),
@@ -110,7 +110,7 @@ const SECURITY_CONTEXT: Retain = Fields(
 const HANDLER: Retain =
     NonEmpty(&Fields("initialDelaySeconds", &[("*", &NonEmpty(&Fields("seconds", &[("host", &Address)])))]));
 const CONTAINER: Retain = Fields(
-    "name image imagePullPolicy resources ports resizePolicy restartPolicy restartPolicyRules",
+    "name hostCgroupNamespace image imagePullPolicy resources ports resizePolicy restartPolicy restartPolicyRules",
     &[
         ("lifecycle", &NonEmpty(&Fields("", &[("*", &HANDLER)]))),
         ("livenessProbe", &HANDLER),
@@ -135,14 +135,16 @@ const CLAIM_SPEC: Retain = Fields(
     &[],
 );
 const CLAIM_TEMPLATE: Retain = Fields("", &[("metadata", &METADATA), ("spec", &CLAIM_SPEC)]);
+/// Some types of keys need a node that declares them.
+const PROJECTED_SOURCES: Retain = NonEmpty(&Fields("", &[("podCertificate", &Fields("keyType", &[]))]));
 /// The fields that identify a volume, for every type of volume source. Driver options are not among them.
 const VOLUME_SOURCE: Retain = Fields(
     "claimName diskName driver image iqn kind lun medium monitors name partition path pdName pool readOnly reference \
      secretName secretNamespace server shareName sizeLimit targetPortal volumeHandle volumeID volumePath",
-    &[("diskURI", &Address), ("volumeClaimTemplate", &CLAIM_TEMPLATE)],
+    &[("diskURI", &Address), ("sources", &PROJECTED_SOURCES), ("volumeClaimTemplate", &CLAIM_TEMPLATE)],
 );
 const POD_SPEC: Retain = Fields(
-    "activeDeadlineSeconds affinity hostIPC hostNetwork hostPID hostUsers nodeName nodeSelector os overhead \
+    "activeDeadlineSeconds affinity hostIPC hostNetwork hostPID hostUsers nodeName nodeSelector os overhead podNetwork \
      preemptionPolicy priority priorityClassName resourceClaims resources restartPolicy runtimeClassName schedulerName \
      schedulingGates schedulingGroup terminationGracePeriodSeconds tolerations topologySpreadConstraints workloadRef",
     &[
@@ -312,7 +314,10 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
         }
         _ if !is_built_in => &CUSTOM,
         "Pod" => &Fields("", &[("spec", &POD_SPEC), ("status", &Report(&POD_STATUS))]),
-        "Node" => &Fields("", &[("spec", &Fields("taints unschedulable", &[])), ("status", &NODE_STATUS)]),
+        "Node" => &Fields(
+            "",
+            &[("spec", &Fields("podPreemptionPolicy taints unschedulable", &[])), ("status", &NODE_STATUS)],
+        ),
         "Service" => &Fields("", &[("spec", &Fields("selector", &[]))]),
         "DaemonSet" | "Deployment" | "ReplicaSet" | "ReplicationController" | "StatefulSet" => {
             &Fields("", &[("spec", &WORKLOAD_SPEC), ("status", &WORKLOAD_STATUS)])

@@ -1,7 +1,7 @@
 //! Finds the fields of a manifest that the Kubernetes API does not have, and suggests what was meant.
 //!
 //! The object types are projections, so the complete field names come from `fields.txt`: the union of the
-//! OpenAPI definitions of Kubernetes v1.33 to v1.37. Each line has a type and its fields. A field that contains
+//! OpenAPI definitions of Kubernetes v1.33 to v1.38. Each line has a type and its fields. A field that contains
 //! objects is written `name:Type`, `name[]:Type` (a list) or `name{}:Type` (a map). The integration test
 //! `openapi_fields` compares the table with an API server and adds that server's fields.
 

@@ -47,7 +47,9 @@ pub use devices::{
     ResourceClaimTemplateSpec, ResourcePool, ResourceSlice, ResourceSliceSpec,
 };
 pub use meta::{Condition, LabelSelector, LabelSelectorRequirement, Labels, ObjectMeta, OwnerReference};
-pub use node::{ContainerImage, Node, NodeCondition, NodeSpec, NodeStatus, Taint, TaintEffect};
+pub use node::{
+    ContainerImage, Node, NodeCondition, NodePodPreemptionPolicy, NodeSpec, NodeStatus, Taint, TaintEffect,
+};
 pub use pod::{
     ActualResources, Affinity, Container, ContainerExtendedResourceRequest, ContainerPort,
     ContainerResourceClaim, ContainerRestartRule, ContainerStatus, EVICTION_ANNOTATIONS, NodeAffinity,

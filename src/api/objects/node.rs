@@ -19,6 +19,11 @@ api_types! {
 }
 
 impl Node {
+    /// Returns the components that forbid preemption for a resize on this node. It is allowed if there are none.
+    pub fn resize_preemption_disabled_by(&self) -> &[Str] {
+        self.spec.pod_preemption_policy.as_ref().map_or(&[], |policy| &policy.disable_resize_preemption)
+    }
+
     /// Returns `metadata.name`.
     pub fn name(&self) -> &Str {
         &self.metadata.name
@@ -37,6 +42,15 @@ api_types! {
         pub unschedulable: bool,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub taints: Vec<Taint>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub pod_preemption_policy: Option<NodePodPreemptionPolicy>,
+    }
+
+    /// The limits on preemption on a node (KEP-5836).
+    pub struct NodePodPreemptionPolicy {
+        /// The components that forbid preemption for a resize, such as an autoscaler that grows the node instead.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub disable_resize_preemption: Vec<Str>,
     }
 
     /// The part of a node that its kubelet reports, such as its allocatable resources.

@@ -126,6 +126,12 @@ impl Pod {
         })
     }
 
+    /// Returns whether the pod has a node, whose kubelet waits for room to resize it (KEP-1287).
+    pub fn has_deferred_resize(&self) -> bool {
+        self.is_assigned()
+            && self.condition("PodResizePending").is_some_and(|condition| condition.reason == "Deferred")
+    }
+
     /// Returns the name of the pod's PodGroup, if any.
     pub fn pod_group_name(&self) -> Option<&Str> {
         self.spec.scheduling_group.as_ref().map(|group| &group.pod_group_name)
@@ -217,6 +223,9 @@ pub struct PodSpec {
     /// Whether the pod uses the host's user namespace; `false` gives it its own (KEP-127).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host_users: Option<bool>,
+    /// `Isolated` for a pod without a network, which its node must support.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod_network: Shared<Option<Str>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub termination_grace_period_seconds: Option<i64>,
     /// `None` for `Always`, the policy of almost all pods. Only the kubelet reads this field.
@@ -333,6 +342,8 @@ api_types! {
         pub restart_policy: Option<String>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub restart_policy_rules: Vec<ContainerRestartRule>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub host_cgroup_namespace: Option<bool>,
         #[serde(skip_serializing_if = "is_default")]
         pub security_context: Shared<SecurityContext>,
         #[serde(skip_serializing_if = "is_default")]

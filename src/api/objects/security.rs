@@ -16,6 +16,8 @@ api_types! {
         #[serde(skip_serializing_if = "is_default")]
         pub capabilities: Capabilities,
         #[serde(skip_serializing_if = "is_default")]
+        pub cgroup_options: CgroupOptions,
+        #[serde(skip_serializing_if = "is_default")]
         pub privileged: bool,
         #[serde(skip_serializing_if = "Option::is_none")]
         pub proc_mount: Option<Str>,
@@ -45,6 +47,12 @@ api_types! {
         pub add: Vec<Str>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub drop: Vec<Str>,
+    }
+
+    /// How the cgroup file system is mounted in a container. Its node must support any setting.
+    pub struct CgroupOptions {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub mount_mode: Option<Str>,
     }
 
     /// An SELinux label, without its level.

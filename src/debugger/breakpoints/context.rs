@@ -520,6 +520,7 @@ const fn outcome_name(outcome: &CycleOutcome) -> &'static str {
         CycleOutcome::Waiting { .. } => "Waiting",
         CycleOutcome::Binding { .. } => "Binding",
         CycleOutcome::Bound { .. } => "Bound",
+        CycleOutcome::ResizeFits { .. } => "ResizeFits",
         CycleOutcome::Unschedulable { .. } => "Unschedulable",
         CycleOutcome::Error { .. } => "Error",
         CycleOutcome::Skipped { .. } => "Skipped",

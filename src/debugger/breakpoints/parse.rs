@@ -358,7 +358,7 @@ impl<'a> Parser<'a> {
 
 const CODES: [&str; 7] =
     ["Success", "Error", "Unschedulable", "UnschedulableAndUnresolvable", "Wait", "Skip", "Pending"];
-const OUTCOMES: [&str; 4] = ["Bound", "Unschedulable", "Error", "Skipped"];
+const OUTCOMES: [&str; 5] = ["Bound", "Unschedulable", "Error", "Skipped", "ResizeFits"];
 
 #[derive(Clone, Copy)]
 enum Function {

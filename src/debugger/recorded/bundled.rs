@@ -27,7 +27,7 @@ macro_rules! bundled {
 pub const BUNDLED: &[Bundled] = &[
     bundled!("backoff-storm", "unschedulable pods that are retried repeatedly, in bursts"),
     bundled!("flush-only", "a pod that would fit but is requeued only by the flush"),
-    bundled!("gang-permit", "a gang that waits at Permit until it is complete, and one that never is"),
+    bundled!("gang-permit", "v1.36: a gang waits at Permit until it is complete; another never is"),
     bundled!("preemption-pdb", "preemption victims when budgets protect some of the pods"),
     bundled!("spread-volumes", "a pod whose volume zone conflicts with its topology spread"),
 ];

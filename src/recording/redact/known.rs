@@ -28,19 +28,22 @@ const KEYWORDS: &[(&str, &str)] = &[
     (
         "declaredFeatures",
         "ExtendWebSocketsToKubelet InPlacePodLevelResourcesVerticalScaling InPlacePodVerticalScalingInitContainers \
-         RestartAllContainersOnContainerExits UserNamespacesHostNetworkSupport",
+         RestartAllContainersOnContainerExits UserNamespacesHostNetworkSupport CgroupNamespacesSupport CgroupOptions \
+         DRAOptionalNodeOperations NetworkIsolatedPods PerPodPIDLimit PodCertificateMLDSA SecurityProfileOCI",
     ),
     ("defaultingType", "List System"),
     ("disruptionMode", "Pod PodGroup"),
     ("effect", "NoExecute NoSchedule None PreferNoSchedule"),
     ("failurePolicy", "Fail Ignore"),
     ("hostIP", "0.0.0.0"),
+    ("keyType", "MLDSA44 MLDSA65 MLDSA87"),
     (
         "kind",
         "ConfigMap CronJob DaemonSet Deployment Event HorizontalPodAutoscaler Job Lease MutatingWebhookConfiguration \
          Scheduler ValidatingWebhookConfiguration Dedicated Managed Shared dedicated managed shared",
     ),
     ("medium", "HugePages Memory"),
+    ("mountMode", "ReadOnly ReadWrite"),
     ("nodeAffinityPolicy nodeTaintsPolicy", "Honor Ignore"),
     ("operations", "CONNECT CREATE DELETE UPDATE"),
     ("operator", "DoesNotExist Equal Exists Gt Gte In Lt Lte NotIn"),
@@ -48,6 +51,7 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("phase", "Active Available Bound Failed Lost Pending Released Running Succeeded Terminating Unknown"),
     ("pod-security.kubernetes.io/enforce", "baseline privileged restricted"),
     ("podManagementPolicy", "OrderedReady Parallel"),
+    ("podNetwork", "Isolated"),
     ("podReplacementPolicy", "Failed TerminatingOrFailed"),
     ("preemptionPolicy", "Never PreemptLowerPriority"),
     ("procMount", "Default Unmasked"),
@@ -59,7 +63,7 @@ const KEYWORDS: &[(&str, &str)] = &[
         "reason",
         "BackoffLimitExceeded BindingConditionsPending Completed CompletionsReached ContainerCannotRun \
          ContainerCreating ContainerStatusUnknown ContainersNotInitialized ContainersNotReady CrashLoopBackOff \
-         CreateContainerConfigError CreateContainerError DeadlineExceeded Deferred DeletionByDeviceTaintManager \
+         CreateContainerConfigError CreateContainerError DeadlineExceeded Deferred DeferredPodResize DeletionByDeviceTaintManager \
          DeletionByPodGC DeletionByTaintManager DeploymentPaused DeploymentResumed ErrImageNeverPull ErrImagePull \
          Error Evicted EvictionByEvictionAPI Failed FailedAttachVolume FailedBinding FailedCreate \
          FailedCreatePodSandBox FailedDelete FailedMapVolume FailedMount FailedScheduling FoundNewReplicaSet HeldByOperator \
@@ -84,6 +88,7 @@ const KEYWORDS: &[(&str, &str)] = &[
         "BestEffort CrossNamespacePodAffinity NotBestEffort NotTerminating PriorityClass Terminating \
          VolumeAttributesClass",
     ),
+    ("skipNodeOperations", "* NodePrepareResources NodeUnprepareResources"),
     ("source", "FromClaim FromClass"),
     ("status", "False True Unknown"),
     // A device's binding conditions name types of conditions.
@@ -92,7 +97,7 @@ const KEYWORDS: &[(&str, &str)] = &[
         "AllContainersRestarting Available Complete ContainersReady DiskPressure DisruptionAllowed DisruptionTarget \
          Failed FailureTarget Initialized MemoryPressure NetworkUnavailable PIDPressure PodGroupScheduled \
          PodReadyToStartContainers PodResizeInProgress PodResizePending PodScheduled Progressing Ready \
-         ReplicaFailure SuccessCriteriaMet Suspended",
+         ReplicaFailure SchedulerEvaluationCompleted SuccessCriteriaMet Suspended",
     ),
     (
         "type",
@@ -108,7 +113,7 @@ const KEYWORDS: &[(&str, &str)] = &[
     ),
     (
         "type",
-        "Localhost RuntimeDefault Unconfined container_engine_t container_init_t container_kvm_t container_t",
+        "Localhost OCI RuntimeDefault Unconfined container_engine_t container_init_t container_kvm_t container_t",
     ),
     ("unhealthyPodEvictionPolicy", "AlwaysAllow IfHealthyBudget"),
     ("volumeBindingMode", "Immediate WaitForFirstConsumer"),
@@ -177,7 +182,7 @@ pub(super) const PREFIXES: &[&str] = &[
 ];
 
 /// The resources of nodes, volumes and quotas. `count` is the allocatable number of volumes in a CSINode.
-const RESOURCES: &str = "configmaps count cpu devices ephemeral-storage memory persistentvolumeclaims pods \
+const RESOURCES: &str = "configmaps count cpu devices ephemeral-storage memory persistentvolumeclaims pids pods \
     replicationcontrollers resourcequotas secrets services services.loadbalancers services.nodeports storage";
 
 /// The API groups of kinds that have no [`Kind`].

@@ -53,6 +53,10 @@ pub(crate) fn default_plugins(gates: &FeatureGates) -> Plugins {
     let mut plugins = Plugins::for_release(gates);
     plugins.multi_point.enabled =
         included.map(|(name, weight, _)| PluginRef { name: name.to_owned(), weight }).collect();
+
+    if gates.has(Behavior::PlacementFeasible) && !gates.is_enabled(Gate::GenericWorkload) {
+        plugins.at_mut(ExtensionPoint::Reserve).disabled.push(names::DEFAULT_PREEMPTION.to_owned());
+    }
     plugins
 }
 

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::gates::FeatureGates;
 use super::plugins::{ExtensionPoint, PluginRef, Plugins};
+use super::release::Behavior;
 use schedscope_api::go_text::quoted;
 
 /// The order in which kube-scheduler fills the extension points, which determines the first error.
@@ -26,6 +27,7 @@ const BUILD_ORDER: [ExtensionPoint; ExtensionPoint::ALL.len()] = [
     ExtensionPoint::QueueSort,
     ExtensionPoint::PlacementGenerate,
     ExtensionPoint::PlacementScore,
+    ExtensionPoint::PlacementFeasible,
     ExtensionPoint::PodGroupPostFilter,
 ];
 
@@ -167,7 +169,7 @@ impl EffectivePlugins {
         if count(ExtensionPoint::Bind) == 0 {
             return Err(ExpansionError::NoBind { profile });
         }
-        if count(ExtensionPoint::PlacementGenerate) > 1 {
+        if count(ExtensionPoint::PlacementGenerate) > 1 && !gates.has(Behavior::PlacementFeasible) {
             return Err(ExpansionError::PlacementGenerate { profile });
         }
 

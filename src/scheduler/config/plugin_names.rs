@@ -39,13 +39,13 @@ macro_rules! names {
 names! {
     PRIORITY_SORT = "PrioritySort": QueueSort;
     DEFAULT_BINDER = "DefaultBinder": Bind;
-    DEFAULT_PREEMPTION = "DefaultPreemption": PreEnqueue PostFilter PodGroupPostFilter;
+    DEFAULT_PREEMPTION = "DefaultPreemption": PreEnqueue PostFilter Reserve(with PlacementFeasible) PodGroupPostFilter;
     DEFERRED_POD_SCHEDULING = "DeferredPodScheduling" since InPlacePodVerticalScalingSchedulerPreemption:
-        PreFilter Filter Permit;
+        PreFilter Filter Permit(without ResizeEndsAtBind) Bind(with ResizeEndsAtBind);
     DYNAMIC_RESOURCES = "DynamicResources":
         PreEnqueue PreFilter Filter PostFilter Score(with DynamicResourcesScore) Reserve PreBind PodGroupPostFilter;
     GANG_SCHEDULING = "GangScheduling" since GenericWorkload:
-        PreEnqueue Reserve(without PlacementExtensionPoints) Permit;
+        PreEnqueue Reserve(without PlacementExtensionPoints) Permit(without PlacementFeasible) PlacementFeasible;
     IMAGE_LOCALITY = "ImageLocality": Score;
     INTER_POD_AFFINITY = "InterPodAffinity": PreFilter Filter PreScore Score;
     NODE_AFFINITY = "NodeAffinity": PreFilter Filter PreScore Score;
@@ -54,11 +54,11 @@ names! {
     NODE_PORTS = "NodePorts": PreFilter Filter;
     NODE_RESOURCES_BALANCED_ALLOCATION = "NodeResourcesBalancedAllocation": PreScore Score;
     NODE_RESOURCES_FIT = "NodeResourcesFit": PreFilter Filter PreScore Score PlacementScore;
-    NODE_UNSCHEDULABLE = "NodeUnschedulable": PreFilter(with NodeNamePreFilter) Filter;
+    NODE_UNSCHEDULABLE = "NodeUnschedulable": PreFilter(with TaintPreFilter) Filter;
     NODE_VOLUME_LIMITS = "NodeVolumeLimits": PreFilter Filter;
     POD_TOPOLOGY_SPREAD = "PodTopologySpread": PreFilter Filter PreScore Score;
     SCHEDULING_GATES = "SchedulingGates": PreEnqueue;
-    TAINT_TOLERATION = "TaintToleration": PreFilter(with NodeNamePreFilter) Filter PreScore Score;
+    TAINT_TOLERATION = "TaintToleration": PreFilter(with TaintPreFilter) Filter PreScore Score;
     VOLUME_BINDING = "VolumeBinding": PreFilter Filter PreScore Score Reserve PreBind;
     VOLUME_RESTRICTIONS = "VolumeRestrictions": PreFilter Filter;
     VOLUME_ZONE = "VolumeZone": PreFilter Filter;

@@ -55,6 +55,7 @@ named_enum! {
         PostBind,
         PlacementGenerate,
         PlacementScore,
+        PlacementFeasible,
         PodGroupPostFilter,
     }
 }
@@ -69,6 +70,7 @@ impl ExtensionPoint {
     pub const fn exists(self, gates: &FeatureGates) -> bool {
         match self {
             Self::PlacementGenerate | Self::PlacementScore => gates.has(Behavior::PlacementExtensionPoints),
+            Self::PlacementFeasible => gates.has(Behavior::PlacementFeasible),
             Self::PodGroupPostFilter => gates.has(Behavior::PodGroupPostFilter),
             _ => true,
         }

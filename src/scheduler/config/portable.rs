@@ -18,6 +18,7 @@ impl PortableConfig {
         let profiles = document.get_mut("profiles").and_then(Value::as_array_mut);
         for profile in profiles.into_iter().flatten() {
             remove_default_plugins(profile, items(&defaults, "/profiles/0/plugins/multiPoint/enabled"));
+            remove_default_disabled(profile, items(&defaults, "/profiles/0/plugins/reserve/disabled"));
             remove_empty_extension_points(profile);
             remove_default_args(profile, items(&defaults, "/profiles/0/pluginConfig"));
         }
@@ -48,6 +49,12 @@ fn remove_default_plugins(profile: &mut Value, defaults: &[Value]) {
     };
     if let Some(Value::Array(enabled)) = profile.pointer_mut("/plugins/multiPoint/enabled") {
         enabled.retain(|plugin| !defaults.contains(plugin) || is_disabled(plugin));
+    }
+}
+
+fn remove_default_disabled(profile: &mut Value, defaults: &[Value]) {
+    if let Some(Value::Array(disabled)) = profile.pointer_mut("/plugins/reserve/disabled") {
+        disabled.retain(|plugin| !defaults.contains(plugin));
     }
 }
 

@@ -551,10 +551,14 @@ impl Reader<'_> {
 }
 
 fn runtime_profile(profile: KubeSchedulerProfile) -> Profile {
+    // Since v1.38, each defaulting appends DefaultPreemption again, which must not make the profile a different one.
+    let mut plugins = profile.plugins.unwrap_or_default();
+    plugins.at_mut(ExtensionPoint::Reserve).disabled.dedup();
+
     Profile {
         scheduler_name: Str::from(profile.scheduler_name.unwrap_or_default()),
         percentage_of_nodes_to_score: profile.percentage_of_nodes_to_score,
-        plugins: profile.plugins.unwrap_or_default(),
+        plugins,
         plugin_config: profile
             .plugin_config
             .into_iter()

@@ -57,6 +57,14 @@ impl AffinityTerm {
             && self.selector.matches(labels)
     }
 
+    /// Returns whether only the labels of its namespace can tell whether the term matches a pod.
+    pub(crate) fn depends_on_namespace_labels(&self, pod: &Pod) -> bool {
+        !self.namespace_selector.is_empty()
+            && !self.namespace_selector.is_nothing()
+            && !self.namespaces.contains(&pod.metadata.namespace)
+            && self.selector.matches(&pod.metadata.labels)
+    }
+
     /// Adds the namespaces that the namespace selector matches (`mergeAffinityTermNamespacesIfNotEmpty`).
     ///
     /// Unless `drops_selector` is set, the selector is kept. kube-scheduler later evaluates it against empty labels,

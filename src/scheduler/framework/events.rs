@@ -103,17 +103,22 @@ action_types! {
     UPDATE_POD_SCHEDULING_GATES_ELIMINATED = 11, "UpdatePodSchedulingGatesEliminated";
     /// The list of claims that were generated for a pod changed.
     UPDATE_POD_GENERATED_RESOURCE_CLAIM = 12, "UpdatePodGeneratedResourceClaim";
-    /// A pod's requests increased. Occurs only with [`Behavior::TargetPodEvents`].
+    /// A pod's requests increased. Occurs only with [`Behavior::ScaleUpEvent`].
     UPDATE_POD_SCALE_UP = 13, "UpdatePodScaleUp";
+    /// A node's `spec.podPreemptionPolicy` changed.
+    UPDATE_NODE_PREEMPTION_POLICY = 14, "UpdateNodePreemptionPolicy";
 }
 
 impl ActionType {
     /// No action.
     pub const NONE: Self = Self(0);
     /// Matches every addition, update and deletion.
-    pub const ALL: Self = Self((1 << 14) - 1);
+    pub const ALL: Self = Self((1 << 15) - 1);
     /// Matches every action except additions and deletions.
     pub const UPDATE: Self = Self(Self::ALL.0 & !(Self::ADD.0 | Self::DELETE.0));
+
+    /// The actions that only some releases have.
+    const OPTIONAL: Self = Self(Self::UPDATE_POD_SCALE_UP.0 | Self::UPDATE_NODE_PREEMPTION_POLICY.0);
 
     /// Returns this set without the actions of `other`.
     #[must_use]
@@ -134,7 +139,13 @@ impl ActionType {
     /// Returns a number that identifies the set, for the digest. Actions that only some releases have are left out of
     /// the set of all updates, so that they do not change the digests in recordings of other releases.
     pub const fn bits(self) -> u32 {
-        if self.contains(Self::UPDATE) { self.0 & !Self::UPDATE_POD_SCALE_UP.0 } else { self.0 }
+        if self.contains(Self::UPDATE) { self.without(Self::OPTIONAL).0 } else { self.0 }
+    }
+
+    /// Returns a saved set. That of all updates gains the actions that were not known when it was saved.
+    fn restored(bits: u32) -> Self {
+        let saved = Self(bits);
+        if saved.contains(Self::UPDATE.without(Self::OPTIONAL)) { saved | Self::OPTIONAL } else { saved }
     }
 }
 
@@ -211,8 +222,12 @@ impl ClusterEvent {
     /// The pod has been unschedulable for too long (`framework.EventUnschedulableTimeout`).
     pub const UNSCHEDULABLE_TIMEOUT: Self =
         Self::named(EventResource::WildCard, ActionType::ALL, "UnschedulableTimeout");
+    /// The resize of an assigned pod was deferred.
+    pub const ASSIGNED_POD_RESIZE: Self =
+        Self::named(EventResource::AssignedPod, ActionType::UPDATE, "AssignedPodResize");
     /// The events that have a label of their own.
-    pub(crate) const NAMED: [Self; 4] = [
+    pub(crate) const NAMED: [Self; 5] = [
+        Self::ASSIGNED_POD_RESIZE,
         Self::BACKOFF_COMPLETE,
         Self::SCHEDULE_ATTEMPT_FAILURE,
         Self::FORCE_ACTIVATE,
@@ -358,7 +373,7 @@ impl Saved for ClusterEvent {
         let resource = EventResource::ALL.into_iter().find(|resource| resource.as_str() == name);
         Ok(Self {
             resource: resource.ok_or_else(|| RestoreError::expected("a resource").within("resource"))?,
-            action_type: ActionType(reader.field(saved, "actions")?),
+            action_type: ActionType::restored(reader.field(saved, "actions")?),
             custom_label: reader.field(saved, "label")?,
         })
     }

@@ -250,8 +250,31 @@ impl NodeInfo {
         let pod_info = pods.list.swap_remove(index);
         let summary = pods.summaries.swap_remove(index);
         pods.account(&pod_info, -1);
-        self.subtract_from_totals(&summary, &pod_info);
+
+        if self.is_saturated() {
+            self.recount_totals();
+        } else {
+            self.subtract_from_totals(&summary, &pod_info);
+        }
         Some(pod_info)
+    }
+
+    /// Whether a total has stopped at the largest integer, so that nothing can be subtracted from it.
+    pub(super) fn is_saturated(&self) -> bool {
+        let non_zero = &self.non_zero_requested;
+        [non_zero.milli_cpu, non_zero.memory, self.requested.ephemeral_storage].contains(&i64::MAX)
+            || self.requested.scalar_resources.values().any(|total| *total == i64::MAX)
+    }
+
+    fn recount_totals(&mut self) {
+        self.num_pods = 0;
+        self.requested = Resource::default();
+        self.non_zero_requested = Resource::default();
+
+        let pods = Arc::clone(&self.pods);
+        for (summary, pod_info) in pods.summaries.iter().zip(&pods.list) {
+            self.add_to_totals(summary, pod_info);
+        }
     }
 
     /// Counts a pod and its requests in the totals, without adding it to the list.

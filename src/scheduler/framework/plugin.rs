@@ -32,7 +32,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use schedscope_api::objects::Pod;
+use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Duration, Kind, Str, Time};
 
 use super::cycle_state::CycleState;
@@ -65,6 +65,9 @@ macro_rules! accessors {
             /// Registers the state that the plugin keeps across scheduling cycles. Called once when a
             /// scheduler is created.
             fn add_states(&self, _states: &mut PluginStates) {}
+            /// Returns whether the plugin also runs in the cycle of a deferred resize (KEP-5836). That cycle has only
+            /// PreEnqueue, PreFilter, Filter, PostFilter and Bind.
+            fn handles_resizes(&self) -> bool { false }
             $($(#[$doc])* fn $accessor(&self) -> Option<&dyn $trait> { None })+
         }
     };
@@ -452,12 +455,14 @@ pub trait PreBindPlugin: Plugin {
 }
 
 /// What a Bind plugin does with a pod.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum BindAction {
     /// Defer to the next Bind plugin.
     Skip,
     /// Bind the pod by posting a `Binding` to the API server.
     PostBinding,
+    /// Set a condition of a pod that already has the node.
+    SetCondition(PodCondition),
     /// Finish with this status, without an API call.
     Done(Status),
 }

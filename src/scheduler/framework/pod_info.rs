@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::scheduling_operation::SchedulingOperation;
 use crate::framework::saved::saved_struct;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str, Time, Uid};
@@ -86,7 +87,7 @@ pub struct QueuedPodInfo {
     /// The pod.
     pub pod_info: Arc<PodInfo>,
     /// The version of the pod that was signed for batching, when it was added or last updated in the queue.
-    /// Updates while it was in flight are not included.
+    /// Updates while it was in flight are included only in newer releases.
     pub signed_pod: Arc<Pod>,
     /// When the pod entered the queue or last failed.
     pub timestamp: Time,
@@ -146,6 +147,11 @@ impl QueuedPodInfo {
     /// Returns `metadata.uid`.
     pub fn uid(&self) -> &Uid {
         self.pod_info.uid()
+    }
+
+    /// Returns what the pod is queued for.
+    pub fn operation(&self) -> SchedulingOperation {
+        SchedulingOperation::of(self.pod())
     }
 
     /// Returns the time from which the pod's wait for the next flush is counted.

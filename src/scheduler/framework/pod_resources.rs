@@ -27,6 +27,10 @@ pub struct RequestOptions {
     pub device_claims: bool,
     /// Whether `use_status` compares the totals of the pod, instead of each container by itself.
     pub compares_totals: bool,
+    /// Whether the pod-level amounts in the status include the overhead, and each of them counts by itself.
+    pub status_has_overhead: bool,
+    /// Whether the defaults for scoring apply to each container even if the pod has pod-level requests.
+    pub defaults_each_container: bool,
 }
 
 impl RequestOptions {
@@ -37,6 +41,8 @@ impl RequestOptions {
         pod_level_status: false,
         device_claims: false,
         compares_totals: false,
+        status_has_overhead: false,
+        defaults_each_container: false,
     };
 
     /// Returns the options for an assigned pod under these gates.
@@ -47,6 +53,8 @@ impl RequestOptions {
             pod_level_status: gates.is_enabled(Gate::InPlacePodLevelResourcesVerticalScaling),
             device_claims: gates.is_enabled(Gate::DRANodeAllocatableResources),
             compares_totals: gates.has(Behavior::ResizeByPodTotals),
+            status_has_overhead: gates.has(Behavior::StatusIncludesOverhead),
+            defaults_each_container: gates.has(Behavior::PodLevelScore),
         }
     }
 
@@ -110,7 +118,7 @@ impl PodResources {
         let non_zero = |name: &str, default: Quantity| match requests.get(name) {
             // The API server copies container requests to the pod level, so only a resource that no container
             // requests needs a default.
-            Some(total) if sources.pod_level.is_some() => *total,
+            Some(total) if sources.pod_level.is_some() && !sources.options.defaults_each_container => *total,
             _ => sources.total(name, Some(default)).unwrap_or(Quantity::ZERO),
         };
         Self {
@@ -336,6 +344,7 @@ struct RequestSources<'a> {
     /// `spec.resources.requests`, which selects the pod-level resources, and the lists that give their amounts.
     pod_level: Option<(&'a ResourceList, Requests<'a>)>,
     overhead: &'a ResourceList,
+    options: RequestOptions,
 }
 
 impl<'a> RequestSources<'a> {
@@ -379,6 +388,16 @@ impl<'a> RequestSources<'a> {
             .zip(actual.and_then(|actual| actual.requests.as_ref()))
             .map(|(allocated, actual)| Requests([None, Some(allocated), Some(actual)]));
 
+        let has_only_allocated =
+            options.status_has_overhead && reads_actual && actual.is_none() && allocated.is_some();
+        let pod_level_lists = |desired| {
+            if has_only_allocated {
+                Requests([is_feasible.then_some(desired), allocated, None])
+            } else {
+                Requests::with_status(pod, desired, allocated, actual)
+            }
+        };
+
         Self {
             containers: containers.collect(),
             resize: if by_totals { Resize::Totals { is_feasible, reported } } else { Resize::PerContainer },
@@ -387,9 +406,9 @@ impl<'a> RequestSources<'a> {
             } else {
                 &[]
             },
-            pod_level: pod_level
-                .map(|desired| (desired, Requests::with_status(pod, desired, allocated, actual))),
+            pod_level: pod_level.map(|desired| (desired, pod_level_lists(desired))),
             overhead: &spec.overhead,
+            options,
         }
     }
 
@@ -438,8 +457,18 @@ impl<'a> RequestSources<'a> {
             Resize::PerContainer => {
                 desired.contains_key(name).then(|| requests.get(name).unwrap_or(Quantity::ZERO))
             }
-            Resize::Totals { .. } => requests.get(name),
+            Resize::Totals { .. } => self.without_overhead(requests, name),
         }
+    }
+
+    /// Returns the largest amount of a resource in the lists of the whole pod, before the overhead is added.
+    fn without_overhead(&self, requests: Requests<'_>, name: &str) -> Option<Quantity> {
+        let Some(overhead) = self.overhead.get(name).filter(|_| self.options.status_has_overhead) else {
+            return requests.get(name);
+        };
+
+        let reported = requests.get_in(Stage::Allocated, name).max(requests.get_in(Stage::Actual, name));
+        requests.get_in(Stage::Desired, name).max(reported.map(|it| (it - *overhead).max(Quantity::ZERO)))
     }
 
     /// Returns the request of the containers and their devices.
@@ -452,7 +481,7 @@ impl<'a> RequestSources<'a> {
         let at = |stage| self.peak_of_containers(|requests| requests.get_in(stage, name).or(default));
         // The actual requests of containers, and the totals in the pod's status, include the devices.
         let granted = match reported {
-            Some(totals) => totals.get(name),
+            Some(totals) => self.without_overhead(totals, name),
             None => plus(at(Stage::Allocated), devices).max(at(Stage::Actual)),
         };
         if is_feasible { granted.max(plus(at(Stage::Desired), devices)) } else { granted }

@@ -61,6 +61,17 @@ impl Resource {
         resource
     }
 
+    /// Subtracts `other`, resource by resource.
+    pub(crate) fn subtract(&mut self, other: &Self) {
+        self.milli_cpu = self.milli_cpu.saturating_sub(other.milli_cpu);
+        self.memory = self.memory.saturating_sub(other.memory);
+        self.ephemeral_storage = self.ephemeral_storage.saturating_sub(other.ephemeral_storage);
+        for (name, amount) in &other.scalar_resources {
+            let rest = self.scalar_resources.entry(name.clone()).or_default();
+            *rest = rest.saturating_sub(*amount);
+        }
+    }
+
     /// Adds `other`, resource by resource.
     pub fn add(&mut self, other: &Self) {
         self.milli_cpu = self.milli_cpu.saturating_add(other.milli_cpu);

@@ -30,7 +30,7 @@ pub fn pod_scheduling_properties_change(new: &Pod, old: &Pod, gates: &FeatureGat
     let changes = [
         (new.metadata.labels != old.metadata.labels, ActionType::UPDATE_POD_LABEL),
         (is_less(&after, &before), ActionType::UPDATE_POD_SCALE_DOWN),
-        (has_target_pod_events && is_less(&before, &after), ActionType::UPDATE_POD_SCALE_UP),
+        (gates.has(Behavior::ScaleUpEvent) && is_less(&before, &after), ActionType::UPDATE_POD_SCALE_UP),
         (
             new.spec.scheduling_gates.is_empty() && !old.spec.scheduling_gates.is_empty(),
             ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED,
@@ -63,6 +63,10 @@ pub fn node_scheduling_properties_change(new: &Node, old: &Node) -> Vec<ClusterE
             old.status.declared_features != new.status.declared_features,
             ActionType::UPDATE_NODE_DECLARED_FEATURE,
         ),
+        (
+            old.spec.pod_preemption_policy != new.spec.pod_preemption_policy,
+            ActionType::UPDATE_NODE_PREEMPTION_POLICY,
+        ),
     ];
     events_for_changes(EventResource::Node, changes)
 }
@@ -84,8 +88,7 @@ fn condition_statuses(node: &Node) -> BTreeMap<&str, &str> {
 
 /// Returns whether any request decreased or was removed. Removing a request of 0 counts too.
 fn is_less(new: &ResourceList, old: &ResourceList) -> bool {
-    old.iter()
-        .any(|(name, before)| new.get(name).is_none_or(|after| after.milli_value() < before.milli_value()))
+    old.iter().any(|(name, before)| new.get(name).is_none_or(|after| after < before))
 }
 
 #[cfg(test)]

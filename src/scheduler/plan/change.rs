@@ -6,6 +6,7 @@ use std::sync::Arc;
 use schedscope_api::objects::{OwnerReference, Pod};
 use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Uid};
 
+use crate::config::FeatureGates;
 use crate::cycle::Cycle;
 use crate::effect::EffectKind;
 use crate::framework::{ApiWrite, WriteVerb};
@@ -97,12 +98,13 @@ impl PlannedChange {
     pub(super) fn evictions<'a>(
         victims: impl Iterator<Item = &'a Arc<Pod>>,
         objects: &ObjectStore,
+        gates: &FeatureGates,
     ) -> Vec<Self> {
         let mut victims: Vec<&Arc<Pod>> = victims.collect();
         victims.sort_by_key(|victim| victim.key());
         victims.dedup_by_key(|victim| victim.key());
 
-        let budgets = DisruptionBudget::all(objects);
+        let budgets = DisruptionBudget::all(objects, gates);
         let mut allowed: Vec<i64> = budgets.iter().map(|budget| i64::from(budget.allowed())).collect();
 
         let mut evictions = Vec::new();

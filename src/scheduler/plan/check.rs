@@ -70,7 +70,7 @@ fn reserve(
 ) -> Result<Vec<PlannedChange>, Outdated> {
     let pod = copy.objects().pods.get(key).cloned().ok_or_else(|| Outdated::NotPending(key.clone()))?;
     let profiles = Arc::clone(&copy.shared.profiles);
-    let framework = framework_of(&profiles, &pod.spec.scheduler_name).ok_or(Outdated::Changed)?;
+    let framework = framework_of(&profiles, &pod).ok_or(Outdated::Changed)?;
     let mut cycle = copy.new_cycle(QueuedPodInfo::new(copy.shared.pod_info(pod), copy.now()), plan.cycle);
     cycle.state.pod_group_cycle = plan.group.as_ref().map(|_| plan.cycle);
 

@@ -17,6 +17,7 @@ use crate::Scheduler;
 use crate::abort::unsent_bindings;
 use crate::cycle::Cycle;
 use crate::effect::EffectKind;
+use crate::framework::SchedulingOperation;
 use crate::input::{Command, Input};
 use crate::pod_group_trace::GroupStep;
 use crate::preemption_run::PreemptionRun;
@@ -29,6 +30,8 @@ pub struct Plan {
     pub cycle: u64,
     /// The pods that the cycle schedules.
     pub pods: Vec<(NamespacedName, Uid)>,
+    /// What they are scheduled for.
+    pub operation: SchedulingOperation,
     /// Their pod group, if they are scheduled together.
     pub group: Option<NamespacedName>,
     /// The writes other than conditions, nominations and Events, evictions first. Never empty.
@@ -68,9 +71,11 @@ impl Plan {
         let changes = trial.changes();
         let copy = &trial.copy;
         let is_partial = !copy.external_calls.is_empty() || copy.group.is_some() && copy.suspended.is_some();
-        let pods = scheduled_pods(scheduler).iter().map(|pod| (pod.key(), pod.uid().clone())).collect();
+        let scheduled = scheduled_pods(scheduler);
+        let operation = scheduled.first().map(|pod| SchedulingOperation::of(pod)).unwrap_or_default();
+        let pods = scheduled.iter().map(|pod| (pod.key(), pod.uid().clone())).collect();
         let group = scheduler.group.as_ref().map(|group| group.key());
-        (!changes.is_empty()).then_some(Self { cycle, pods, group, changes, is_partial })
+        (!changes.is_empty()).then_some(Self { cycle, pods, operation, group, changes, is_partial })
     }
 
     /// Checks that the plan for `input` is still this one, and that it suits the cluster as it is now. A cycle works
@@ -87,11 +92,11 @@ impl Plan {
     /// The part of [`Plan::check`] that is cheap enough for every watch event.
     ///
     /// # Errors
-    /// Returns an error if a pod of the plan no longer needs a node.
+    /// Returns an error if a pod of the plan no longer needs a node, or room for its resize.
     pub fn check_pods(&self, scheduler: &Scheduler) -> Result<(), Outdated> {
         for (key, uid) in &self.pods {
             let current = scheduler.objects().pods.get(key).filter(|pod| pod.uid() == uid);
-            if current.is_none_or(|pod| pod.is_assigned() || pod.is_terminating()) {
+            if current.is_none_or(|pod| !self.operation.is_needed_by(pod) || pod.is_terminating()) {
                 return Err(Outdated::NotPending(key.clone()));
             }
         }
@@ -130,8 +135,9 @@ impl Trial<'_> {
 
     fn changes(&self) -> Vec<PlannedChange> {
         let victims = self.preemptions().flat_map(PreemptionRun::victims);
-        let mut changes = PlannedChange::evictions(victims, self.original.objects());
-        changes.extend(self.bindings().flat_map(PlannedChange::of_reserved));
+        let mut changes = PlannedChange::evictions(victims, self.original.objects(), self.original.gates());
+        changes
+            .extend(self.bindings().filter(|cycle| !cycle.is_resize()).flat_map(PlannedChange::of_reserved));
         changes.extend(self.writes());
         changes
     }

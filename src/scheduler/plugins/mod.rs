@@ -14,6 +14,7 @@ macro_rules! implements {
 
 mod default_binder;
 pub mod default_preemption;
+mod deferred_pod_scheduling;
 pub mod dynamic_resources;
 #[cfg(test)]
 mod fixtures;
@@ -108,6 +109,7 @@ const IN_TREE: &[(&str, Factory)] = &[
     (names::NODE_DECLARED_FEATURES, |_, context| {
         shared(node_declared_features::NodeDeclaredFeatures::new(context.gates))
     }),
+    (names::DEFERRED_POD_SCHEDULING, |_, _| shared(deferred_pod_scheduling::DeferredPodScheduling)),
     (names::GANG_SCHEDULING, |_, _| shared(gang_scheduling::GangScheduling)),
     (names::TOPOLOGY_PLACEMENT_GENERATOR, |_, _| shared(topology_placement::TopologyPlacement)),
     (names::POD_GROUP_PODS_COUNT, |_, _| shared(pod_group_pods_count::PodGroupPodsCount)),

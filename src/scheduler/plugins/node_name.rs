@@ -36,6 +36,9 @@ impl Plugin for NodeName {
     fn name(&self) -> &'static str {
         names::NODE_NAME
     }
+    fn handles_resizes(&self) -> bool {
+        true
+    }
     fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
         if self.has_pre_filter { Some(self) } else { None }
     }

@@ -33,7 +33,7 @@ impl NodeUnschedulable {
     pub const fn new(gates: &FeatureGates) -> Self {
         Self {
             comparison_operators: gates.is_enabled(Gate::TaintTolerationComparisonOperators),
-            has_pre_filter: gates.has(Behavior::NodeNamePreFilter),
+            has_pre_filter: gates.has(Behavior::TaintPreFilter),
         }
     }
 

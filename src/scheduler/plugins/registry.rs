@@ -53,8 +53,7 @@ mod tests {
     fn every_kube_scheduler_plugin_is_registered() {
         let registry = in_tree_registry();
         let missing: Vec<_> = names::ALL.iter().filter(|name| !registry.contains(name)).collect();
-        // Its feature gate is not supported.
-        assert_eq!(missing, [&names::DEFERRED_POD_SCHEDULING]);
+        assert!(missing.is_empty(), "{missing:?}");
     }
 
     #[test]

@@ -38,7 +38,7 @@ impl TaintToleration {
         Self {
             comparison_operators: gates.is_enabled(Gate::TaintTolerationComparisonOperators),
             names_taint: !gates.has(Behavior::UnnamedTaintMessage),
-            has_pre_filter: gates.has(Behavior::NodeNamePreFilter),
+            has_pre_filter: gates.has(Behavior::TaintPreFilter),
         }
     }
 }

@@ -22,9 +22,10 @@ mod victims;
 use std::sync::Arc;
 
 use crate::framework::{Framework, Status};
+use crate::queue::QueueProfile;
 
 use super::Scheduler;
-use super::cycle::{Cycle, framework_of};
+use super::cycle::Cycle;
 use super::pod_group_trace::GroupStep;
 pub(crate) use state::GroupCycle;
 use state::{GroupResult, Submission, Trial};
@@ -47,7 +48,7 @@ impl Scheduler {
         group.is_stepped |= is_stepped;
 
         let profiles = Arc::clone(&self.shared.profiles);
-        let Some(framework) = framework_of(&profiles, &group.profile_name) else {
+        let Some(QueueProfile { framework, .. }) = profiles.get(&group.profile_name) else {
             let text = format!("profile not found for scheduler name {:?}", group.profile_name);
             group.result.get_or_insert_with(|| GroupResult::from_status(Status::error(text)));
             group.has_mixed_profiles = true;
@@ -115,7 +116,7 @@ impl Scheduler {
 pub(crate) fn abort(scheduler: &mut Scheduler, error: Status) -> Vec<Cycle> {
     let Some(mut group) = scheduler.group.take() else { return Vec::new() };
     let profiles = Arc::clone(&scheduler.shared.profiles);
-    if let Some(framework) = framework_of(&profiles, &group.profile_name) {
+    if let Some(QueueProfile { framework, .. }) = profiles.get(&group.profile_name) {
         let mut tried = std::mem::replace(&mut group.run.trial, Trial::new(None)).finish();
         scheduler.revert_trial(&mut tried, framework);
     }

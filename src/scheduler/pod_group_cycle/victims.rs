@@ -164,7 +164,7 @@ impl Scheduler {
     /// importance.
     fn sort_for_reprieve(&self, mut units: Vec<EvictionUnit>) -> VecDeque<EvictionUnit> {
         units.sort_by_key(EvictionUnit::rank);
-        let budgets = DisruptionBudget::all(&self.shared.objects);
+        let budgets = DisruptionBudget::all(&self.shared.objects, self.gates());
         let mut allowed: Vec<i64> = budgets.iter().map(|budget| i64::from(budget.allowed())).collect();
         let mut violates = |info: &Arc<PodInfo>| {
             budgets.iter().zip(&mut allowed).any(|(budget, allowed)| {

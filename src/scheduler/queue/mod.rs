@@ -38,6 +38,7 @@ use crate::framework::runtime::QueueingHintMap;
 use crate::framework::saved::saved_enum;
 use crate::framework::{Framework, Handle, QueuedPodInfo};
 use crate::named_enum::named_enum;
+use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str};
 
 /// Backoff and timeout settings of the queue.
@@ -79,6 +80,27 @@ pub struct QueueProfile {
     pub framework: Framework,
     /// The events that the plugins registered, with their queueing hints.
     pub hints: QueueingHintMap,
+    /// The part of `framework` that evaluates deferred resizes, unless the profile ignores them.
+    pub resize_framework: Option<Framework>,
+}
+
+impl QueueProfile {
+    /// Creates the profile of a framework.
+    pub fn new(framework: Framework, hints: QueueingHintMap) -> Self {
+        Self { resize_framework: framework.for_resizes(), framework, hints }
+    }
+
+    /// Returns the plugins that run for a queued pod.
+    pub(crate) fn framework_for(&self, pod: &Pod) -> &Framework {
+        match &self.resize_framework {
+            Some(framework) if pod.has_deferred_resize() => framework,
+            _ => &self.framework,
+        }
+    }
+
+    pub(crate) fn frameworks_mut(&mut self) -> impl Iterator<Item = &mut Framework> {
+        std::iter::once(&mut self.framework).chain(&mut self.resize_framework)
+    }
 }
 
 /// The context that queue operations require.

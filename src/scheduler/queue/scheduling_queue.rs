@@ -3,6 +3,7 @@
 //! Mirrors `pkg/scheduler/backend/queue/scheduling_queue.go` with queueing hints, which have been locked on
 //! since v1.34. Omits metrics and blocking on an empty queue.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use crate::framework::saved::{
 };
 use crate::framework::{
     ActionType, ClusterEvent, Code, EventResource, Handle, Plugin, PodInfo, QueuedPodInfo,
-    pod_scheduling_properties_change,
+    SchedulingOperation, pod_scheduling_properties_change,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{
@@ -118,7 +119,7 @@ impl SchedulingQueue {
         self.log.level
     }
 
-    /// Adds a new unscheduled pod (`Add`) to activeQ, or to unschedulablePods if PreEnqueue gates it.
+    /// Adds a pod (`Add`) to activeQ, or to unschedulablePods if PreEnqueue gates it.
     pub fn add(&mut self, env: &QueueEnv<'_>, pod_info: Arc<PodInfo>) -> NominationChanges {
         self.add_with_event(env, pod_info, ActionType::ADD)
     }
@@ -129,7 +130,13 @@ impl SchedulingQueue {
         pod_info: Arc<PodInfo>,
         action: ActionType,
     ) -> NominationChanges {
-        let event = ClusterEvent::unscheduled_pod(&self.options.gates, action);
+        let event = match SchedulingOperation::of(&pod_info.pod) {
+            SchedulingOperation::InitialPlacement => {
+                ClusterEvent::unscheduled_pod(&self.options.gates, action)
+            }
+            SchedulingOperation::PodResize => ClusterEvent::ASSIGNED_POD_RESIZE,
+        };
+
         let mut changes = NominationChanges::default();
         let info = QueuedPodInfo::new(Arc::clone(&pod_info), env.handle.now);
         let queue = self.transfer(env, info, None, QueueName::Active, event);
@@ -139,7 +146,7 @@ impl SchedulingQueue {
         changes
     }
 
-    /// Updates an unscheduled pod (`Update`).
+    /// Updates a pod (`Update`).
     ///
     /// In activeQ and backoffQ, the new version replaces the old one. In unschedulablePods, the changes may
     /// also requeue the pod. For a pod in flight, they are evaluated if the attempt fails. A pod that is not
@@ -152,7 +159,7 @@ impl SchedulingQueue {
     ) -> NominationChanges {
         let key = new.pod.key();
         let gates = self.options.gates;
-        let events = old.map_or_else(Vec::new, |old| pod_scheduling_properties_change(&new.pod, old, &gates));
+        let events = old.map_or_else(Vec::new, |old| own_events(&new.pod, old, &gates));
         let old_object = old.map(|old| Object::Pod(Arc::clone(old)));
         let new_object = Object::Pod(Arc::clone(&new.pod));
         let mut changes = NominationChanges::default();
@@ -178,7 +185,7 @@ impl SchedulingQueue {
             return changes;
         }
 
-        let evaluators: Vec<HintEvaluator<'_>> = events
+        let mut evaluators: Vec<HintEvaluator<'_>> = events
             .iter()
             .map(|event| HintEvaluator::new(env, *event, old_object.as_ref(), Some(&new_object)))
             .collect();
@@ -189,6 +196,13 @@ impl SchedulingQueue {
                 self.log.extend(hint_evaluation(hints, &info, false));
             }
         }
+        if gates.has(Behavior::StrongestUpdateHint)
+            && let Some(info) = self.unschedulable.get(&key)
+        {
+            evaluators.sort_by_cached_key(|hints| Reverse(hints.strategy(info)));
+            evaluators.truncate(1);
+        }
+
         for hints in &evaluators {
             let Some(info) = self.unschedulable.get(&key).cloned() else { break };
             let strategy = hints.strategy(&info);
@@ -268,6 +282,11 @@ impl SchedulingQueue {
         self.backoff.remove(&key);
         self.store_gated(&key, info, ClusterEvent::SCHEDULE_ATTEMPT_FAILURE);
         Some(pod)
+    }
+
+    /// Returns the held pods, sorted by name.
+    pub(crate) fn held(&self) -> impl Iterator<Item = &NamespacedName> {
+        self.unschedulable.iter().filter(|(_, info)| info.is_held()).map(|(key, _)| key)
     }
 
     /// Activates a held pod. Returns the pod, unless it is not held.
@@ -364,6 +383,9 @@ impl SchedulingQueue {
         self.backoff_policy.record_failure(&mut info, env.handle.now);
         info.was_flushed_from_unschedulable = false;
         info.flush_timestamp = None;
+        if self.options.gates.has(Behavior::SignatureOnRequeue) {
+            info.signed_pod = Arc::clone(info.pod());
+        }
 
         let strategy = self.strategy_for_in_flight(env, &info);
         let event = ClusterEvent::SCHEDULE_ATTEMPT_FAILURE;
@@ -719,6 +741,17 @@ impl SchedulingQueue {
     }
 }
 
+/// Returns the events that the update of a queued pod is for that pod's own hints.
+fn own_events(new: &Pod, old: &Pod, gates: &FeatureGates) -> Vec<ClusterEvent> {
+    let mut events = pod_scheduling_properties_change(new, old, gates);
+    if SchedulingOperation::of(new).is_resize() {
+        for event in &mut events {
+            event.resource = EventResource::TargetPod;
+        }
+    }
+    events
+}
+
 /// A pod that an event moves.
 struct Move {
     key: NamespacedName,
@@ -786,12 +819,13 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo, gates: 
     let first = if gates.has(Behavior::GatingPluginEvents) { info.gating_plugin.clone() } else { "".into() };
     let pod = Arc::clone(info.pod());
     if let Some(profile) = env.profiles.get(&pod.spec.scheduler_name) {
-        let handle = Handle { framework: &profile.framework, ..env.handle };
-        let metering = &profile.framework.metering;
+        let framework = profile.framework_for(&pod);
+        let handle = Handle { framework, ..env.handle };
+        let metering = &framework.metering;
         let since = metering.stamp();
         let is_sample = metering.is_sample();
 
-        let plugins = &profile.framework.plugins.pre_enqueue;
+        let plugins = &framework.plugins.pre_enqueue;
         let current_gate = plugins.iter().filter(|plugin| plugin.name() == first.as_ref());
         let others = plugins.iter().filter(|plugin| plugin.name() != first.as_ref());
         let gate = current_gate.chain(others).filter_map(|plugin| plugin.as_pre_enqueue()).find(|plugin| {
@@ -802,7 +836,7 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo, gates: 
         });
 
         // Upstream records a success even if the pod is gated.
-        metering.point(&profile.framework.profile_name, "PreEnqueue", Code::Success, since);
+        metering.point(&framework.profile_name, "PreEnqueue", Code::Success, since);
         if let Some(plugin) = gate {
             info.gating_plugin_events = ungating_events(env, plugin.name(), gates);
             info.gating_plugin = plugin.name().into();

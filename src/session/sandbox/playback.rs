@@ -6,6 +6,7 @@ use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_debugger::{Debugger, Operation, StepOutcome, StepSize};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
+use schedscope_scheduler::deferred_resize;
 
 use super::{navigation, past_decision};
 use crate::command::{Advance, RunCommand, Speed};
@@ -83,8 +84,9 @@ impl Playback {
         pod: &NamespacedName,
         step: StepSize,
     ) -> Result<Reply, CommandError> {
-        let pods = &debugger.target().scheduler().objects().pods;
-        if pods.get(pod).is_none_or(|pod| pod.is_assigned()) {
+        let scheduler = debugger.target().scheduler();
+        let current = scheduler.objects().pods.get(pod);
+        if current.is_none_or(|pod| pod.is_assigned() && !deferred_resize::is_queued(scheduler, pod)) {
             let opened = past_decision::open(debugger, pod)?;
             self.pause();
 

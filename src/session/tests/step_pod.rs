@@ -2,8 +2,11 @@
 
 use schedscope_api::NamespacedName;
 use schedscope_debugger::StepSize;
-use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
-use schedscope_scheduler::trace::Phase;
+use schedscope_sandbox::testkit::plugins::Calls;
+use schedscope_sandbox::testkit::sandboxes::{build, node, node_of, pod, sandbox};
+use schedscope_scheduler::SchedulerOptions;
+use schedscope_scheduler::config::{FeatureGates, Release};
+use schedscope_scheduler::trace::{CycleOutcome, Phase};
 use schedscope_session::{BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend, SessionCommand};
 
 use crate::helpers::{digest, notice};
@@ -177,4 +180,21 @@ fn a_pod_that_the_session_bound_is_stepped_in_its_own_cycle() {
     let trace = session.target().scheduler().newest_trace().unwrap();
     assert_eq!((trace.number, trace.real_node()), (1, None));
     assert_eq!((cycle(&session), session.position().n_branches), (("first".into(), 1, Phase::Pop), 1));
+}
+
+#[test]
+fn a_bound_pod_with_a_deferred_resize_steps_through_the_cycle_of_that_resize() {
+    let status = "status: {conditions: [{type: PodResizePending, status: 'True', reason: Deferred}]}\n---";
+    let manifest = node("a", "2") + &pod("db", "2", "", ", nodeName: a").replace("---", status);
+    let gates = FeatureGates::parse_for(Release::nearest("1.38".parse().unwrap()), "").unwrap();
+    let options = SchedulerOptions { gates, ..SchedulerOptions::default() };
+    let mut session = SandboxBackend::new(build(&manifest, None, &Calls::default(), options));
+
+    for phase in [Phase::Pop, Phase::PreFilter, Phase::Filter, Phase::Select, Phase::Bind] {
+        step(&mut session, "db", StepSize::Phase);
+        assert_eq!(cycle(&session), ("db".into(), 1, phase));
+    }
+
+    let trace = session.target().scheduler().newest_trace().unwrap();
+    assert_eq!(trace.outcome, CycleOutcome::ResizeFits { node: "a".into() });
 }

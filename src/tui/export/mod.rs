@@ -196,6 +196,7 @@ fn outcome_text(outcome: &CycleOutcome, is_predicted: bool) -> String {
         CycleOutcome::Waiting { node } => format!("waiting on {node}"),
         CycleOutcome::Binding { node } => format!("is being bound to {node}"),
         CycleOutcome::Bound { node } => format!("bound to {node}"),
+        CycleOutcome::ResizeFits { node } => format!("resize fits on {node}"),
         CycleOutcome::Unschedulable { nominated_node: Some(node), .. } => {
             format!("unschedulable, nominated to {node}")
         }

@@ -123,6 +123,9 @@ pub fn summary(plan: &Plan) -> String {
         None => plan.pods.first().map(|(pod, _)| pod.to_string()).unwrap_or_default(),
     };
     match (n_victims, n_bindings) {
+        (1.., _) if plan.operation.is_resize() => {
+            format!("evict {} to resize {subject}", counted(n_victims, "pod"))
+        }
         (1.., _) => format!("evict {} for {subject}", counted(n_victims, "pod")),
         (0, 2..) => format!("bind {n_bindings} pods of {subject}"),
         _ => plan.changes.first().map(ToString::to_string).unwrap_or_default(),
@@ -172,7 +175,8 @@ fn sentences(plan: &Plan, view: &SessionView) -> Vec<(String, Role)> {
             "The cycle then continues, and asks again before any other write.".to_owned(),
             Role::Muted,
         ));
-    } else if matches!(plan.changes.last(), Some(PlannedChange::Evict { .. })) {
+    } else if matches!(plan.changes.last(), Some(PlannedChange::Evict { .. })) && !plan.operation.is_resize()
+    {
         lines.push(("The binding is a separate plan, once the victims are gone.".to_owned(), Role::Muted));
     }
 

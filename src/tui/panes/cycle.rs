@@ -719,6 +719,10 @@ impl TreeDrawer<'_> {
                         (format!("would be nominated to {node}"), Role::StatusSuccess)
                     }
                     Some(node) => (format!("nominated to {node}"), Role::StatusSuccess),
+                    None if trace.is_resize() => match trace.victims().count() {
+                        0 => (String::from("no victims"), Role::StatusUnschedulable),
+                        n => (explain::counted(n, "victim"), Role::StatusSuccess),
+                    },
                     None => (String::from("no node nominated"), Role::StatusUnschedulable),
                 })
             }

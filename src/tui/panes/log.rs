@@ -361,6 +361,7 @@ pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: DecisionMode) -> St
         CycleOutcome::Bound { node } if is_predicted => format!("would bind to {node}"),
         CycleOutcome::Binding { node } => format!("being bound to {node}"),
         CycleOutcome::Bound { node } => format!("bound to {node}"),
+        CycleOutcome::ResizeFits { node } => format!("resize fits on {node}"),
         CycleOutcome::Unschedulable { .. } if is_predicted => {
             format!("would be {}", outcome_text(outcome, DecisionMode::Applied))
         }
@@ -376,7 +377,7 @@ pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: DecisionMode) -> St
 
 pub(super) const fn outcome_role(outcome: &CycleOutcome) -> Role {
     match outcome {
-        CycleOutcome::Bound { .. } => Role::StatusSuccess,
+        CycleOutcome::Bound { .. } | CycleOutcome::ResizeFits { .. } => Role::StatusSuccess,
         CycleOutcome::Unschedulable { .. } => Role::StatusUnschedulable,
         CycleOutcome::Error { .. } => Role::StatusError,
         CycleOutcome::Waiting { .. } => Role::StatusWait,

@@ -17,6 +17,7 @@ use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::Behavior;
 use schedscope_scheduler::effect::{ApiFailure, Effect, EffectId, EffectKind, RETRY_DELAYS};
+use schedscope_scheduler::framework::ApiWrite;
 use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderVerb};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::plugins::names;
@@ -378,17 +379,7 @@ impl Driver {
             EffectKind::Write(write) if self.api.is_empty_patch(&write) => {
                 self.handle(Input::Written { id, result: Ok(write.object) });
             }
-            EffectKind::Write(write) => {
-                let old = self.api.objects().get(write.object.kind(), &write.object.key());
-                if let Some(line) = lines::write(&write, old.as_ref()) {
-                    self.lines.add(line);
-                }
-                let result = self.api.execute_write(&write, self.now);
-                if write.object.kind() == Kind::PersistentVolume {
-                    self.deferred_events.extend(self.api.take_events());
-                }
-                self.handle(Input::Written { id, result: result.map_err(ApiFailure::from) });
-            }
+            EffectKind::Write(write) => self.write(id, &write),
             EffectKind::Bind { pod, node, .. } => self.send_binding(id, Binding { pod, node, n_retries: 0 }),
             EffectKind::DeletePod { pod, .. } => {
                 self.advance_for_write();
@@ -410,6 +401,43 @@ impl Driver {
                 self.patch(id, Patch { pod, condition, nominated_node_name, n_retries: 0 });
             }
         }
+    }
+
+    fn write(&mut self, id: EffectId, write: &ApiWrite) {
+        let key = write.object.key();
+        if write.object.kind() == Kind::Pod
+            && let Some(failure) = self.lasting_patch_fault(&key)
+        {
+            return self.handle(Input::Written { id, result: Err(failure) });
+        }
+
+        let old = self.api.objects().get(write.object.kind(), &key);
+        if let Some(line) = lines::write(write, old.as_ref()) {
+            self.lines.add(line);
+        }
+
+        let result = self.api.execute_write(write, self.now);
+        if write.object.kind() == Kind::PersistentVolume {
+            self.deferred_events.extend(self.api.take_events());
+        }
+        self.handle(Input::Written { id, result: result.map_err(ApiFailure::from) });
+    }
+
+    /// Returns the injected failure of a plugin's status patch, unless a retry succeeds. The retries take no time.
+    fn lasting_patch_fault(&mut self, pod: &NamespacedName) -> Option<ApiFailure> {
+        let mut retries = RETRY_DELAYS.iter();
+        loop {
+            let (failure, error) = self.fault("patch", pod)?;
+            self.lines.add(format!("patch {pod} fails: {failure}"));
+            if !self.retries_patch(error) || retries.next().is_none() {
+                return Some(failure);
+            }
+        }
+    }
+
+    fn retries_patch(&self, error: InjectedError) -> bool {
+        let retries_conflicts = self.scheduler.gates().has(Behavior::StatusPatchFromLatestPod);
+        error == InjectedError::Internal || retries_conflicts && error == InjectedError::Conflict
     }
 
     /// Advances the timer clock for a pod write, unless the cycle itself makes the write.
@@ -551,10 +579,8 @@ impl Driver {
             }
             Some((failure, error)) => {
                 self.lines.add(format!("patch {pod} fails: {failure}"));
-                let retries_conflicts = self.scheduler.gates().has(Behavior::StatusPatchFromLatestPod);
-                let is_retried =
-                    error == InjectedError::Internal || retries_conflicts && error == InjectedError::Conflict;
-                if let Some(&delay) = RETRY_DELAYS.get(patch.n_retries).filter(|_| is_retried) {
+                if let Some(&delay) = RETRY_DELAYS.get(patch.n_retries).filter(|_| self.retries_patch(error))
+                {
                     patch.n_retries += 1;
                     if self.blocks_cycle(&patch) {
                         self.timer_clock += delay;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Object, Str, Time};
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
-use schedscope_scheduler::plugins::default_preemption::best_candidates;
+use schedscope_scheduler::plugins::default_preemption::{best_candidates, default_start_time};
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::ObjectEvent;
@@ -201,7 +201,7 @@ pub(super) fn evidence(trace: &CycleTrace, now: Time, lines: &mut Lines) {
 pub(super) fn preemption(trace: &CycleTrace, now: Time, lines: &mut Lines) {
     let found = trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref());
     if let Some(found) = found.filter(|found| found.candidates.len() > 1) {
-        let (best, _) = best_candidates(&found.candidates, now);
+        let (best, _) = best_candidates(&found.candidates, default_start_time(&trace.gates, now));
         let mut best: Vec<&str> = best
             .into_iter()
             .filter_map(|index| found.candidates.get(index))

@@ -133,8 +133,7 @@ pub fn run_recorded(
 
 /// Sets up the initial state: the cluster exists and the pending pods have been added.
 fn set_up(sources: &CaseSources, record: OpenLog<'_>) -> Result<Driver, RunError> {
-    let gates =
-        FeatureGates::parse_for(sources.release, sources.feature_gates.trim()).map_err(CaseError::from)?;
+    let gates = sources.gates()?;
     let config = read_config(sources.config.as_ref(), &gates)?;
     let calls = Calls::default();
     let mut registry = in_tree_registry();
@@ -340,6 +339,15 @@ impl Run<'_> {
         }
     }
 
+    /// Returns whether the current cycle calls plugins. It ends before PreFilter if there is no node that it could use.
+    fn has_candidate_nodes(&self) -> bool {
+        let scheduler = &self.driver.scheduler;
+        match scheduler.newest_trace().filter(|trace| trace.is_resize()) {
+            Some(trace) => scheduler.snapshot().get(&trace.pod_info.pod.spec.node_name).is_some(),
+            None => scheduler.snapshot().num_nodes() > 0,
+        }
+    }
+
     /// Runs one scheduling cycle. Returns `false` if no pod is ready to be scheduled.
     fn cycle(&mut self) -> bool {
         if !self.driver.scheduler.can_schedule() {
@@ -351,9 +359,10 @@ impl Run<'_> {
         self.driver.handle(Input::Command(SchedulerCommand::NextPhase));
         while self.driver.scheduler.is_in_cycle() {
             let phase = self.driver.scheduler.next_cycle_phase();
-            let has_nodes = self.driver.scheduler.snapshot().num_nodes() > 0;
             match phase {
-                Some(Phase::PreFilter) if has_nodes => self.change_during(CyclePoint::PreFilter),
+                Some(Phase::PreFilter) if self.has_candidate_nodes() => {
+                    self.change_during(CyclePoint::PreFilter)
+                }
                 Some(Phase::PostFilter) => self.change_during(CyclePoint::PostFilter),
                 _ => {}
             }

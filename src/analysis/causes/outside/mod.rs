@@ -32,7 +32,7 @@ pub use creation::{MissingPods, missing_pods, top_controller, unexplained_missin
 pub(crate) use creation::{inactive_controller, reported_rejection};
 pub use finished::last_pod_of_job;
 pub(crate) use queue::SkippedRequeue;
-pub use resize::PendingResize;
+pub use resize::{PendingResize, ResizePreemption};
 pub(crate) use schedulers::{MAX_EVALUATIONS, is_overdue, last_attempts, unattempted_pod};
 pub(crate) use volumes::unready_condition;
 
@@ -46,7 +46,7 @@ pub(crate) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
             .or_else(|| startup::find(cluster, pod))
             .or_else(|| readiness::find(cluster, pod))
             .or_else(|| update::find(cluster, pod))
-            .or_else(|| PendingResize::of(cluster.objects(), pod).map(OutsideCause::ResizePending))
+            .or_else(|| PendingResize::of(cluster.scheduler, pod).map(OutsideCause::ResizePending))
     } else {
         gates::find(pod).or_else(|| schedulers::find(cluster, pod))
     }

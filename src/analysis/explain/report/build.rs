@@ -183,8 +183,8 @@ fn status(location: Option<&PodLocation<'_>>, evaluation: &PodEvaluation) -> Pod
     match location {
         Some(PodLocation::Waiting(_)) => PodStatus::WaitingAtPermit,
         Some(PodLocation::Assigned(..) | PodLocation::Binding(_)) => PodStatus::Placed,
-        Some(PodLocation::Unschedulable(row)) if row.gated_by.is_some() => PodStatus::Gated,
         _ if evaluation.assigned_to.is_some() => PodStatus::Placed,
+        Some(PodLocation::Unschedulable(row)) if row.gated_by.is_some() => PodStatus::Gated,
         _ => match &evaluation.trace.outcome {
             CycleOutcome::Tried { .. } => PodStatus::WouldBePlaced,
             CycleOutcome::Error { .. } => PodStatus::Error,

@@ -241,6 +241,10 @@ pub(super) fn for_devices(problem: &DeviceProblem) -> Option<Instruction> {
         DeviceProblem::NoMatch { class, selector: None } => Instruction::administrator(format!(
             "Check that the DRA driver for {class} runs on the nodes with the devices, and publishes ResourceSlices."
         )),
+        DeviceProblem::NodeFeatureMissing => Instruction::administrator(
+            "Upgrade the kubelets of these nodes, or configure the DRA driver not to set skipNodeOperations."
+                .to_owned(),
+        ),
         DeviceProblem::Tainted(taint) => Instruction::administrator(match &taint.rule {
             Some(rule) => format!(
                 "Delete the DeviceTaintRule {rule} if the devices can be used again, or recreate the claim with a \

@@ -104,7 +104,9 @@ fn for_devices(claim: &NamespacedName, problem: &DeviceProblem) -> ShellCommand 
             get("resourceclaims,resourceclaimtemplates").namespace(&claim.namespace)
         }
         DeviceProblem::ClassMissing(_) => get("deviceclasses"),
-        DeviceProblem::NoMatch { .. } | DeviceProblem::Tainted(_) => get("resourceslices").flag("-o", "yaml"),
+        DeviceProblem::NoMatch { .. } | DeviceProblem::Tainted(_) | DeviceProblem::NodeFeatureMissing => {
+            get("resourceslices").flag("-o", "yaml")
+        }
         DeviceProblem::Exhausted { .. } => get("resourceclaims").switch("-A"),
     }
 }

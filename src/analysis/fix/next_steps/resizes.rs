@@ -5,16 +5,22 @@ use schedscope_api::shell::ShellCommand;
 use serde_json::{Map, Value, json};
 
 use super::next_step::Instruction;
-use crate::causes::PendingResize;
+use crate::causes::{PendingResize, ResizePreemption};
 use crate::explain::request_text;
 
 pub(super) fn for_resize(
     pod: &Pod,
-    PendingResize { node, is_deferred, shortfall, .. }: &PendingResize,
+    PendingResize { node, is_deferred, shortfall, preemption, .. }: &PendingResize,
 ) -> Instruction {
+    let is_preempting =
+        matches!(preemption, Some(ResizePreemption::Victims(_) | ResizePreemption::VictimTerminating));
     let way_forward = match (is_deferred, shortfall) {
+        _ if is_preempting => format!("Wait until the preempted pods have left {node}"),
         (true, Some((resource, lacking))) => {
             format!("Free {} {resource} on {node}, and the resize follows", request_text(resource, *lacking))
+        }
+        (true, None) if *preemption == Some(ResizePreemption::NotNeeded) => {
+            format!("Wait until the kubelet of {node} tries the resize again")
         }
         (true, None) => format!("The resize follows when {node} has room"),
         (false, _) => "Recreate the pod with the new requests, so that it can get another node".to_owned(),

@@ -1,7 +1,11 @@
 //! A scheduling decision without its random part, and how two of them differ.
 
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
+use schedscope_scheduler::{Scheduler, deferred_resize};
 
 /// What a scheduler decides for a pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +23,8 @@ pub enum ReleaseDecision {
     },
     /// The pod stays Pending with this message.
     Pending(String),
+    /// The pod's resize on this node is left to the kubelet, and evicts no pod.
+    Deferred(Str),
 }
 
 /// How the decisions of two releases differ. The variants are ordered by severity, worst first.
@@ -52,13 +58,7 @@ impl ReleaseDecision {
                 Self::Fits(ties.filter(|ties| !ties.is_empty()).unwrap_or_else(|| vec![node.clone()]))
             }
             CycleOutcome::Unschedulable { message, nominated_node: Some(node) } => {
-                let evidence =
-                    trace.post_filter.iter().filter_map(|post_filter| post_filter.evidence.as_ref());
-                let selected = evidence.flat_map(|it| &it.candidates).filter(|it| it.node_name == *node);
-                let mut victims: Vec<_> =
-                    selected.flat_map(|it| &it.victims.pods).map(|it| it.pod.key()).collect();
-                victims.sort();
-                Self::Preempts { node: node.clone(), victims, message: message.clone() }
+                Self::preempts(trace, node, message)
             }
             CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => {
                 Self::Pending(message.clone())
@@ -66,19 +66,38 @@ impl ReleaseDecision {
             _ => return None,
         })
     }
+
+    /// Returns what a scheduler does about a deferred resize.
+    pub(super) fn of_resize(scheduler: &Scheduler, pod: &Arc<Pod>) -> Self {
+        let node = &pod.spec.node_name;
+        if let Some(trace) = deferred_resize::evaluate(scheduler, pod)
+            && let CycleOutcome::Unschedulable { message, .. } = &trace.outcome
+            && trace.victims().next().is_some()
+        {
+            return Self::preempts(&trace, node, message);
+        }
+        Self::Deferred(node.clone())
+    }
+
+    fn preempts(trace: &CycleTrace, node: &Str, message: &str) -> Self {
+        let mut victims: Vec<NamespacedName> = trace.victims().map(|victim| victim.pod.key()).collect();
+        victims.sort();
+        Self::Preempts { node: node.clone(), victims, message: message.to_owned() }
+    }
 }
 
 impl DecisionChange {
     /// Compares two decisions. Returns `None` if they are equal, or if only random choices may separate them.
     pub(super) fn between(before: &ReleaseDecision, after: &ReleaseDecision) -> Option<Self> {
-        use ReleaseDecision::{Fits, Pending, Preempts};
+        use ReleaseDecision::{Deferred, Fits, Pending, Preempts};
         Some(match (before, after) {
             _ if before == after => return None,
             (Pending(_), Pending(_)) => Self::Message,
             (_, Pending(_)) => Self::BecomesPending,
             (Pending(_), _) => Self::BecomesSchedulable,
-            (Fits(_), Preempts { .. }) => Self::NeedsPreemption,
-            (Preempts { .. }, Fits(_)) => Self::AvoidsPreemption,
+            (Fits(_) | Deferred(_), Preempts { .. }) => Self::NeedsPreemption,
+            (Preempts { .. }, Fits(_) | Deferred(_)) => Self::AvoidsPreemption,
+            (Deferred(_), _) | (_, Deferred(_)) => return None,
             (Preempts { node: old, .. }, Preempts { node: new, .. }) if old != new => return None,
             (Preempts { victims: old, .. }, Preempts { victims: new, .. }) if old != new => {
                 Self::OtherVictims

@@ -91,7 +91,7 @@ impl Rehearsal<'_> {
             compared.insert(pod.key());
             let Some(change) = DecisionChange::between(&before, &after) else { continue };
             if worst.get(&pod.key()).is_none_or(|(_, earlier)| change < earlier.change) {
-                let role = if pod.is_assigned() { PodRole::Recreated } else { PodRole::Pending };
+                let role = sample.role;
                 worst.insert(
                     pod.key(),
                     (index, VersionFinding { pod, role, change, before, after, causes: Vec::new() }),

@@ -40,6 +40,8 @@ pub enum PodRole {
     Recreated,
     /// The pod is Pending, and its outcome changes because earlier pods are scheduled differently.
     Indirect,
+    /// The pod is running, and both releases evaluate its deferred resize.
+    Resized,
 }
 
 impl PodRole {

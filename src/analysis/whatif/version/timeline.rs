@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{ObjectStore, Time};
+use schedscope_api::{Object, ObjectStore, Time};
 use schedscope_sandbox::controllers::pod_replacement::{
     EvictionOutcome, controller_reference, eviction_outcome, is_controlled_by, recreated_pod,
 };
@@ -13,6 +13,7 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 
 use super::decision::ReleaseDecision;
+use super::report::PodRole;
 
 /// The number of pairs of a running pod and a node above which further replicas of a workload are not evaluated.
 const MAX_REPLICA_EVALUATIONS: usize = 500_000;
@@ -20,8 +21,8 @@ const MAX_REPLICA_EVALUATIONS: usize = 500_000;
 /// A pod that is evaluated at one point of the session.
 #[derive(Debug)]
 pub(super) struct Sample {
-    /// The pod. If it has a node, it is evaluated as if it were recreated.
     pub pod: Arc<Pod>,
+    pub role: PodRole,
     /// Number of changes that precede the evaluation.
     n_changes: usize,
     /// The pods that were assumed on a node and not yet bound.
@@ -42,10 +43,17 @@ pub(super) struct Timeline {
 }
 
 impl Timeline {
-    /// Appends an input if it is a change to an object.
+    /// Appends an input if it is a change to an object, and the resize that it defers.
     pub fn push_input(&mut self, at: Time, input: &Input) {
         if matches!(input, Input::Added(_) | Input::Updated { .. } | Input::Deleted(_)) {
             self.changes.push((at, input.clone()));
+        }
+
+        if let Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } = input
+            && new.has_deferred_resize()
+            && (!old.has_deferred_resize() || old.spec != new.spec)
+        {
+            self.push_sample(Arc::clone(new), PodRole::Resized);
         }
     }
 
@@ -66,7 +74,7 @@ impl Timeline {
             scheduler.newest_trace().filter(|trace| self.n_cycles > n_cycles && trace.number > n_cycles);
         let pod = trace.map(|trace| &trace.pod_info.pod);
         if let Some(pod) = pod.filter(|pod| !pod.is_terminating() && !pod.is_assigned()) {
-            self.push_sample(Arc::clone(pod));
+            self.push_sample(Arc::clone(pod), PodRole::Pending);
         }
         self.assumed = scheduler.assumed_pods().cloned().collect();
     }
@@ -77,10 +85,14 @@ impl Timeline {
             (scheduler.counts().cycles, scheduler.assumed_pods().cloned().collect());
     }
 
-    /// Appends the running pods that a scheduler could place again. Only the first call has an effect.
+    /// Appends the running pods that a scheduler could place again or resize. Only the first call has an effect.
     pub(crate) fn push_running_pods(&mut self, objects: &ObjectStore) {
         if std::mem::replace(&mut self.has_running_pods, true) {
             return;
+        }
+
+        for pod in objects.pods.values().filter(|pod| pod.has_deferred_resize() && !pod.is_terminal()) {
+            self.push_sample(Arc::clone(pod), PodRole::Resized);
         }
 
         let is_movable = |pod: &&Arc<Pod>| {
@@ -99,12 +111,17 @@ impl Timeline {
         let n_replicas = (MAX_REPLICA_EVALUATIONS / objects.nodes.len().max(1)).saturating_sub(first.len());
         self.n_skipped_replicas = replicas.len().saturating_sub(n_replicas);
         for pod in first.into_iter().chain(replicas.into_iter().take(n_replicas)) {
-            self.push_sample(Arc::clone(pod));
+            self.push_sample(Arc::clone(pod), PodRole::Recreated);
         }
     }
 
-    fn push_sample(&mut self, pod: Arc<Pod>) {
-        self.samples.push(Sample { pod, n_changes: self.changes.len(), assumed: Arc::clone(&self.assumed) });
+    fn push_sample(&mut self, pod: Arc<Pod>, role: PodRole) {
+        self.samples.push(Sample {
+            pod,
+            role,
+            n_changes: self.changes.len(),
+            assumed: Arc::clone(&self.assumed),
+        });
     }
 
     /// Passes the changes to a new scheduler, and returns its decisions for the samples with the given ascending
@@ -139,6 +156,10 @@ impl Sample {
             {
                 scheduler.handle(now, Input::Updated { old: old.into(), new: Arc::clone(new).into() });
             }
+        }
+
+        if self.role == PodRole::Resized {
+            return Some(ReleaseDecision::of_resize(&scheduler, &self.pod));
         }
 
         let mut pod = Arc::clone(&self.pod);

@@ -182,6 +182,9 @@ api_types! {
         pub share_id: Option<Uid>,
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         pub consumed_capacity: BTreeMap<Str, Quantity>,
+        /// The calls of the kubelet to the driver that are left out. The node must declare that it can do so.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub skip_node_operations: Vec<Str>,
     }
 
     /// Driver configuration of an allocation; `source` is `FromClass` or `FromClaim`.

@@ -32,6 +32,9 @@ api_types! {
         pub per_device_node_selection: Option<bool>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub shared_counters: Vec<CounterSet>,
+        /// The calls of the kubelet to the driver that are left out. The node must declare that it can do so.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub skip_node_operations: Vec<Str>,
     }
 
     /// The pool that a slice belongs to. Only slices of the highest generation are used.

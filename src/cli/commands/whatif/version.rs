@@ -241,6 +241,7 @@ fn pod_line(finding: &VersionFinding) -> String {
     let role = match finding.role {
         PodRole::Pending => "",
         PodRole::Recreated => ", when recreated",
+        PodRole::Resized => ", for its resize",
         PodRole::Indirect => ", after other pods are placed differently",
     };
 
@@ -272,6 +273,7 @@ fn decision_text(decision: &ReleaseDecision) -> String {
             format!("{node}, preempting {}", first(victims, " and "))
         }
         ReleaseDecision::Pending(_) => "Pending".to_owned(),
+        ReleaseDecision::Deferred(_) => "deferred".to_owned(),
     }
 }
 
@@ -284,6 +286,7 @@ fn document(report: &VersionReport) -> Value {
             let victims: Vec<String> = victims.iter().map(ToString::to_string).collect();
             json!({"outcome": "preempts", "nodes": [&**node], "victims": victims, "message": message})
         }
+        ReleaseDecision::Deferred(node) => json!({"outcome": "deferred", "nodes": [&**node]}),
         ReleaseDecision::Pending(message) => json!({"outcome": "pending", "nodes": [], "message": message}),
     };
 

@@ -3,6 +3,7 @@
 #![expect(clippy::panic, reason = "tests")]
 
 mod holding;
+mod resizing;
 mod stepping;
 
 use std::time::Duration;

@@ -189,7 +189,11 @@ impl AdmissionChain {
                     pod.spec.resources = declared;
                     default_pod_with(pod, pod_level);
                 }
-                ApiError::check_fields("Pod", &key.name, validation::resource_errors(&pod.spec))?;
+                ApiError::check_fields(
+                    "Pod",
+                    &key.name,
+                    validation::resource_errors(&pod.spec, &self.gates),
+                )?;
             }
             Object::PersistentVolumeClaim(claim) if old.is_none() => {
                 if let Some(class) = default_class_for(objects, claim) {

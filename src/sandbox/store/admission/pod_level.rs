@@ -28,7 +28,7 @@ impl PodLevelDefaulting {
     /// Adds the missing pod-level requests and limits. `spec.resources` stays shared if none is missing.
     pub(super) fn apply(self, spec: &mut PodSpec) {
         let Some(given) = spec.resources.as_ref() else { return };
-        if given.requests.is_empty() && given.limits.is_empty() {
+        if !given.requests.keys().chain(given.limits.keys()).any(|name| is_pod_level(name)) {
             return;
         }
 

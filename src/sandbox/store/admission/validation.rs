@@ -2,12 +2,13 @@
 //! values that a pod specifies, so the API server checks them after applying the defaults.
 
 use schedscope_api::objects::{PodSpec, ResourceRequirements};
+use schedscope_scheduler::config::{FeatureGates, Gate};
 use schedscope_scheduler::framework::pod_resources::container_totals;
 
 use crate::store::error::FieldError;
 
 /// Returns the errors in the order in which the API server reports them.
-pub(super) fn resource_errors(spec: &PodSpec) -> Vec<FieldError> {
+pub(super) fn resource_errors(spec: &PodSpec, gates: &FeatureGates) -> Vec<FieldError> {
     let mut errors = Vec::new();
     for (field, containers) in [("containers", &spec.containers), ("initContainers", &spec.init_containers)] {
         for (index, container) in containers.iter().enumerate() {
@@ -30,18 +31,29 @@ pub(super) fn resource_errors(spec: &PodSpec) -> Vec<FieldError> {
     }
 
     for (index, container) in spec.containers.iter().enumerate() {
-        for (name, limit) in &container.resources.limits {
-            if let Some(max) = resources.limits.get(name).filter(|max| *max < limit) {
-                errors.push(FieldError {
-                    field: format!("spec.resources.containers[{index}][{name}].limits"),
-                    reason: format!(
-                        "Invalid value: \"{limit}\": must be less than or equal to pod limits of {max}"
-                    ),
-                });
-            }
+        let path = |name: &str| format!("spec.resources.containers[{index}][{name}].limits");
+        errors.extend(limits_above_pod(&container.resources, resources, path));
+    }
+
+    if gates.is_enabled(Gate::PodLevelResourcesFixInitContainerLimits) {
+        for (index, container) in spec.init_containers.iter().enumerate() {
+            let path = |name: &str| format!("spec.initContainers[{index}].resources.limits[{name}]");
+            errors.extend(limits_above_pod(&container.resources, resources, path));
         }
     }
     errors
+}
+
+fn limits_above_pod(
+    container: &ResourceRequirements,
+    pod: &ResourceRequirements,
+    path: impl Fn(&str) -> String,
+) -> impl Iterator<Item = FieldError> {
+    container.limits.iter().filter_map(move |(name, limit)| {
+        let max = pod.limits.get(name).filter(|max| *max < limit)?;
+        let reason = format!("Invalid value: \"{limit}\": must be less than or equal to pod limits of {max}");
+        Some(FieldError { field: path(name), reason })
+    })
 }
 
 fn requests_above_limits(

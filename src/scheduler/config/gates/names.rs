@@ -26,6 +26,7 @@ gates! {
     APIServerWebhookAuthenticationToken
     APIServingWithRoutine
     AggregatedDiscoveryRemoveBetaType
+    AllocatorPoolBufferCap
     AllowDNSOnlyNodeCSR
     AllowInsecureKubeletCertificateSigningRequests
     AllowOverwriteTerminationGracePeriodSeconds
@@ -48,17 +49,25 @@ gates! {
     CRDObservedGenerationTracking
     CRDValidationRatcheting
     CRIListStreaming
+    CSIControllerGetNodeInfo
+    CSIGlobalMountReconstruction
     CSIMigrationPortworx
     CSIServiceAccountTokenSecrets
     CSIVolumeHealth
+    CertificateSigningRequestMLDSA
+    CgroupNamespacesSupport
+    CgroupOptions
     ChangeContainerStatusOnKubeletRestart
     ClearingNominatedNodeNameAfterBinding
     ClientsAllowCARotation
     ClientsAllowCBOR
+    ClientsAllowConnectionPool
+    ClientsAllowConnectionPoolFailureAvoidance
     ClientsAllowTLSCacheGC
     ClientsPreferCBOR
     CloudControllerManagerWatchBasedRoutesReconciliation
     CloudControllerManagerWebhook
+    CloudNodeAdditionalLabelsReconciliation
     ClusterTrustBundle
     ClusterTrustBundleProjection
     ComponentFlagz
@@ -66,11 +75,14 @@ gates! {
     ComponentStatusz
     CompositePodGroup
     ConcurrentWatchObjectDecode
+    ConditionalAuthorization
+    ConsistentGetFromCache
     ConsistentListFromCache
     ConsistentListFromCacheSkipTimeoutFallback
     ConstrainedImpersonation
     ContainerCheckpoint
     ContainerRestartRules
+    ContainerScopedProbes
     ContainerStopSignals
     ContextualLogging
     CoordinatedLeaderElection
@@ -86,17 +98,20 @@ gates! {
     DRADeviceTaintRules
     DRADeviceTaints
     DRAExtendedResource
+    DRAExtendedResourceCapacity
     DRAFractionalCapacityRange
     DRAListTypeAttributes
     DRANodeAllocatableResources
     DRAOptionalNodeOperations
     DRAPartitionableDevices
     DRAPartitionableDevicesType
+    DRAPreemption
     DRAPrioritizedList
     DRAResourceClaimDeviceStatus
     DRAResourceClaimGranularStatusAuthorization
     DRAResourcePoolStatus
     DRASchedulerFilterTimeout
+    DRASharedConsumableCapacity
     DRAWorkloadResourceClaims
     DeclarativeValidation
     DeclarativeValidationBeta
@@ -108,6 +123,8 @@ gates! {
     DisableAllocatorDualWrite
     DisableCPUQuotaWithExclusiveCPUs
     DisableNodeKubeProxyVersion
+    DynamicContainers
+    DynamicNodeLocalEphemeralVolumes
     DynamicResourceAllocation
     ElasticIndexedJob
     EmptyDirVolumeMode
@@ -138,6 +155,7 @@ gates! {
     ImageVolumeWithDigest
     InOrderInformers
     InOrderInformersBatchProcess
+    InPlaceNodeResourceResize
     InPlacePodLevelResourcesVerticalScaling
     InPlacePodVerticalScaling
     InPlacePodVerticalScalingAllocatedStatus
@@ -154,8 +172,10 @@ gates! {
     JobPodReplacementPolicy
     JobSuccessPolicy
     KMSv1
+    KubeAPIServerWorkloadsTrust
     KubeProxyIPVS
     KubeProxyNFTablesLocalhostNodePorts
+    KubeServingCertificatesSigner
     KubeletAllocatedPodsEndpoint
     KubeletCgroupDriverFromCRI
     KubeletCrashLoopBackOffMax
@@ -177,6 +197,8 @@ gates! {
     LogarithmicScaleDown
     LoggingAlphaOptions
     LoggingBetaOptions
+    ManagedFieldsOptOut
+    ManagedFieldsOptOutClient
     ManifestBasedAdmissionControlConfig
     MatchLabelKeysInPodAffinity
     MatchLabelKeysInPodTopologySpread
@@ -193,27 +215,34 @@ gates! {
     NFTablesNetlink
     NFTablesProxyMode
     NativeHistograms
+    NetworkIsolatedPods
     NodeControllerLeaseCircuitBreaker
     NodeDeclaredFeatures
     NodeInclusionPolicyInPodTopologySpread
     NodeLifecycleConditions
     NodeLogQuery
+    NodeMemoryReservationPolicy
     NodeSwap
     NominatedNodeNameForExpectation
     OpenAPIEnums
+    OpenAPIV2LazyBuild
     OpportunisticBatching
     OrderedNamespaceDeletion
     PLEGOnDemandRelist
+    PerPodPIDLimit
     PersistentVolumeClaimUnusedSinceTime
     PodAndContainerStatsFromCRI
+    PodCertificateMLDSA
     PodCertificateRequest
     PodDeletionCost
     PodDisruptionConditions
+    PodFailurePolicyName
     PodGroupPreemptionPolicy
     PodIndexLabel
     PodLevelResourceManagers
     PodLevelResources
     PodLevelResourcesFixDefaulting
+    PodLevelResourcesFixInitContainerLimits
     PodLevelResourcesFixKubeletQOSClass
     PodLifecycleSleepAction
     PodLifecycleSleepActionAllowZero
@@ -238,6 +267,7 @@ gates! {
     ReloadKubeletClientCAFile
     ReloadKubeletServerCertificateFile
     RemoteRequestHeaderUID
+    RequestCostAggregation
     ResilientWatchCacheInitialization
     ResourceHealthStatus
     ResourceHealthStatusMessage
@@ -253,10 +283,12 @@ gates! {
     SchedulerPopFromBackoffQ
     SchedulerPreQueueingHints
     SchedulerQueueingHints
+    SecurityProfileOCI
     SeparateCacheWatchRPC
     SeparateTaintEvictionController
     ServiceAccountNodeAudienceRestriction
     ServiceAccountTokenJTI
+    ServiceAccountTokenMLDSA
     ServiceAccountTokenNodeBinding
     ServiceAccountTokenNodeBindingValidation
     ServiceAccountTokenPodNodeInfo
@@ -309,9 +341,12 @@ gates! {
     VolumeBindMountOptions
     VolumeLimitScaling
     WatchCacheInitializationPostStartHook
+    WatchCacheStallResume
+    WatchFromStorageWithoutPrevKV
     WatchFromStorageWithoutResourceVersion
     WatchList
     WatchListClient
+    WatchListClientConcurrentDecoding
     WatchListCompression
     WebhookRoundTripLoadBalancing
     WinDSR
@@ -320,6 +355,8 @@ gates! {
     WindowsGracefulNodeShutdown
     WindowsHostNetwork
     WorkloadAwarePreemption
+    WorkloadControlledSwap
+    WorkloadWithDeployment
     WorkloadWithJob
 }
 

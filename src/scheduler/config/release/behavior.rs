@@ -38,8 +38,15 @@ behaviors! {
     CsiDriverOptIn: "VolumeLimitScaling requires a CSI driver on the node only if it sets preventPodSchedulingIfMissing.",
     PortworxAlwaysMigrated: "NodeVolumeLimits counts in-tree Portworx volumes even if the CSINode does not list them as migrated.",
     ResizeByPodTotals: "A pod that is being resized requests the largest of its desired, allocated and actual totals.",
-    NodeNamePreFilter: "NodeName, NodeUnschedulable and TaintToleration run at PreFilter, and NodeName runs first.",
+    NodeNamePreFilter: "NodeName runs at PreFilter, and is the first Filter plugin.",
+    TaintPreFilter: "NodeUnschedulable and TaintToleration run at PreFilter.",
     NamespaceSelectorFix: "A pod's namespaceSelector selects only the namespaces whose labels match it.",
+    EmptySpreadSelector: "A topology spread constraint with an empty labelSelector counts every pod of the namespace.",
+    PodLevelScore: "NodeResourcesFit scores a pod by its pod-level requests and by the resources in its status.",
+    StatusIncludesOverhead: "The pod-level amounts in a status include the overhead, and allocatedResources counts by itself.",
+    SaturatingScores: "Resource scores do not overflow, however large the amounts are.",
+    IsolationFeatures: "NodeDeclaredFeatures checks PID limits, cgroup options, isolated networks, OCI profiles and ML-DSA keys.",
+    SearchEndsAtLastNode: "The search ends at the last feasible node that it needs, not at the next feasible one.",
 
     // Dynamic Resource Allocation
     DynamicResourcesScore: "DynamicResources prefers nodes that satisfy an earlier firstAvailable subrequest.",
@@ -60,6 +67,15 @@ behaviors! {
     CompactAllocationConfig: "An allocation lists each configuration once, without requests if it applies to all.",
     ClaimLifecycleFixes: "Deleting an allocated claim requeues pods, and an allocation stays in flight until PreBind ends.",
     TaintRuleSelectorRequired: "A DeviceTaintRule without a device selector taints no device instead of all devices.",
+    AllDevicesRejectsNode: "An incomplete or invalid pool rejects the node for allocationMode All, instead of failing the cycle.",
+    QualifiedCapacityNames: "A capacity is the same with and without its driver's prefix.",
+    NegativeAmountsInvalid: "A negative capacity request is an error, and a negative counter makes its pool invalid.",
+    FreeAdminAccess: "Admin access to a device consumes neither capacity nor counters.",
+    ShareAccountingFixes: "A share counts once during PreBind, and blocks a device that is no longer shareable.",
+    AttributeSets: "matchAttribute and distinctAttribute compare lists as sets, and ignore the build part of a version.",
+    NewestDeviceClassWins: "The newest DeviceClass provides an extended resource, whatever the order of events.",
+    LateExtendedClaimStatus: "A pod's extendedResourceClaimStatus is written after the watch has reported the claim.",
+    UnreserveKeepsAllocation: "A failed PreBind does not free the devices of a claim whose allocation was written.",
 
     // Preemption
     SingleNominationPatch: "If preemption cannot help, one status patch sets the condition and clears the nomination.",
@@ -69,6 +85,10 @@ behaviors! {
     SkipTerminatingVictims: "Preemption does not delete a victim that is already terminating.",
     PreemptionSuccessMessage: "The FailedScheduling message names the node and the number of victims of a preemption.",
     FirstViolatedBudgetOnly: "A victim that violates a PodDisruptionBudget does not count against further budgets.",
+    VictimOrderByUid: "Of two pods with equal priority and start time, the one with the larger UID is preempted first.",
+    EmptyBudgetSelector: "Preemption honors a PodDisruptionBudget with an empty selector, and budgets cover pods without labels.",
+    ExtendersAddVictims: "A node that needs no victim is no error in preemption, and an extender can add victims to it.",
+    MissingVictimActivation: "A preemptor is activated at once if its last victim was already deleted.",
 
     // Binding cycles and failure handling
     VolumeNotFoundMessage: "VolumeBinding reports a volume or claim that is deleted during PreBind in the API server's words.",
@@ -91,6 +111,11 @@ behaviors! {
     AnyAntiAffinityTermHint: "A pod is requeued when a pod that matches any of its anti-affinity terms is deleted or relabeled.",
     NominateOnAdd: "The nominatedNodeName of a new pod reserves capacity even while the pod is gated.",
     BatchRescoring: "Opportunistic batching rescores the last selected node if it still fits, and skips nominated pods.",
+    ScaleUpEvent: "An increase of a pod's requests is the event UpdatePodScaleUp.",
+    NominatedNodeShrinkHint: "A nominated pod is requeued when its node becomes too small for it.",
+    NamespaceSelectorHints: "InterPodAffinity's hints evaluate a namespaceSelector with the labels of the namespace.",
+    StrongestUpdateHint: "An update that changes several properties of a pod requeues it once, by the strongest hint.",
+    SignatureOnRequeue: "A pod is signed again when it returns to the queue.",
 
     // Configuration
     JsonValuesInErrors: "Configuration errors show values as JSON instead of Go syntax, with shorter messages.",
@@ -99,6 +124,8 @@ behaviors! {
     ScoringStrategyValidation: "NodeResourcesFit accepts requestedToCapacityRatio only with the strategy of that name.",
     PlacementExtensionPoints: "Pod groups have their own scheduling cycle, with PlacementGenerate and PlacementScore.",
     PodGroupPostFilter: "Pod groups have the extension point PodGroupPostFilter, and GenericWorkload enables gang scheduling.",
+    PlacementFeasible: "Pod groups have the extension point PlacementFeasible, and DefaultPreemption has a Reserve for them.",
+    ResizeEndsAtBind: "A deferred resize preempts on its node until it fits, which Bind then reports in a condition.",
 }
 
 impl fmt::Display for Behavior {

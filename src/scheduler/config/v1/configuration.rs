@@ -26,6 +26,8 @@ object! {
         /// The percentage of all nodes that, once found feasible, ends the search. 0 adapts to the cluster
         /// size.
         pub percentage_of_nodes_to_score: Option<i32> = "percentageOfNodesToScore" empty,
+        /// The percentage of a pod group's placements that, once found feasible, ends the search.
+        pub percentage_of_placements_to_score: Option<i32> = "percentageOfPlacementsToScore" empty with PlacementFeasible,
         /// The backoff after the first failed attempt, in seconds.
         pub pod_initial_backoff_seconds: Option<i64> = "podInitialBackoffSeconds" empty,
         /// The maximum backoff, in seconds.
@@ -106,6 +108,8 @@ object! {
         pub scheduler_name: Option<String> = "schedulerName" empty,
         /// The profile's override of the global `percentageOfNodesToScore`.
         pub percentage_of_nodes_to_score: Option<i32> = "percentageOfNodesToScore" empty,
+        /// The profile's override of the global `percentageOfPlacementsToScore`.
+        pub percentage_of_placements_to_score: Option<i32> = "percentageOfPlacementsToScore" empty with PlacementFeasible,
         /// The plugins. Defaulting merges the default plugins in.
         pub plugins: Option<Plugins> = "plugins" empty,
         /// The arguments of plugins.

@@ -48,6 +48,10 @@ impl SetDefaults for KubeSchedulerConfiguration {
         }
 
         self.percentage_of_nodes_to_score.get_or_insert(0);
+        if gates.has(Behavior::PlacementFeasible) && gates.is_enabled(Gate::TopologyAwareWorkloadScheduling) {
+            self.percentage_of_placements_to_score.get_or_insert(0);
+        }
+
         self.leader_election.set_defaults(gates);
         self.client_connection.set_defaults(gates);
         self.pod_initial_backoff_seconds.get_or_insert(1);
@@ -92,9 +96,12 @@ impl SetDefaults for KubeSchedulerProfile {
 
 /// Returns default args for the enabled plugins that have none configured, sorted by name.
 fn missing_args(plugins: &Plugins, configured: &[PluginConfig], gates: &FeatureGates) -> Vec<PluginConfig> {
-    // As upstream, a plugin that is enabled only at PodGroupPostFilter gets no args.
+    // In v1.37, a plugin that is enabled only at PodGroupPostFilter gets no args.
     let mut plugins = plugins.clone();
-    plugins.at_mut(ExtensionPoint::PodGroupPostFilter).enabled.clear();
+    if !gates.has(Behavior::PlacementFeasible) {
+        plugins.at_mut(ExtensionPoint::PodGroupPostFilter).enabled.clear();
+    }
+
     let names: BTreeSet<&str> = plugins.enabled_names().into_iter().collect();
     let missing = names.into_iter().filter(|name| configured.iter().all(|config| config.name != *name));
     let default = |name: &str| {

@@ -8,8 +8,9 @@ mod wording;
 
 use std::collections::BTreeMap;
 
-use super::gates::FeatureGates;
+use super::gates::{FeatureGates, Gate};
 use super::plugins::{ExtensionPoint, PluginSet};
+use super::release::Behavior;
 use super::v1::{
     API_VERSION, Extender, ExtenderManagedResource, KubeSchedulerConfiguration, KubeSchedulerProfile,
     LeaderElectionConfiguration, PluginArgs,
@@ -65,6 +66,8 @@ pub(super) fn validate(config: &KubeSchedulerConfiguration, gates: &FeatureGates
     validate_queue_sort(&config.profiles, wording, &mut errors);
 
     validate_percentage("percentageOfNodesToScore", config.percentage_of_nodes_to_score, &mut errors);
+    validate_placement_percentage("", config.percentage_of_placements_to_score, gates, &mut errors);
+
     let initial = config.pod_initial_backoff_seconds.unwrap_or(0);
     if initial <= 0 {
         errors.push(FieldError::invalid("podInitialBackoffSeconds", initial, "must be greater than 0"));
@@ -134,6 +137,24 @@ fn validate_percentage(path: &str, percentage: Option<i32>, errors: &mut Vec<Fie
     }
 }
 
+fn validate_placement_percentage(
+    parent: &str,
+    percentage: Option<i32>,
+    gates: &FeatureGates,
+    errors: &mut Vec<FieldError>,
+) {
+    const FIELD: &str = "percentageOfPlacementsToScore";
+    const GATE: Gate = Gate::TopologyAwareWorkloadScheduling;
+
+    let path = child(parent, FIELD);
+    if gates.is_enabled(GATE) {
+        validate_percentage(&path, percentage, errors);
+    } else if percentage.is_some() {
+        errors
+            .push(FieldError::forbidden(path, format!("{FIELD} requires {GATE} feature gate to be enabled")));
+    }
+}
+
 fn validate_profile(
     profile: &KubeSchedulerProfile,
     path: &str,
@@ -145,12 +166,14 @@ fn validate_profile(
     }
     let percentage_path = child(path, "percentageOfNodesToScore");
     validate_percentage(&percentage_path, profile.percentage_of_nodes_to_score, errors);
+    validate_placement_percentage(path, profile.percentage_of_placements_to_score, gates, errors);
 
     if let Some(plugins) = &profile.plugins {
         let plugins_path = child(path, "plugins");
-        // MultiPoint and the placement extension points are not checked.
+        // MultiPoint is not checked, nor were the placement extension points at first.
         let points = ExtensionPoint::ALL.into_iter().filter(|point| {
-            !matches!(point, ExtensionPoint::PlacementGenerate | ExtensionPoint::PlacementScore)
+            gates.has(Behavior::PlacementFeasible)
+                || !matches!(point, ExtensionPoint::PlacementGenerate | ExtensionPoint::PlacementScore)
         });
         for point in points {
             let enabled_path = child(&child(&plugins_path, point.field_name()), "enabled");

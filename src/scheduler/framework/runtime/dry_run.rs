@@ -78,6 +78,7 @@ impl<'a> DryRun<'a> {
             node: node.clone(),
             nominated: self.handle.nominator.nominated_pods_for_node(node.name()),
             only_totals_changed: false,
+            lists_every_pod: node.is_saturated(),
         }
     }
 
@@ -105,6 +106,8 @@ pub struct Simulation<'a> {
     nominated: &'a [Arc<PodInfo>],
     /// Whether nothing but the totals has changed since all plugins passed the node.
     only_totals_changed: bool,
+    /// Whether the totals must be recomputed from the list of pods.
+    lists_every_pod: bool,
 }
 
 impl Simulation<'_> {
@@ -114,7 +117,7 @@ impl Simulation<'_> {
     /// Returns an error status if a PreFilter extension fails.
     #[inline]
     pub fn add_pod(&mut self, summary: &PodSummary, other: &Arc<PodInfo>) -> Result<(), Status> {
-        if !self.dry_run.reads(summary, other) {
+        if !self.lists_every_pod && !self.dry_run.reads(summary, other) {
             self.node.add_to_totals(summary, other);
             return Ok(());
         }
@@ -131,7 +134,7 @@ impl Simulation<'_> {
     /// Returns an error status if the pod is not on the node or a PreFilter extension fails.
     #[inline]
     pub fn remove_pod(&mut self, summary: &PodSummary, other: &PodInfo) -> Result<(), Status> {
-        if !self.dry_run.reads(summary, other) {
+        if !self.lists_every_pod && !self.dry_run.reads(summary, other) {
             self.node.subtract_from_totals(summary, other);
             return Ok(());
         }

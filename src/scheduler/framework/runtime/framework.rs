@@ -11,7 +11,9 @@ use super::outcomes::{
 };
 use super::profile::ProfileError;
 use super::registry::{FactoryContext, Registry, RegistryError, extends};
-use crate::config::{EffectivePlugins, ExtensionPoint, FeatureGates, PluginCatalog, Profile, plugin_names};
+use crate::config::{
+    EffectivePlugins, ExtensionPoint, FeatureGates, Gate, PluginCatalog, Profile, plugin_names,
+};
 use crate::framework::call_observer::{Call, Method, Returned};
 use crate::framework::explain::Explainers;
 use crate::framework::meter::{Measurement, Meter, Metering, Stamp};
@@ -20,7 +22,7 @@ use crate::framework::reason::{Reason, ReasonCode};
 use crate::framework::{
     Code, CycleState, Evaluation, FilterPlugin, Handle, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeInfo, NodeList,
     NodeScores, NodeToStatus, NominatingInfo, Plugin, PodInfo, PostFilterResult, PreFilterExtensions,
-    PreFilterResult, ScorePlugin, Status,
+    PreFilterResult, SchedulingOperation, ScorePlugin, Status,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Str};
@@ -86,6 +88,10 @@ pub struct Framework {
     pub profile_name: Str,
     /// The profile's own `percentageOfNodesToScore`.
     pub percentage_of_nodes_to_score: Option<i32>,
+    /// The feature gates and the release for which the plugins were created.
+    pub gates: FeatureGates,
+    /// The operation whose cycles these plugins run.
+    pub operation: SchedulingOperation,
     /// The plugins.
     pub plugins: PluginsByPoint,
     /// Every plugin of the profile once, in the order in which they were configured.
@@ -131,6 +137,7 @@ impl Framework {
         let mut framework = Self {
             profile_name: profile.scheduler_name.clone(),
             percentage_of_nodes_to_score: profile.percentage_of_nodes_to_score,
+            gates: *gates,
             explainers: Explainers::of(&all),
             all,
             registry: registry.clone(),
@@ -178,6 +185,34 @@ impl Framework {
             placement_score: weighted(ExtensionPoint::PlacementScore),
         };
         Ok(framework)
+    }
+
+    /// Returns the part of the profile that evaluates deferred resizes, or `None` if the profile ignores them.
+    pub(crate) fn for_resizes(&self) -> Option<Self> {
+        let is_enabled_at = |point: &[Arc<dyn Plugin>]| {
+            point.iter().any(|plugin| plugin.name() == plugin_names::DEFERRED_POD_SCHEDULING)
+        };
+        let is_enabled = self.gates.is_enabled(Gate::InPlacePodVerticalScalingSchedulerPreemption)
+            && is_enabled_at(&self.plugins.filter)
+            && is_enabled_at(&self.plugins.bind);
+        if !is_enabled {
+            return None;
+        }
+
+        let restricted = |point: &[Arc<dyn Plugin>]| {
+            point.iter().filter(|plugin| plugin.handles_resizes()).cloned().collect()
+        };
+        let plugins = PluginsByPoint {
+            pre_enqueue: restricted(&self.plugins.pre_enqueue),
+            pre_filter: restricted(&self.plugins.pre_filter),
+            filter: restricted(&self.plugins.filter),
+            post_filter: restricted(&self.plugins.post_filter),
+            bind: restricted(&self.plugins.bind),
+            ..PluginsByPoint::default()
+        };
+        let metering =
+            self.metering.meter().map(|meter| Metering::new(meter, plugins.filter.len())).unwrap_or_default();
+        Some(Self { operation: SchedulingOperation::PodResize, plugins, metering, ..self.clone() })
     }
 
     /// Attaches a meter.
@@ -884,49 +919,49 @@ impl Framework {
         node_name: &Str,
     ) -> (Status, Vec<PluginVerdict>) {
         self.run_point("PreBindPreFlight", |verdicts| {
-let mut outcome = Status::skip();
-state.skip_pre_bind_plugins.clear();
-state.parallel_pre_bind_plugins.clear();
+            let mut outcome = Status::skip();
+            state.skip_pre_bind_plugins.clear();
+            state.parallel_pre_bind_plugins.clear();
 
-        for plugin in &self.plugins.pre_bind {
-            let Some(pre_bind) = plugin.as_pre_bind() else { continue };
-            let name = plugin.name();
+            for plugin in &self.plugins.pre_bind {
+                let Some(pre_bind) = plugin.as_pre_bind() else { continue };
+                let name = plugin.name();
 
-            let since = self.metering.stamp_if(state.is_sample);
-            state.begin_call();
-            let (result, status) = pre_bind.pre_bind_pre_flight(handle, state, pod, node_name);
-            let returned = Returned::PreFlight(&status, result.allow_parallel);
-            state.end_call(|| Call::new(Method::PreBindPreFlight, name, returned));
-            self.metering.plugin(name, "PreBindPreFlight", status.code(), since);
-            verdicts.push(PluginVerdict::new(name, &status));
+                let since = self.metering.stamp_if(state.is_sample);
+                state.begin_call();
+                let (result, status) = pre_bind.pre_bind_pre_flight(handle, state, pod, node_name);
+                let returned = Returned::PreFlight(&status, result.allow_parallel);
+                state.end_call(|| Call::new(Method::PreBindPreFlight, name, returned));
+                self.metering.plugin(name, "PreBindPreFlight", status.code(), since);
+                verdicts.push(PluginVerdict::new(name, &status));
 
-            if result.allow_parallel {
-                state.parallel_pre_bind_plugins.insert(name);
+                if result.allow_parallel {
+                    state.parallel_pre_bind_plugins.insert(name);
+                }
+                match status.code() {
+                    Code::Success => outcome = Status::SUCCESS,
+                    Code::Skip => {
+                        state.skip_pre_bind_plugins.insert(name);
+                    }
+                    Code::Error => {
+                        let text = format!("running PreBindPreFlight {name:?}: {}", status.message());
+                        return Status::error(text);
+                    }
+                    code @ (Code::Unschedulable
+                    | Code::UnschedulableAndUnresolvable
+                    | Code::Wait
+                    | Code::Pending) => {
+                        let text = format!(
+                            "PreBindPreFlight {name} returned {:?}, which is unsupported. \
+                             It is supposed to return Success, Skip, or Error status",
+                            code.as_str()
+                        );
+                        return Status::error(text);
+                    }
+                }
             }
-            match status.code() {
-                Code::Success => outcome = Status::SUCCESS,
-                Code::Skip => {
-                    state.skip_pre_bind_plugins.insert(name);
-                }
-                Code::Error => {
-                    let text = format!("running PreBindPreFlight {name:?}: {}", status.message());
-                    return Status::error(text);
-                }
-                code @ (Code::Unschedulable
-                | Code::UnschedulableAndUnresolvable
-                | Code::Wait
-                | Code::Pending) => {
-                    let text = format!(
-                        "PreBindPreFlight {name} returned {:?}, which is unsupported. It is supposed to return \
-                         Success, Skip, or Error status",
-                        code.as_str()
-                    );
-                    return Status::error(text);
-                }
-            }
-        }
-outcome
-})
+            outcome
+        })
     }
 
     /// Runs PostBind.

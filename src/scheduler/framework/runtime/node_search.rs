@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::dry_run::DryRun;
+use crate::config::Behavior;
 use crate::framework::{
     Code, CycleState, Evaluation, FilterBatch, Handle, NodeInfo, NodeSet, PodInfo, PodSummary, Rejections,
     Status,
@@ -33,8 +34,7 @@ pub struct NodeSearch<'a> {
     pub state: &'a CycleState,
     /// The pod to schedule.
     pub pod: &'a PodInfo,
-    /// The search ends at the first feasible node beyond this number. As upstream, the nodes that are rejected
-    /// before that one count as evaluated.
+    /// The number of feasible nodes that the search returns at most.
     pub n_to_find: usize,
 }
 
@@ -53,18 +53,29 @@ impl<'a> NodeSearch<'a> {
         }
     }
 
+    /// Returns the number of feasible nodes at which the search ends. Older releases go on to one more than they
+    /// need, and the nodes that are rejected before that one count as evaluated.
+    fn n_to_pass(self) -> usize {
+        let overshoots = !self.handle.framework.gates.has(Behavior::SearchEndsAtLastNode);
+        (self.n_to_find + usize::from(overshoots)).max(1)
+    }
+
     fn per_node(self, positions: impl Iterator<Item = usize>) -> SearchOutcome {
         let Self { handle, state, pod, n_to_find } = self;
         let mut outcome = SearchOutcome::default();
         for position in positions {
             let Some(node) = handle.snapshot.list().get(position) else { continue };
             match handle.framework.run_filter_plugins_with_nominated_pods(handle, state, pod, node) {
-                status if status.is_success() && outcome.feasible.len() == n_to_find => break,
                 status if status.is_success() => outcome.feasible.push(position),
                 status if status.is_error() => {
                     return SearchOutcome { error: Some((position, status)), ..outcome };
                 }
                 status => outcome.rejections.add(position, status),
+            }
+
+            if outcome.feasible.len() == self.n_to_pass() {
+                outcome.feasible.truncate(n_to_find);
+                break;
             }
         }
         outcome
@@ -97,7 +108,8 @@ impl<'a> NodeSearch<'a> {
             }
         }
 
-        let n_passed = outcome.feasible.len() + usize::from(end.is_some() && outcome.error.is_none());
+        let has_enough = end.is_some() && outcome.error.is_none();
+        let n_passed = if has_enough { self.n_to_pass() } else { outcome.feasible.len() };
         self.count_evaluations(n_first_passes + n_passed, &outcome);
         outcome
     }
@@ -115,7 +127,7 @@ impl<'a> NodeSearch<'a> {
     /// Estimates how many more nodes the search visits, from the share of feasible nodes so far.
     fn window_length(self, n_visited: usize, n_feasible: usize) -> usize {
         const MARGIN: usize = 16;
-        let n_missing = self.n_to_find - n_feasible + 1;
+        let n_missing = self.n_to_pass() - n_feasible;
         n_missing.saturating_mul(n_visited + 1) / (n_feasible + 1) + MARGIN
     }
 
@@ -171,8 +183,8 @@ impl<'a> NodeSearch<'a> {
             feasible.truncate(n_before + feasible[n_before..].partition_point(|position| *position < end));
         }
 
-        if let Some(beyond_limit) = feasible.get(self.n_to_find) {
-            end = Some(*beyond_limit);
+        if let Some(last) = feasible.get(self.n_to_pass() - 1) {
+            end = Some(*last);
             *error = None;
             feasible.truncate(self.n_to_find);
         }

@@ -225,8 +225,8 @@ pub(crate) fn extends(plugin: &dyn Plugin, point: ExtensionPoint) -> bool {
         ExtensionPoint::PostBind => plugin.as_post_bind().is_some(),
         ExtensionPoint::PlacementGenerate => plugin.as_placement_generate().is_some(),
         ExtensionPoint::PlacementScore => plugin.as_placement_score().is_some(),
-        // It exists only in releases whose pod groups are not supported.
-        ExtensionPoint::PodGroupPostFilter => false,
+        // They exist only in releases whose pod groups are not supported.
+        ExtensionPoint::PlacementFeasible | ExtensionPoint::PodGroupPostFilter => false,
     }
 }
 

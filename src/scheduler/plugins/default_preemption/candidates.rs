@@ -11,14 +11,16 @@ use std::sync::Arc;
 use indexmap::IndexSet;
 
 use super::DefaultPreemption;
-use super::victims::{no_victims, select_victims_on_node, start_time};
+use super::extenders::may_add_victims;
+use super::victims::{no_victims, select_victims_on_node};
+use crate::config::Behavior;
 use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::framework::index::NodeColumn;
 use crate::framework::preemption::{Candidate, Criterion, Victims};
 use crate::framework::runtime::DryRun;
 use crate::framework::{
-    Code, CycleState, Evaluation, Handle, NodeSet, NodeToStatus, PodInfo, Rejections, Snapshot, Status,
-    TieBreak,
+    Code, CycleState, Evaluation, Handle, NodeSet, NodeToStatus, PodInfo, Rejections, SchedulingOperation,
+    Snapshot, Status, TieBreak,
 };
 use schedscope_api::{Rng, Str, Time};
 
@@ -101,7 +103,7 @@ pub(super) fn find_candidates(
         }
     }
 
-    dry_runs.rejections.add_all(&nodes, no_victims());
+    dry_runs.rejections.add_all(&nodes, no_victims(handle.framework.operation));
     Ok(dry_runs)
 }
 
@@ -128,9 +130,15 @@ fn evaluate(
     for position in from_start.chain(wrapped) {
         let node = &handle.snapshot.list()[position];
         let status = match select_victims_on_node(dry_run, node, &budgets) {
-            Ok(victims) if victims.pods.is_empty() => {
+            Ok(victims)
+                if victims.pods.is_empty() && !handle.framework.gates.has(Behavior::ExtendersAddVictims) =>
+            {
                 let name = node.name();
                 Status::error(format!("expected at least one victim pod on node {name:?}"))
+            }
+            Ok(victims) if victims.pods.is_empty() && !may_add_victims(handle, &dry_run.pod().pod) => {
+                // kube-scheduler uses these words for a resize too.
+                no_victims(SchedulingOperation::InitialPlacement)
             }
             Ok(victims) => {
                 let list = if victims.num_pdb_violations == 0 { &mut non_violating } else { &mut violating };
@@ -180,11 +188,11 @@ fn aggregate(errors: impl Iterator<Item = String>) -> String {
 /// by `tie_break`. Returns `None` if there are no candidates.
 pub fn pick_candidate(
     candidates: &[Candidate],
-    now: Time,
+    default_start: Time,
     tie_break: TieBreak,
     rng: &RefCell<Rng>,
 ) -> Option<(usize, Criterion)> {
-    let (best, criterion) = best_candidates(candidates, now);
+    let (best, criterion) = best_candidates(candidates, default_start);
     let index = match (best.as_slice(), tie_break) {
         ([], _) => return None,
         ([only], _) => *only,
@@ -197,7 +205,8 @@ pub fn pick_candidate(
 }
 
 /// Returns the indices of the best candidates, which tie on all criteria, and the deciding criterion.
-pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Criterion) {
+/// `default_start` is the [`default_start_time`](super::default_start_time).
+pub fn best_candidates(candidates: &[Candidate], default_start: Time) -> (Vec<usize>, Criterion) {
     let mut remaining: Vec<usize> = (0..candidates.len()).collect();
     if remaining.len() < 2 {
         return (remaining, Criterion::OnlyCandidate);
@@ -216,7 +225,9 @@ pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Crit
             -victims.pods.iter().map(shifted).sum::<i128>()
         }),
         (Criterion::MinNumVictims, &|victims| -(victims.pods.len() as i128)),
-        (Criterion::LatestStartTime, &|victims| i128::from(earliest_start(victims, now).as_nanos())),
+        (Criterion::LatestStartTime, &|victims| {
+            i128::from(earliest_start(victims, default_start).as_nanos())
+        }),
     ];
 
     for (criterion, score) in rules {
@@ -232,10 +243,10 @@ pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Crit
 }
 
 /// Returns the earliest start time among the highest-priority victims.
-fn earliest_start(victims: &Victims, now: Time) -> Time {
+fn earliest_start(victims: &Victims, default_start: Time) -> Time {
     let highest = victims.pods.iter().map(|info| info.priority).max();
     let most_important = victims.pods.iter().filter(|info| Some(info.priority) == highest);
-    most_important.map(|info| start_time(info, now)).min().unwrap_or(Time::ZERO)
+    most_important.map(|info| info.start_time.unwrap_or(default_start)).min().unwrap_or(Time::ZERO)
 }
 
 #[cfg(test)]

@@ -5,11 +5,18 @@
 
 use std::collections::BTreeMap;
 
+use crate::config::Behavior;
 use crate::framework::preemption::{Candidate, Victims};
 use crate::framework::{Handle, Status};
 use schedscope_api::Str;
 use schedscope_api::go_quoted;
 use schedscope_api::objects::Pod;
+
+/// Returns whether a node on which the plugins need no victim is a candidate, because an extender may add some.
+pub fn may_add_victims(handle: &Handle<'_>, pod: &Pod) -> bool {
+    handle.framework.gates.has(Behavior::ExtendersAddVictims)
+        && handle.extenders.iter().any(|it| it.supports_preemption() && it.is_interested(pod))
+}
 
 /// Calls each extender that supports preemption and is interested in the pod, passing it the result of the
 /// previous one. Responses are used as is: they may contain different nodes or victims, in any order.
@@ -17,7 +24,7 @@ use schedscope_api::objects::Pod;
 /// Returns `None` if a response is not yet available. The plugin runs again when it arrives.
 ///
 /// # Errors
-/// Returns an error if a non-ignorable extender fails or returns a node without victims.
+/// Returns an error if a non-ignorable extender fails or removes all victims of a node.
 pub fn call_extenders(
     handle: &Handle<'_>,
     pod: &Pod,
@@ -41,9 +48,12 @@ pub fn call_extenders(
             Err(error) => return Some(Err(Status::error(error))),
         };
 
+        let is_emptied = |node: &Str, victims: &Victims| {
+            victims.pods.is_empty() && remaining.get(node).is_none_or(|sent| !sent.pods.is_empty())
+        };
         if extender.ignorable {
-            returned.retain(|_, victims| !victims.pods.is_empty());
-        } else if let Some((node, _)) = returned.iter().find(|(_, victims)| victims.pods.is_empty()) {
+            returned.retain(|node, victims| !is_emptied(node, victims));
+        } else if let Some((node, _)) = returned.iter().find(|(node, victims)| is_emptied(node, victims)) {
             return Some(Err(Status::error(format!(
                 "expected at least one victim pod on node {}",
                 go_quoted(node)
@@ -56,5 +66,6 @@ pub fn call_extenders(
         }
     }
 
+    remaining.retain(|_, victims| !victims.pods.is_empty());
     Some(Ok(remaining.into_iter().map(|(node_name, victims)| Candidate { node_name, victims }).collect()))
 }

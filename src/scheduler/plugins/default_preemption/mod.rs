@@ -16,8 +16,8 @@ mod victims;
 use std::sync::Arc;
 
 pub use candidates::{best_candidates, pick_candidate};
-pub use extenders::call_extenders;
-pub use victims::{DisruptionBudget, DisruptionBudgets, select_victims_on_node};
+pub use extenders::{call_extenders, may_add_victims};
+pub use victims::{DisruptionBudget, DisruptionBudgets, default_start_time, select_victims_on_node};
 
 use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
@@ -25,7 +25,8 @@ use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::{
     ActionType, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource, ExplainPlugin,
     FitError, Handle, HandleRequest, LabelBits, NodeToStatus, NominatingInfo, Plugin, PodInfo,
-    PostFilterPlugin, PostFilterResult, PreEnqueuePlugin, QueueingHint, Status,
+    PostFilterPlugin, PostFilterResult, PreEnqueuePlugin, QueueingHint, Rejections, SchedulingOperation,
+    Status,
 };
 use crate::plugins::helper::hints::hinted;
 use crate::plugins::helper::listers::pod_group;
@@ -42,6 +43,9 @@ pub enum Ineligible {
     /// A preempted pod is still terminating on the pod's nominated node.
     #[error("not eligible due to a terminating pod on the nominated node.")]
     VictimTerminating,
+    /// A preempted pod is still terminating on the node on which the pod is to be resized.
+    #[error("not eligible due to a terminating pod on the assigned node.")]
+    VictimTerminatingOnOwnNode,
 }
 
 /// Evicts pods of lower priority when no node is feasible.
@@ -62,8 +66,7 @@ pub struct DefaultPreemption {
     clears_nomination: bool,
     /// Whether a successful preemption has a message.
     reports_success: bool,
-    /// Whether a victim that violates a budget is not counted against further budgets.
-    stops_at_first_violation: bool,
+    gates: FeatureGates,
 }
 
 impl DefaultPreemption {
@@ -77,15 +80,15 @@ impl DefaultPreemption {
             registers_events: gates.has(Behavior::GatingPluginEvents),
             clears_nomination: !gates.has(Behavior::SingleNominationPatch),
             reports_success: gates.has(Behavior::PreemptionSuccessMessage),
-            stops_at_first_violation: gates.has(Behavior::FirstViolatedBudgetOnly),
+            gates: *gates,
         }
     }
 
     /// Returns the PodDisruptionBudgets for [`select_victims_on_node`].
     pub fn budgets(&self, objects: &ObjectStore) -> DisruptionBudgets {
         DisruptionBudgets {
-            budgets: DisruptionBudget::all(objects),
-            stops_at_first_violation: self.stops_at_first_violation,
+            budgets: DisruptionBudget::all(objects, &self.gates),
+            stops_at_first_violation: self.gates.has(Behavior::FirstViolatedBudgetOnly),
         }
     }
 
@@ -104,17 +107,15 @@ impl DefaultPreemption {
             return Err(Ineligible::PolicyNever);
         }
 
-        let nominated = &pod.status.nominated_node_name;
-        // Do not wait for a nominated node that has become unresolvable.
-        if nominated.is_empty() || nominated_node_status.code() == Code::UnschedulableAndUnresolvable {
-            return Ok(());
+        if handle.framework.operation.is_resize() {
+            let is_waiting = has_terminating_victim(handle, pod, &pod.spec.node_name);
+            return if is_waiting { Err(Ineligible::VictimTerminatingOnOwnNode) } else { Ok(()) };
         }
 
-        let pods = handle.snapshot.get(nominated).map_or(&[][..], |node| node.pods());
-        let is_terminating_victim = |other: &Arc<PodInfo>| {
-            other.pod.priority() < pod.priority() && other.pod.is_terminating() && other.pod.is_preempted()
-        };
-        if pods.iter().any(is_terminating_victim) {
+        // Do not wait for a nominated node that has become unresolvable.
+        if nominated_node_status.code() != Code::UnschedulableAndUnresolvable
+            && has_terminating_victim(handle, pod, &pod.status.nominated_node_name)
+        {
             return Err(Ineligible::VictimTerminating);
         }
         Ok(())
@@ -147,6 +148,13 @@ impl DefaultPreemption {
         let Some(latest) = handle.objects.pods.get(&pod.pod.key()) else {
             return (None, Status::error(format!("pod {:?} not found", pod.pod.metadata.name)));
         };
+        let operation = handle.framework.operation;
+        if operation.is_resize() && !(latest.uid() == pod.uid() && operation.is_needed_by(latest)) {
+            let node = &latest.spec.node_name;
+            let message = format!("pod resize on node {node} is no longer deferred or already evaluated");
+            return (None, Status::unschedulable(message));
+        }
+
         let nominated_node_status = node_to_status.get(&latest.status.nominated_node_name);
         if let Err(reason) = self.check_eligibility(handle, latest, nominated_node_status) {
             return (None, Status::unschedulable(reason.to_string()));
@@ -173,17 +181,11 @@ impl DefaultPreemption {
                 handle.request(HandleRequest::ClearNomination(preemptor.pod));
             }
 
-            let mut fit_error =
-                FitError { num_all_nodes: handle.snapshot.num_nodes(), ..FitError::default() };
-            fit_error.diagnosis.node_to_status.set_all(handle.snapshot, dry_runs.rejections);
-            let absent = Status::unresolvable("Preemption is not helpful for scheduling");
-            fit_error.diagnosis.node_to_status.set_absent(absent);
-
             let result = PostFilterResult {
                 nominating_info: NominatingInfo::clear(),
                 evidence: Some(Arc::new(evidence)),
             };
-            return (Some(result), Status::unschedulable(fit_error.message()));
+            return (Some(result), Status::unschedulable(no_candidate_message(handle, dry_runs.rejections)));
         }
 
         evidence.candidates = match call_extenders(handle, latest, evidence.candidates) {
@@ -192,7 +194,8 @@ impl DefaultPreemption {
             None => return (None, Status::error("an extender has not answered yet")),
         };
 
-        let picked = pick_candidate(&evidence.candidates, handle.now, handle.tie_break, handle.rng);
+        let default_start = default_start_time(&self.gates, handle.now);
+        let picked = pick_candidate(&evidence.candidates, default_start, handle.tie_break, handle.rng);
         let Some((index, criterion)) = picked else {
             return (None, Status::unschedulable("no candidate node for preemption"));
         };
@@ -200,12 +203,16 @@ impl DefaultPreemption {
         evidence.selected = Some(candidate.node_name.clone());
         evidence.criterion = Some(criterion);
 
-        let nominating_info = NominatingInfo::Override(candidate.node_name.clone());
+        let (nominating_info, found) = match operation {
+            SchedulingOperation::InitialPlacement => {
+                (NominatingInfo::Override(candidate.node_name.clone()), "a potential placement for pod")
+            }
+            SchedulingOperation::PodResize => (NominatingInfo::Noop, "potential victims for pod resize"),
+        };
         let status = if self.reports_success {
             let node = &candidate.node_name;
             let n = candidate.victims.pods.len();
-            let message =
-                format!("found a potential placement for pod on node {node}, preempting {n} victims");
+            let message = format!("found {found} on node {node}, preempting {n} victims");
             Status::new(Code::Success, message)
         } else {
             Status::SUCCESS
@@ -221,9 +228,34 @@ impl DefaultPreemption {
     }
 }
 
+fn has_terminating_victim(handle: &Handle<'_>, pod: &Pod, node: &str) -> bool {
+    let pods = handle.snapshot.get(node).map_or(&[][..], |node| node.pods());
+    pods.iter().any(|other| {
+        other.pod.priority() < pod.priority() && other.pod.is_terminating() && other.pod.is_preempted()
+    })
+}
+
+/// Counts the nodes by the reason for which they are no candidates.
+fn no_candidate_message(handle: &Handle<'_>, rejections: Rejections) -> String {
+    let (num_all_nodes, not_tried) = match handle.framework.operation {
+        SchedulingOperation::InitialPlacement => {
+            (handle.snapshot.num_nodes(), "Preemption is not helpful for scheduling")
+        }
+        SchedulingOperation::PodResize => (1, "Preemption is not helpful for pod resize"),
+    };
+
+    let mut fit_error = FitError { num_all_nodes, ..FitError::default() };
+    fit_error.diagnosis.node_to_status.set_all(handle.snapshot, rejections);
+    fit_error.diagnosis.node_to_status.set_absent(Status::unresolvable(not_tried));
+    fit_error.message()
+}
+
 impl Plugin for DefaultPreemption {
     fn name(&self) -> &'static str {
         names::DEFAULT_PREEMPTION
+    }
+    fn handles_resizes(&self) -> bool {
+        true
     }
     implements! {
         as_pre_enqueue: PreEnqueuePlugin,

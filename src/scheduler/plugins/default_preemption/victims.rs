@@ -6,9 +6,10 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::preemption::{Reprieve, Victims};
 use crate::framework::runtime::DryRun;
-use crate::framework::{LabelBits, NodeInfo, PodInfo, PodSummary, Status};
+use crate::framework::{Handle, LabelBits, NodeInfo, PodInfo, PodSummary, SchedulingOperation, Status};
 use schedscope_api::objects::Pod;
 use schedscope_api::{ObjectStore, Selector, Str, Time};
 
@@ -19,23 +20,26 @@ pub struct DisruptionBudget {
     selector: Selector,
     /// The labels that every covered pod has.
     needed: LabelBits,
+    covers_unlabeled_pods: bool,
     allowed: i32,
     /// `status.disruptedPods`: pods whose eviction is already subtracted from `allowed`.
     disrupted: Vec<String>,
 }
 
 impl DisruptionBudget {
-    /// Returns every budget that can protect a pod. Preemption ignores a budget whose selector is missing, empty or
-    /// invalid.
-    pub fn all(objects: &ObjectStore) -> Vec<Self> {
+    /// Returns every budget that can protect a pod. Preemption ignores a budget whose selector is missing or invalid,
+    /// and in older releases one whose selector is empty.
+    pub fn all(objects: &ObjectStore, gates: &FeatureGates) -> Vec<Self> {
+        let honors_empty = gates.has(Behavior::EmptyBudgetSelector);
         let budgets = objects.pod_disruption_budgets.values();
         let parsed = budgets.filter_map(|budget| {
             let selector = Selector::from_label_selector(budget.spec.selector.as_ref()).ok()?;
-            let protects = !selector.is_empty() && !selector.is_nothing();
+            let protects = (honors_empty || !selector.is_empty()) && !selector.is_nothing();
             protects.then(|| Self {
                 namespace: budget.metadata.namespace.clone(),
                 needed: LabelBits::needed_by_parsed(&selector),
                 selector,
+                covers_unlabeled_pods: honors_empty,
                 allowed: budget.status.disruptions_allowed,
                 disrupted: budget.status.disrupted_pods.keys().cloned().collect(),
             })
@@ -48,9 +52,9 @@ impl DisruptionBudget {
         self.allowed
     }
 
-    /// Whether evicting the pod counts against the budget. A pod without labels counts against no budget.
+    /// Whether evicting the pod counts against the budget.
     pub fn counts(&self, pod: &Pod) -> bool {
-        !pod.metadata.labels.is_empty()
+        (self.covers_unlabeled_pods || !pod.metadata.labels.is_empty())
             && self.namespace == pod.metadata.namespace
             && self.selector.matches(&pod.metadata.labels)
             && !self.disrupted.iter().any(|name| *name == *pod.metadata.name)
@@ -66,16 +70,16 @@ pub struct DisruptionBudgets {
     pub(super) stops_at_first_violation: bool,
 }
 
-/// Returns `status.startTime`, or `now` for a pod that has not started.
-pub(super) fn start_time(pod: &PodInfo, now: Time) -> Time {
-    pod.start_time.unwrap_or(now)
+/// Returns the start time that preemption assumes for a pod that has not started.
+pub const fn default_start_time(gates: &FeatureGates, now: Time) -> Time {
+    if gates.has(Behavior::VictimOrderByUid) { Time::MAX } else { now }
 }
 
 /// The sort key that puts the most important pod first: highest priority, then earliest start.
 // DIVERGES: Among more than 12 preemptible pods, kube-scheduler's unstable sort can reorder those of equal priority and
 // start time; here they keep their order, so a different one of them can be evicted.
-fn rank(pod: &PodSummary, now: Time) -> (Reverse<i32>, Time) {
-    (Reverse(pod.priority), pod.start_time.unwrap_or(now))
+fn rank(pod: &PodSummary, default_start: Time) -> (Reverse<i32>, Time) {
+    (Reverse(pod.priority), pod.start_time.unwrap_or(default_start))
 }
 
 /// A pod of lower priority than the preemptor.
@@ -87,11 +91,24 @@ struct Preemptible<'a> {
     violates_budget: bool,
 }
 
+/// Establishes the order among pods of equal rank.
+fn order_equal_pods(pods: &mut [Preemptible<'_>], handle: &Handle<'_>) {
+    let is_by_uid = handle.framework.gates.has(Behavior::VictimOrderByUid);
+    if is_by_uid {
+        pods.sort_by_key(|pod| pod.info.uid());
+    }
+
+    // A UID such as `pod/shop/web` stands in for a random one, so any order is possible.
+    if !is_by_uid || pods.iter().any(|pod| pod.info.uid().contains('/')) {
+        handle.victim_order.apply(pods);
+    }
+}
+
 /// Sorts the pods into reprieve order: first those whose eviction would violate a budget, then the others, each group
 /// by rank.
-fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &DisruptionBudgets, now: Time) {
+fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &DisruptionBudgets, default_start: Time) {
     let DisruptionBudgets { budgets, stops_at_first_violation } = budgets;
-    pods.sort_by_key(|pod| rank(pod.summary, now));
+    pods.sort_by_key(|pod| rank(pod.summary, default_start));
     if budgets.is_empty() {
         return;
     }
@@ -106,8 +123,11 @@ fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &DisruptionBudgets, 
 }
 
 /// Returns the status of a node that has no pod of lower priority.
-pub(super) fn no_victims() -> Status {
-    Status::unresolvable("No preemption victims found for incoming pod")
+pub(super) fn no_victims(operation: SchedulingOperation) -> Status {
+    Status::unresolvable(match operation {
+        SchedulingOperation::InitialPlacement => "No preemption victims found for incoming pod",
+        SchedulingOperation::PodResize => "No preemption victims found for pod resize",
+    })
 }
 
 /// Returns the victims on a node; there are none if the pod fits already.
@@ -121,13 +141,15 @@ pub fn select_victims_on_node(
     budgets: &DisruptionBudgets,
 ) -> Result<Victims, Status> {
     let priority = dry_run.pod().priority;
-    let now = dry_run.handle().now;
+    let handle = dry_run.handle();
+    let gates = &handle.framework.gates;
+    let default_start = default_start_time(gates, handle.now);
 
     let mut preemptible = Vec::with_capacity(node.pods().len());
     let lower = node.summarized_pods().filter(|(summary, _)| summary.priority < priority);
     preemptible.extend(lower.map(|(summary, info)| Preemptible { summary, info, violates_budget: false }));
     if preemptible.is_empty() {
-        return Err(no_victims());
+        return Err(no_victims(dry_run.handle().framework.operation));
     }
 
     // First remove all pods of lower priority. If the preemptor does not fit then, it cannot fit.
@@ -143,8 +165,8 @@ pub fn select_victims_on_node(
 
     // Then put them back one at a time. A pod with which the preemptor no longer fits is a victim.
     let mut victims = Victims::default();
-    dry_run.handle().victim_order.apply(&mut preemptible);
-    sort_for_reprieve(&mut preemptible, budgets, now);
+    order_equal_pods(&mut preemptible, handle);
+    sort_for_reprieve(&mut preemptible, budgets, default_start);
     for Preemptible { summary, info: pod, violates_budget } in preemptible {
         simulation.add_pod(summary, pod)?;
         let rejection = Some(simulation.filter()).filter(|status| !status.is_success());
@@ -160,6 +182,9 @@ pub fn select_victims_on_node(
         }
     }
 
-    victims.pods.sort_by_key(|pod| rank(&PodSummary::of(pod), now));
+    if gates.has(Behavior::VictimOrderByUid) {
+        victims.pods.sort_by(|a, b| a.uid().cmp(b.uid()));
+    }
+    victims.pods.sort_by_key(|pod| rank(&PodSummary::of(pod), default_start));
     Ok(victims)
 }

@@ -14,6 +14,12 @@ use schedscope_api::objects::AllocationResult;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {
+        resource: EventResource::Node,
+        actions: ActionType::UPDATE_NODE_DECLARED_FEATURE,
+        queue: "the node now declares DRAOptionalNodeOperations",
+        skip: "the node has not gained the feature DRAOptionalNodeOperations",
+    },
+    HintMeaning {
         resource: EventResource::ResourceClaim,
         actions: ActionType::ALL,
         queue: "a claim was deallocated, or the pod's own claim changed",

@@ -249,9 +249,13 @@ impl Binder<'_> {
                 let namespace = &self.pod.metadata.namespace;
                 let name = &self.pod.metadata.name;
                 let error = result.err().map(|failure| {
-                    format!("update pod {namespace}/{name} ExtendedResourceClaimStatus: {failure}")
+                    if self.patches_pod_last() {
+                        format!("updating pod {namespace}/{name} status: {failure}")
+                    } else {
+                        format!("update pod {namespace}/{name} ExtendedResourceClaimStatus: {failure}")
+                    }
                 });
-                self.wait_until_visible(claim, error)
+                self.after_pod_patch(claim, error)
             }
             Step::Visible { claim, until, next, error } => self.poll_for_claim(claim, until, next, error),
             Step::Claims => self.all_written(),
@@ -364,6 +368,16 @@ impl Binder<'_> {
         }
 
         self.update_claim(self.data.binding.index, Arc::clone(&claim));
+        if self.patches_pod_last() { self.wait_until_visible(claim, None) } else { self.patch_pod(claim) }
+    }
+
+    /// Whether the claim for extended resources is assumed before the pod's status names it.
+    const fn patches_pod_last(&self) -> bool {
+        self.plugin.gates.has(Behavior::LateExtendedClaimStatus)
+    }
+
+    /// Writes the pod's `extendedResourceClaimStatus`.
+    fn patch_pod(&mut self, claim: Arc<ResourceClaim>) -> Next {
         let on_node = self.data.nodes.get(self.node_name);
         let mappings = on_node.map(|on_node| on_node.mappings.clone()).unwrap_or_default();
         if mappings.is_empty() {
@@ -372,7 +386,7 @@ impl Binder<'_> {
             let error = format!(
                 "nil or empty request mappings, no update of pod {namespace}/{name} ExtendedResourceClaimStatus"
             );
-            return self.wait_until_visible(claim, Some(error));
+            return self.after_pod_patch(claim, Some(error));
         }
 
         let mut pod = latest_pod(self.handle, self.pod);
@@ -382,6 +396,13 @@ impl Binder<'_> {
         });
         let write = ApiWrite { verb: WriteVerb::PatchStatus, object: pod.into() };
         Next::Write(Step::PodPatched { claim }, write)
+    }
+
+    fn after_pod_patch(&mut self, claim: Arc<ResourceClaim>, error: Option<String>) -> Next {
+        if !self.patches_pod_last() {
+            return self.wait_until_visible(claim, error);
+        }
+        error.map_or_else(|| self.next_claim(), |error| Next::End(Status::error(error)))
     }
 
     /// Stores the claim in the assume cache until the watch reports it.
@@ -475,9 +496,10 @@ impl Binder<'_> {
         }
 
         self.remove_in_flight(false);
-        self.update_claim(self.data.binding.index, claim);
+        self.update_claim(self.data.binding.index, Arc::clone(&claim));
         match error {
             Some(error) => Next::End(Status::error(error)),
+            None if self.patches_pod_last() => self.patch_pod(claim),
             None => self.next_claim(),
         }
     }

@@ -8,14 +8,13 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::allocator::capacity::share_of;
 use super::allocator::request::Request;
 use super::allocator::{Allocator, CandidateDevice, Pool, has_untolerated_taint};
 use super::binding_conditions;
 use super::extended_resources;
 use super::state::{self, StateData};
 use crate::framework::{CycleState, NodeInfo};
-use crate::plugins::helper::devices::{DeviceId, IndexedSlice, PoolId, device_matches};
+use crate::plugins::helper::devices::{DeviceId, IndexedSlice, PoolId, device_matches, supports_allocation};
 use schedscope_api::objects::{DeviceTaint, Node, Pod, ResourceClaim};
 use schedscope_api::{NamespacedName, Quantity, Str, Time};
 
@@ -88,6 +87,8 @@ pub struct DeviceEvidence {
     pub selectors: Vec<SelectorEvidence>,
     /// Whether the node can access the device. Only false with per-device node selection.
     pub is_on_node: bool,
+    /// Whether the node declares the features that the device needs.
+    pub is_supported: bool,
     /// The claims to which the device, or a share of it, is allocated.
     pub holders: Vec<NamespacedName>,
     /// Whether the device is allocated exclusively. Always false for a request with admin access.
@@ -234,10 +235,11 @@ impl Explainer<'_> {
         let allocation = match &claim.status.allocation {
             Some(allocation) => AllocationEvidence::Allocated {
                 devices: allocation.devices.results.iter().map(DeviceId::of).collect(),
-                is_available: allocation.node_selector.as_ref().is_none_or(|selector| {
-                    let selector = schedscope_api::node_selector::ParsedNodeSelector::new(selector, "");
-                    selector.is_ok_and(|selector| selector.matches(self.node))
-                }),
+                is_available: supports_allocation(self.node, allocation)
+                    && allocation.node_selector.as_ref().is_none_or(|selector| {
+                        let selector = schedscope_api::node_selector::ParsedNodeSelector::new(selector, "");
+                        selector.is_ok_and(|selector| selector.matches(self.node))
+                    }),
             },
             None => AllocationEvidence::Needed,
         };
@@ -288,7 +290,7 @@ impl Explainer<'_> {
 
         let features = allocator.features;
         let mut counters = Vec::new();
-        for consumed in &device.consumes_counters {
+        for consumed in device.consumes_counters.iter().filter(|_| request.consumes(features)) {
             let set = &consumed.counter_set;
             for (name, counter) in &consumed.counters {
                 counters.push(CounterEvidence {
@@ -301,11 +303,13 @@ impl Explainer<'_> {
         }
 
         let consumed = candidate.allocated_capacity();
-        let has_capacity = !features.consumable_capacity
-            || matches!(share_of(&device.capacity, request.capacity, &consumed, features), Ok(Some(_)));
-        let is_free = request.is_admin() || !candidate.is_allocated_exclusively();
+        let has_capacity = matches!(candidate.share_for(request, &consumed, features), Ok(Some(_)));
+        let is_free = request.is_admin()
+            || !(candidate.is_allocated_exclusively() || candidate.has_leftover_share(features));
+        let is_supported = candidate.is_supported_on(self.node, features);
         let is_eligible = selectors.iter().all(|selector| selector.verdict == Ok(true))
             && is_on_node
+            && is_supported
             && is_free
             && has_capacity
             && counters.iter().all(|counter| counter.left >= counter.needed);
@@ -325,6 +329,7 @@ impl Explainer<'_> {
             id,
             selectors,
             is_on_node,
+            is_supported,
             holders,
             is_taken: !is_free,
             taint,

@@ -13,7 +13,7 @@ use crate::framework::{
     CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, Reason,
     ReasonCode, Status,
 };
-use crate::plugins::helper::devices::DeviceState;
+use crate::plugins::helper::devices::{DeviceState, supports_allocation};
 use schedscope_api::Time;
 use schedscope_api::node_selector::ParsedNodeSelector;
 use schedscope_api::objects::{AllocationResult, Node, Pod, ResourceClaim};
@@ -71,7 +71,7 @@ fn find_claims(
 
     let allocator = claims.iter().any(|claim| !claim.is_allocated()).then(|| Allocator {
         features: plugin.features,
-        allocated: devices.claims.allocated_state(),
+        allocated: devices.allocated(handle.objects),
         slices: Arc::clone(&devices.slices),
         classes: Arc::clone(&devices.classes),
         selectors: plugin.selectors.clone(),
@@ -239,9 +239,10 @@ fn check_class(devices: &DeviceState, class: &str, request: &str) -> Result<(), 
     }
 }
 
-/// Returns false if the claim is allocated and its node selector does not match the node.
+/// Returns false if the claim is allocated and the node cannot use its devices.
 fn is_reachable(entry: &PodClaim, node: &Node) -> bool {
     !matches!(&entry.state, ClaimState::Allocated(Some(nodes)) if !nodes.matches(node))
+        && entry.claim.status.allocation.as_ref().is_none_or(|it| supports_allocation(node, it))
 }
 
 /// Computes [`NodeAllocation::results`]. `extended` replaces the claim for extended resources.
@@ -271,6 +272,9 @@ fn allocate(
             Err(Status::error(format!("node {}: {error}", node.name())))
         }
         Err(error @ (AllocateError::InvalidPools | AllocateError::TimedOut)) => {
+            Err(Status::unresolvable(error.to_string()))
+        }
+        Err(error) if error.is_unusable_pool() && allocator.features.has(Behavior::AllDevicesRejectsNode) => {
             Err(Status::unresolvable(error.to_string()))
         }
         Err(error) => Err(Status::error(error)),

@@ -4,11 +4,12 @@
 //! rejected pod whose own claims all exist.
 
 use super::pod_claims::claims_of;
-use crate::config::{Behavior, FeatureGates};
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{ActionType, ClusterEventWithHint, EventResource, PluginError, QueueingHint};
+use crate::plugins::helper::devices::can_skip_operations;
 use crate::plugins::helper::hints::{Event, Hint, UnexpectedObject, always, hinted, queue_if};
 
-use schedscope_api::objects::{Pod, ResourceClaim};
+use schedscope_api::objects::{Node, Pod, ResourceClaim};
 
 /// Returns the events that the plugin registers.
 pub(super) fn events(gates: &FeatureGates) -> Vec<ClusterEventWithHint> {
@@ -16,13 +17,27 @@ pub(super) fn events(gates: &FeatureGates) -> Vec<ClusterEventWithHint> {
     let change = ActionType::ADD | ActionType::UPDATE;
     let claim = if gates.has(Behavior::ClaimLifecycleFixes) { change | ActionType::DELETE } else { change };
     let generated = ActionType::UPDATE_POD_GENERATED_RESOURCE_CLAIM;
-    vec![
+    let mut events = vec![
         always(EventResource::Node, node),
         hinted(EventResource::ResourceClaim, claim, after_claim_change),
         hinted(EventResource::Pod, generated, after_pod_change).for_target_pod(),
         always(EventResource::DeviceClass, change),
         always(EventResource::ResourceSlice, change),
-    ]
+    ];
+
+    if gates.is_enabled(Gate::DRAOptionalNodeOperations) {
+        events.push(hinted(
+            EventResource::Node,
+            ActionType::UPDATE_NODE_DECLARED_FEATURE,
+            after_features_change,
+        ));
+    }
+    events
+}
+
+fn after_features_change(_: &Pod, event: Event<'_>) -> Hint {
+    let (old, new) = event.changed::<Node>()?;
+    queue_if(can_skip_operations(new) && !old.is_some_and(|old| can_skip_operations(old)))
 }
 
 fn unexpected(error: UnexpectedObject) -> PluginError {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::pod_claims::{is_in_memory, is_reserved_for};
 use super::state::{PodClaim, read, read_mut};
 use super::{DynamicResources, FINALIZER};
+use crate::config::Behavior;
 use crate::framework::{
     ApiWrite, CycleState, Handle, HandleRequest, PodInfo, ReservePlugin, Status, WriteVerb,
 };
@@ -111,11 +112,12 @@ pub(super) fn add_finalizer(claim: &mut ResourceClaim) -> bool {
     is_new
 }
 
-/// Removes a claim's in-flight allocation, unless other pods share it, and restores the claim in the assume
-/// cache.
+/// Removes a claim's in-flight allocation, unless other pods share it. Older releases also restore the claim in
+/// the assume cache.
 fn release_in_flight(handle: &Handle<'_>, uid: &Uid, key: &NamespacedName) {
     let restored = handle.change_state(|devices: &mut DeviceState| {
-        if !devices.claims.remove_in_flight(uid, false) {
+        let is_removed = devices.claims.remove_in_flight(uid, false);
+        if !is_removed || devices.gates.has(Behavior::UnreserveKeepsAllocation) {
             return None;
         }
         devices.claims.restore(handle.objects, key)

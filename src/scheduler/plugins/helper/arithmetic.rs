@@ -1,5 +1,40 @@
 //! Arithmetic that runs for every scored node.
 
+use crate::config::{Behavior, FeatureGates};
+
+/// What the resource scores of a release do beyond the range of `i64`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Overflow {
+    #[default]
+    Wraps,
+    /// A sum stops at the largest integer, and a percentage is exact.
+    Saturates,
+}
+
+impl Overflow {
+    pub(crate) const fn of(gates: &FeatureGates) -> Self {
+        if gates.has(Behavior::SaturatingScores) { Self::Saturates } else { Self::Wraps }
+    }
+
+    #[inline]
+    pub(crate) const fn sum(self, a: i64, b: i64) -> i64 {
+        match self {
+            Self::Wraps => a.wrapping_add(b),
+            Self::Saturates => a.saturating_add(b),
+        }
+    }
+
+    /// Returns `part * 100 / whole`. `whole` must not be 0.
+    #[inline]
+    pub(crate) fn percent(self, part: i64, whole: i64) -> i64 {
+        let (product, has_wrapped) = part.overflowing_mul(100);
+        if has_wrapped && self == Self::Saturates {
+            return i64::try_from(i128::from(part) * 100 / i128::from(whole)).unwrap_or(i64::MAX);
+        }
+        quotient(product, whole)
+    }
+}
+
 /// Returns `dividend.wrapping_div(divisor)`. The divisor must not be 0.
 ///
 /// A 64-bit integer division is several times slower than a floating-point one on many processors. Below 2^52 both

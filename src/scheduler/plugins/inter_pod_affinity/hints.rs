@@ -1,15 +1,15 @@
 //! Registered events and queueing hints of InterPodAffinity.
 //!
-//! Follows the queueing hints of `interpodaffinity/plugin.go`. Terms are matched without resolving their
-//! namespace selectors.
+//! Follows the queueing hints of `interpodaffinity/plugin.go`.
 
-use super::{InterPodAffinity, matches_all_terms};
+use super::InterPodAffinity;
 use crate::framework::{
     ActionType, AffinityTerm, ClusterEventWithHint, EnqueueExtensions, EventResource, PodAffinityTerms,
     QueueingHint,
 };
 use crate::plugins::helper::hints::{Event, Hint, PlacedPods, hinted, queue_if};
-use schedscope_api::objects::{Node, Pod};
+use schedscope_api::objects::{Labels, Node, Pod};
+use schedscope_api::{NamespacedName, ObjectStore};
 
 impl EnqueueExtensions for InterPodAffinity {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
@@ -25,8 +25,47 @@ impl EnqueueExtensions for InterPodAffinity {
     }
 }
 
-fn matches_all(terms: &[AffinityTerm], pod: &Pod) -> bool {
-    matches_all_terms(terms, &pod.metadata.namespace, &pod.metadata.labels)
+/// Matches required terms with a pod. A result is `None` if it depends on the labels of an unknown namespace.
+struct Matcher<'a> {
+    plugin: &'a InterPodAffinity,
+    objects: &'a ObjectStore,
+}
+
+impl Matcher<'_> {
+    fn count_matches(&self, terms: &[AffinityTerm], pod: &Pod) -> Option<usize> {
+        let namespace = &pod.metadata.namespace;
+        let needs_labels =
+            self.plugin.hints_with_namespaces && terms.iter().any(|it| it.depends_on_namespace_labels(pod));
+        let namespace_labels = if needs_labels {
+            &self.objects.namespaces.get(&NamespacedName::cluster(namespace.clone()))?.metadata.labels
+        } else {
+            &Labels::default()
+        };
+
+        Some(
+            terms
+                .iter()
+                .filter(|term| term.matches(namespace, &pod.metadata.labels, namespace_labels))
+                .count(),
+        )
+    }
+
+    fn matches_all(&self, terms: &[AffinityTerm], pod: &Pod) -> Option<bool> {
+        Some(!terms.is_empty() && self.count_matches(terms, pod)? == terms.len())
+    }
+
+    fn conflicts(&self, anti_affinity: &[AffinityTerm], pod: &Pod) -> Option<bool> {
+        if self.plugin.hints_on_any_term {
+            Some(self.count_matches(anti_affinity, pod)? > 0)
+        } else {
+            self.matches_all(anti_affinity, pod)
+        }
+    }
+}
+
+/// Whether a result changes from false to true, or is unknown.
+fn may_become_true(before: Option<bool>, after: Option<bool>) -> bool {
+    before.zip(after).is_none_or(|(before, after)| !before && after)
 }
 
 fn after_pod_change(plugin: &InterPodAffinity, pod: &Pod, event: Event<'_>) -> Hint {
@@ -42,27 +81,26 @@ fn after_pod_change(plugin: &InterPodAffinity, pod: &Pod, event: Event<'_>) -> H
     }
 
     let (affinity, anti_affinity) = PodAffinityTerms::required_of(pod)?;
-    let conflicts = |terms: &[AffinityTerm], other: &Pod| {
-        if plugin.hints_on_any_term {
-            terms.chunks(1).any(|term| matches_all(term, other))
-        } else {
-            matches_all(terms, other)
-        }
-    };
+    let matcher = Matcher { plugin, objects: event.handle.objects };
 
     match (old, new) {
-        (Some(old), Some(new)) => queue_if(
-            !matches_all(&affinity, old) && matches_all(&affinity, new)
-                || conflicts(&anti_affinity, old) && !conflicts(&anti_affinity, new),
-        ),
-        (None, Some(added)) => queue_if(matches_all(&affinity, added)),
-        (Some(deleted), None) if !is_symmetric => queue_if(conflicts(&anti_affinity, deleted)),
+        (Some(old), Some(new)) => {
+            let attracts = |other| matcher.matches_all(&affinity, other);
+            let tolerates = |other| matcher.conflicts(&anti_affinity, other).map(|it| !it);
+            queue_if(
+                may_become_true(attracts(old), attracts(new))
+                    || may_become_true(tolerates(old), tolerates(new)),
+            )
+        }
+        (None, Some(added)) => queue_if(matcher.matches_all(&affinity, added).unwrap_or(true)),
         (Some(deleted), None) => {
-            if conflicts(&anti_affinity, deleted) {
-                return Ok(QueueingHint::Queue);
+            let may_have_conflicted = matcher.conflicts(&anti_affinity, deleted).unwrap_or(true);
+            if may_have_conflicted || !is_symmetric {
+                return queue_if(may_have_conflicted);
             }
+
             let (_, their_anti_affinity) = PodAffinityTerms::required_of(deleted)?;
-            queue_if(conflicts(&their_anti_affinity, pod))
+            queue_if(matcher.conflicts(&their_anti_affinity, pod).unwrap_or(true))
         }
         (None, None) => Ok(QueueingHint::QueueSkip),
     }

@@ -56,6 +56,8 @@ pub struct InterPodAffinity {
     drops_namespace_selectors: bool,
     /// Whether one matching anti-affinity term is enough for the queueing hint.
     hints_on_any_term: bool,
+    /// Whether the queueing hint reads the labels of namespaces.
+    hints_with_namespaces: bool,
     placed_pods: PlacedPods,
     // Created once, because Filter returns one of these for most nodes.
     existing_anti_affinity: Status,
@@ -71,6 +73,7 @@ impl InterPodAffinity {
             args,
             drops_namespace_selectors: gates.has(Behavior::NamespaceSelectorFix),
             hints_on_any_term: gates.has(Behavior::AnyAntiAffinityTermHint),
+            hints_with_namespaces: gates.has(Behavior::NamespaceSelectorHints),
             placed_pods: PlacedPods::of(gates),
             existing_anti_affinity: named(Code::Unschedulable, REASON_EXISTING_ANTI_AFFINITY),
             affinity: named(Code::UnschedulableAndUnresolvable, REASON_AFFINITY),

@@ -29,16 +29,16 @@ pub struct NodeDeclaredFeatures {
     is_enabled: bool,
     /// Whether the message names the missing features, which the node may list in any order.
     names_features: bool,
-    /// Whether a pod with the host network in a user namespace requires a feature.
-    checks_host_network: bool,
+    /// The features that a pod can require in the release.
+    checked: FeatureSet,
 }
 
 impl NodeDeclaredFeatures {
-    pub const fn new(gates: &FeatureGates) -> Self {
+    pub fn new(gates: &FeatureGates) -> Self {
         Self {
             is_enabled: gates.is_enabled(Gate::NodeDeclaredFeatures),
             names_features: !gates.has(Behavior::DeclaredFeaturesBeta),
-            checks_host_network: gates.has(Behavior::DeclaredFeaturesBeta),
+            checked: FeatureSet::checked_by(gates),
         }
     }
 }
@@ -70,7 +70,7 @@ impl PreFilterPlugin for NodeDeclaredFeatures {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        let needed = FeatureSet::needed_by(&pod.pod, self.checks_host_network);
+        let needed = self.checked.needed_by(&pod.pod);
         if !self.is_enabled || needed.is_empty() {
             return (None, Status::skip());
         }
@@ -128,12 +128,12 @@ impl EnqueueExtensions for NodeDeclaredFeatures {
         if !self.is_enabled {
             return Vec::new();
         }
-        let checks_host_network = self.checks_host_network;
+        let checked = self.checked;
         let nodes = ActionType::ADD | ActionType::UPDATE_NODE_DECLARED_FEATURE;
         vec![
             hinted(EventResource::Node, nodes, after_node_change),
             hinted(EventResource::Pod, ActionType::UPDATE, move |pod, event| {
-                after_pod_update(checks_host_network, pod, event)
+                after_pod_update(checked, pod, event)
             })
             .for_target_pod(),
         ]
@@ -145,14 +145,10 @@ fn after_node_change(_: &Pod, event: Event<'_>) -> Hint {
     queue_if(old.is_none_or(|old| old.status.declared_features != new.status.declared_features))
 }
 
-fn after_pod_update(checks_host_network: bool, pod: &Pod, event: Event<'_>) -> Hint {
+fn after_pod_update(checked: FeatureSet, pod: &Pod, event: Event<'_>) -> Hint {
     let old = event.old::<Pod>()?;
     let (_, new) = event.changed::<Pod>()?;
-    queue_if(
-        pod.uid() == new.uid()
-            && FeatureSet::needed_by(old, checks_host_network)
-                != FeatureSet::needed_by(new, checks_host_network),
-    )
+    queue_if(pod.uid() == new.uid() && checked.needed_by(old) != checked.needed_by(new))
 }
 
 impl SignPlugin for NodeDeclaredFeatures {
@@ -160,7 +156,7 @@ impl SignPlugin for NodeDeclaredFeatures {
         if !self.is_enabled {
             return Err(Status::error("target version cannot be nil"));
         }
-        let needed = FeatureSet::needed_by(pod, self.checks_host_network).to_string();
+        let needed = self.checked.needed_by(pod).to_string();
         Ok(vec![signers::fragment(signers::FEATURES, &needed)?])
     }
 }
@@ -172,8 +168,10 @@ mod tests {
     use crate::plugins::fixtures::{filter, hint, node_object, pod, pod_object};
     use schedscope_api::Object;
 
-    const PLUGIN: NodeDeclaredFeatures =
-        NodeDeclaredFeatures { is_enabled: true, names_features: false, checks_host_network: true };
+    fn plugin() -> NodeDeclaredFeatures {
+        NodeDeclaredFeatures::new(&FeatureGates::default())
+    }
+
     const NODES: [&str; 3] = [
         "{metadata: {name: old}}",
         "{metadata: {name: a}, status: {declaredFeatures: [RestartAllContainersOnContainerExits]}}",
@@ -182,7 +180,7 @@ mod tests {
     ];
 
     fn fits(pod: &str) -> Vec<bool> {
-        let statuses = filter(&PLUGIN, pod, &NODES, &[]).unwrap_or_default();
+        let statuses = filter(&plugin(), pod, &NODES, &[]).unwrap_or_default();
         assert!(statuses.iter().all(|status| status.is_success() || *status == Status::unresolvable(REASON)));
         statuses.iter().map(Status::is_success).collect()
     }
@@ -202,11 +200,11 @@ mod tests {
 
     #[test]
     fn pod_without_required_features_is_skipped() {
-        let skipped = |spec: &str| filter(&PLUGIN, &format!("{{spec: {{{spec}}}}}"), &NODES, &[]);
+        let skipped = |spec: &str| filter(&plugin(), &format!("{{spec: {{{spec}}}}}"), &NODES, &[]);
         for spec in ["", "hostNetwork: true", "hostNetwork: true, hostUsers: true", "hostUsers: false"] {
             assert_eq!(skipped(spec), Err(Status::skip()), "{spec}");
         }
-        let off = NodeDeclaredFeatures { is_enabled: false, ..PLUGIN };
+        let off = NodeDeclaredFeatures { is_enabled: false, ..plugin() };
         let pod = "{spec: {hostNetwork: true, hostUsers: false}}";
         assert_eq!(filter(&off, pod, &NODES, &[]), Err(Status::skip()));
         assert!(off.events_to_register().is_empty());
@@ -216,14 +214,14 @@ mod tests {
     fn change_of_declared_or_required_features_requeues_the_pod() {
         let waiting = pod("{metadata: {name: p}, spec: {hostNetwork: true, hostUsers: false}}");
         let [old, declaring, _] = NODES.map(node_object);
-        assert_eq!(hint(&PLUGIN, 0, &waiting, None, Some(&old)), Ok(QueueingHint::Queue));
-        assert_eq!(hint(&PLUGIN, 0, &waiting, Some(&old), Some(&declaring)), Ok(QueueingHint::Queue));
-        assert_eq!(hint(&PLUGIN, 0, &waiting, Some(&old), Some(&old)), Ok(QueueingHint::QueueSkip));
+        assert_eq!(hint(&plugin(), 0, &waiting, None, Some(&old)), Ok(QueueingHint::Queue));
+        assert_eq!(hint(&plugin(), 0, &waiting, Some(&old), Some(&declaring)), Ok(QueueingHint::Queue));
+        assert_eq!(hint(&plugin(), 0, &waiting, Some(&old), Some(&old)), Ok(QueueingHint::QueueSkip));
         let before = pod_object("{metadata: {name: p}}");
         let after = Object::Pod(Arc::clone(&waiting));
-        assert_eq!(hint(&PLUGIN, 1, &waiting, Some(&before), Some(&after)), Ok(QueueingHint::Queue));
-        assert_eq!(hint(&PLUGIN, 1, &waiting, Some(&after), Some(&after)), Ok(QueueingHint::QueueSkip));
+        assert_eq!(hint(&plugin(), 1, &waiting, Some(&before), Some(&after)), Ok(QueueingHint::Queue));
+        assert_eq!(hint(&plugin(), 1, &waiting, Some(&after), Some(&after)), Ok(QueueingHint::QueueSkip));
         let other = pod_object("{metadata: {name: q}}");
-        assert_eq!(hint(&PLUGIN, 1, &waiting, Some(&after), Some(&other)), Ok(QueueingHint::QueueSkip));
+        assert_eq!(hint(&plugin(), 1, &waiting, Some(&after), Some(&other)), Ok(QueueingHint::QueueSkip));
     }
 }

@@ -7,6 +7,7 @@ use schedscope_api::Str;
 use super::resource_allocation::Amounts;
 use super::shortage::Shortage;
 use super::strategies::Strategy;
+use super::usage::Usage;
 use super::{BalancedAllocation, Fit, calculations};
 use crate::framework::resource::names as resources;
 use crate::framework::wording::amount::{Scale, comparable};
@@ -73,8 +74,10 @@ impl ExplainPlugin for Fit {
     fn filter_evidence<'a>(&self, context: &ExplainContext<'a>) -> FilterEvidence<'a> {
         let requests = self.filtered_requests(context);
         let node = context.node;
-        let shortage = Shortage::of(&requests, node, |name| !self.compares(context.state, node, name));
-        let shortages = shortage.resources().map(|name| demand(&requests, node, name)).collect();
+        let usage = self.filtered_usage(context);
+        let shortage =
+            Shortage::of(&requests, node, &usage, |name| !self.compares(context.state, node, name));
+        let shortages = shortage.resources().map(|name| demand(&requests, node, &usage, name)).collect();
         FilterEvidence { shortages, ..FilterEvidence::default() }
     }
 
@@ -84,8 +87,10 @@ impl ExplainPlugin for Fit {
         rejection: Option<&Status>,
     ) -> Option<PluginExplanation> {
         let requests = self.filtered_requests(context);
-        let names = std::iter::once(resources::PODS).chain(requested(&requests).map(|(name, _)| name));
-        let all = names.map(|name| demand(&requests, context.node, name));
+        let usage = self.filtered_usage(context);
+        let pod_slot = usage.n_pods.map(|_| resources::PODS);
+        let names = pod_slot.into_iter().chain(requested(&requests).map(|(name, _)| name));
+        let all = names.map(|name| demand(&requests, context.node, &usage, name));
         let (compared, others): (Vec<Demand>, Vec<Demand>) =
             all.partition(|demand| self.compares(context.state, context.node, &demand.resource));
 
@@ -153,10 +158,10 @@ impl ExplainPlugin for BalancedAllocation {
     }
 }
 
-fn demand(requests: &Resource, node: &NodeInfo, resource: &str) -> Demand {
+fn demand(requests: &Resource, node: &NodeInfo, usage: &Usage<'_>, resource: &str) -> Demand {
     let [requested, used, allocatable] = match resource {
         resources::PODS => [1, node.num_pods(), node.allocatable().allowed_pod_number],
-        _ => [requests, node.requested(), node.allocatable()].map(|it| amount_of(it, resource)),
+        _ => [requests, &usage.requested, node.allocatable()].map(|it| amount_of(it, resource)),
     };
     Demand { resource: resource.into(), requested, used, allocatable }
 }

@@ -23,7 +23,7 @@ pub(super) fn fit(strategy: &Strategy, resources: &[(Str, Amounts)], raw: i64) -
     let mut sum = 0_i64;
     let mut weights = 0_i64;
     for (name, amounts) in resources {
-        let score = strategy.resource_score(amounts.requested, amounts.allocatable);
+        let score = strategy.resource_score(*amounts);
         lines.push(format!("{name}: {}", resource_line(strategy, name, amounts, score)));
         if score > 0 || !is_curve {
             let weight = amounts.weight;

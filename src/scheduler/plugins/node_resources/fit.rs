@@ -12,6 +12,7 @@ use super::request_sum;
 use super::resource_allocation::{Amounts, ResourceAllocationScorer, ScoredDevices};
 use super::shortage::{N_CACHED_SHORTAGES, Shortage, comparison_sets};
 use super::strategies::Strategy;
+use super::usage::Usage;
 use crate::config::plugin_args::NodeResourcesFitArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::pod_resources::{RequestParts, pod_requests};
@@ -21,8 +22,8 @@ use crate::framework::wording::text::summary;
 use crate::framework::{
     Code, CycleState, EnqueueExtensions, ExplainContext, ExplainPlugin, FilterBatch, FilterPlugin, Handle,
     NodeInfo, NodeList, NodeScores, PlacementScorePlugin, Plugin, PluginStates, PodDependence, PodInfo,
-    PreFilterPlugin, PreFilterResult, PreScorePlugin, Reason, RequestOptions, Resource, ScorePlugin,
-    SignFragment, SignPlugin, StateDescription, Status, score_each,
+    PreFilterPlugin, PreFilterResult, PreScorePlugin, Reason, RequestOptions, Resource, SchedulingOperation,
+    ScorePlugin, SignFragment, SignPlugin, StateDescription, Status, score_each,
 };
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
@@ -41,12 +42,13 @@ pub struct Fit {
     pub(super) assigned_options: RequestOptions,
     pub(super) scorer: ResourceAllocationScorer,
     pub(super) strategy: Strategy,
-    gates: FeatureGates,
+    pub(super) gates: FeatureGates,
 }
 
 /// The pod's requests, computed in PreFilter.
 #[derive(Debug)]
 struct PreFilterState {
+    operation: SchedulingOperation,
     requests: Resource,
     /// The scalar resources backed by DRA devices. They are delegated to DynamicResources on nodes that have
     /// none allocatable.
@@ -66,19 +68,18 @@ struct PreScoreState {
 impl Fit {
     /// Creates the plugin with the given arguments.
     pub fn new(args: NodeResourcesFitArgs, gates: &FeatureGates) -> Self {
+        let scored_options = if gates.has(Behavior::PodLevelScore) {
+            RequestOptions::from_gates(gates)
+        } else {
+            RequestOptions::CONTAINERS_ONLY
+        };
+
         Self {
             ignored_resources: args.ignored_resources.into_iter().collect(),
             ignored_resource_groups: args.ignored_resource_groups.into_iter().collect(),
             options: RequestOptions::from_gates(gates).spec_only(),
             assigned_options: RequestOptions::from_gates(gates),
-            // Upstream sets none of the feature gates for this score: it counts container requests from the
-            // spec and ignores pod-level requests.
-            scorer: ResourceAllocationScorer::new(
-                &args.resources,
-                RequestOptions::CONTAINERS_ONLY,
-                false,
-                gates,
-            ),
+            scorer: ResourceAllocationScorer::new(&args.resources, scored_options, false, gates),
             strategy: Strategy::new(args.scoring_strategy),
             gates: *gates,
         }
@@ -135,6 +136,23 @@ impl Fit {
         match context.state.read::<PreFilterState>() {
             Some(state) => Cow::Borrowed(&state.requests),
             None => Cow::Owned(self.requests_of(&context.pod.pod)),
+        }
+    }
+
+    fn usage<'a>(&self, state: &PreFilterState, pod: &PodInfo, node: &'a NodeInfo) -> Usage<'a> {
+        match state.operation {
+            SchedulingOperation::InitialPlacement => Usage::of(node),
+            SchedulingOperation::PodResize => {
+                Usage::beside_resize(node, pod, &state.requests, self.assigned_options)
+            }
+        }
+    }
+
+    /// Returns what Filter counts as used on the node.
+    pub(super) fn filtered_usage<'a>(&self, context: &ExplainContext<'a>) -> Usage<'a> {
+        match context.state.read::<PreFilterState>() {
+            Some(state) => self.usage(state, context.pod, context.node),
+            None => Usage::of(context.node),
         }
     }
 
@@ -200,6 +218,9 @@ impl Plugin for Fit {
     fn name(&self) -> &'static str {
         names::NODE_RESOURCES_FIT
     }
+    fn handles_resizes(&self) -> bool {
+        true
+    }
     fn add_states(&self, states: &mut PluginStates) {
         states.add(DeviceState::new(&self.gates));
     }
@@ -227,18 +248,26 @@ impl PreFilterPlugin for Fit {
             pod.plain_resources().map(|resources| without_negatives(resources.requests.clone()));
         let requests = precomputed.unwrap_or_else(|| self.requests_of(&pod.pod));
         let devices = backed_by_devices(handle, &requests);
-        state.write(self.name(), PreFilterState { requests, devices, rejections: Default::default() });
+        state.write(
+            self.name(),
+            PreFilterState {
+                operation: handle.framework.operation,
+                requests,
+                devices,
+                rejections: Default::default(),
+            },
+        );
         (None, Status::SUCCESS)
     }
 }
 
 impl FilterPlugin for Fit {
-    fn filter(&self, _: &Handle<'_>, state: &CycleState, _: &PodInfo, node: &NodeInfo) -> Status {
+    fn filter(&self, _: &Handle<'_>, state: &CycleState, pod: &PodInfo, node: &NodeInfo) -> Status {
         let Some(state) = state.read::<PreFilterState>() else {
             return Status::error("error reading \"PreFilterNodeResourcesFit\" from cycleState: not found");
         };
         let is_skipped = |name: &str| self.ignores(name) || is_delegated_to_dra(&state.devices, node, name);
-        let shortage = Shortage::of(&state.requests, node, is_skipped);
+        let shortage = Shortage::of(&state.requests, node, &self.usage(state, pod, node), is_skipped);
         if shortage.is_empty() {
             return Status::SUCCESS;
         }
@@ -257,14 +286,14 @@ impl FilterPlugin for Fit {
     ) {
         let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
         match state.read::<PreFilterState>() {
-            Some(state) => batch
+            Some(state) if !state.operation.is_resize() => batch
                 .filter_by_membership(&comparison_sets(handle, &state.requests, batch.remaining()), filter),
-            None => batch.filter_each(filter),
+            _ => batch.filter_each(filter),
         }
     }
 
-    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
-        PodDependence::Totals
+    fn pod_dependence<'a>(&self, _: &'a CycleState, pod: &'a PodInfo) -> PodDependence<'a> {
+        if pod.pod.has_deferred_resize() { PodDependence::All } else { PodDependence::Totals }
     }
 }
 

@@ -4,13 +4,20 @@
 //! Follows the second half of `plugins/noderesources/fit.go`. Node events are evaluated against allocatable
 //! resources only, ignoring the pods on the node.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use super::fit::{Fit, backed_by_devices, is_delegated_to_dra};
 use super::shortage::Shortage;
+use super::usage::Usage;
+use crate::config::Behavior;
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::{
-    ActionType, ClusterEventWithHint, EnqueueExtensions, EventResource, NodeInfo, RequestOptions, Resource,
+    ActionType, ClusterEventWithHint, EnqueueExtensions, EventResource, NodeInfo, QueueingHint,
+    RequestOptions, Resource,
 };
 use crate::plugins::helper::hints::{Event, Hint, has_node, hinted, queue_if};
+use schedscope_api::Str;
 use schedscope_api::objects::{DeviceClass, Node, Pod, RESOURCE_DEVICE_CLASS_PREFIX};
 
 impl EnqueueExtensions for Fit {
@@ -33,6 +40,11 @@ impl EnqueueExtensions for Fit {
     }
 }
 
+/// A pod that is queued for a resize can use only the node that it has.
+fn can_use(pod: &Pod, node: &Str) -> bool {
+    !pod.is_assigned() || pod.spec.node_name == *node
+}
+
 fn scalar(amounts: &Resource, name: &str) -> i64 {
     amounts.scalar_resources.get(name).copied().unwrap_or(0)
 }
@@ -41,6 +53,11 @@ fn scalar(amounts: &Resource, name: &str) -> i64 {
 /// resource that this pod requests.
 fn after_pod_change(options: RequestOptions, pod: &Pod, event: Event<'_>) -> Hint {
     let old = event.old::<Pod>()?;
+    let node = if old.is_assigned() { &old.spec.node_name } else { &old.status.nominated_node_name };
+    if !can_use(pod, node) {
+        return Ok(QueueingHint::QueueSkip);
+    }
+
     let (_, Some(new)) = event.objects::<Pod>()? else { return queue_if(has_node(old)) };
     if new.uid() == pod.uid() || !new.is_assigned() {
         return queue_if(new.uid() == pod.uid());
@@ -66,15 +83,40 @@ fn after_pod_change(options: RequestOptions, pod: &Pod, event: Event<'_>) -> Hin
 
 fn after_node_change(fit: &Fit, pod: &Pod, event: Event<'_>) -> Hint {
     let (old, new) = event.changed::<Node>()?;
+    if !can_use(pod, new.name()) {
+        return Ok(QueueingHint::QueueSkip);
+    }
+
     let requests = fit.requests_of(pod);
     let devices = backed_by_devices(event.handle, &requests);
+    if fit.gates.has(Behavior::NominatedNodeShrinkHint)
+        && pod.status.nominated_node_name == *new.name()
+        && pod.spec.scheduling_group.is_none()
+        && exceeds_compute_resources(&requests, new)
+        && old.is_some_and(|old| fits_when_empty(&requests, &devices, old))
+    {
+        return Ok(QueueingHint::Queue);
+    }
+
     let empty = NodeInfo::with_node(new.clone());
     let is_delegated = |name: &str| is_delegated_to_dra(&devices, &empty, name);
-    // `ignoredResources` and `ignoredResourceGroups` do not apply here.
-    let fits = Shortage::of(&requests, &empty, is_delegated).is_empty();
     let may_have_grown =
         |old: &Node| has_grown(&requests, old, new) || devices.iter().any(|name| is_delegated(name));
-    queue_if(fits && old.is_none_or(|old| may_have_grown(old)))
+    queue_if(fits_when_empty(&requests, &devices, new) && old.is_none_or(|old| may_have_grown(old)))
+}
+
+/// `ignoredResources` and `ignoredResourceGroups` do not apply here.
+fn fits_when_empty(requests: &Resource, devices: &BTreeSet<Str>, node: &Arc<Node>) -> bool {
+    let empty = NodeInfo::with_node(Arc::clone(node));
+    Shortage::of(requests, &empty, &Usage::of(&empty), |name| is_delegated_to_dra(devices, &empty, name))
+        .is_empty()
+}
+
+fn exceeds_compute_resources(requests: &Resource, node: &Node) -> bool {
+    let allocatable = Resource::from_list(&node.status.allocatable);
+    requests.milli_cpu > allocatable.milli_cpu
+        || requests.memory > allocatable.memory
+        || requests.ephemeral_storage > allocatable.ephemeral_storage
 }
 
 /// Returns Queue if the DeviceClass now backs a resource that the pod requests (KEP-5004).

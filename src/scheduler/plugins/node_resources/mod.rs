@@ -10,6 +10,7 @@ mod request_sum;
 mod resource_allocation;
 mod shortage;
 mod strategies;
+mod usage;
 
 pub use balanced_allocation::BalancedAllocation;
 pub use fit::Fit;

@@ -15,6 +15,7 @@ use crate::framework::wording::text::summary;
 use crate::framework::{
     ExplainContext, Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource, StateDescription,
 };
+use crate::plugins::helper::arithmetic::Overflow;
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
     is_dra_extended_resource_name, node_matches, selector_cache,
@@ -33,6 +34,7 @@ pub(super) struct Amounts {
     /// The allocatable amount. Never 0.
     pub allocatable: i64,
     pub weight: i64,
+    pub overflow: Overflow,
 }
 
 /// The scored resources and the options for computing their amounts.
@@ -42,6 +44,7 @@ pub(super) struct ResourceAllocationScorer {
     options: RequestOptions,
     /// Whether unset requests count as 0. Otherwise CPU and memory use nonzero defaults.
     use_requested: bool,
+    overflow: Overflow,
     selectors: SelectorCache,
 }
 
@@ -97,7 +100,13 @@ impl ResourceAllocationScorer {
             is_scalar: is_scalar_resource_name(&spec.name),
         };
         let selectors = selector_cache(gates);
-        Self { resources: resources.iter().map(scored).collect(), options, use_requested, selectors }
+        Self {
+            resources: resources.iter().map(scored).collect(),
+            options,
+            use_requested,
+            overflow: Overflow::of(gates),
+            selectors,
+        }
     }
 
     /// Returns the current DRA state, or `None` if no scored resource is backed by devices.
@@ -202,10 +211,11 @@ impl ResourceAllocationScorer {
         let row_columns = [first_allocatable, first_allocated, second_allocatable, second_allocated];
 
         let amounts = |(resource, request): (&ScoredResource, &i64), allocatable, allocated: i64| Amounts {
-            requested: allocated.wrapping_add(*request),
+            requested: self.overflow.sum(allocated, *request),
             allocated,
             allocatable,
             weight: resource.weight,
+            overflow: self.overflow,
         };
         let score_of = |row: Row| {
             let pair = [amounts(first, row[0], row[1]), amounts(second, row[2], row[3])];
@@ -274,8 +284,14 @@ impl ResourceAllocationScorer {
                 return None;
             }
             let (allocatable, allocated) = self.node_amounts(node, resource, devices);
-            let requested = allocated.wrapping_add(*request);
-            let amounts = Amounts { requested, allocated, allocatable, weight: resource.weight };
+            let requested = self.overflow.sum(allocated, *request);
+            let amounts = Amounts {
+                requested,
+                allocated,
+                allocatable,
+                weight: resource.weight,
+                overflow: self.overflow,
+            };
             (allocatable != 0).then_some((&resource.name, amounts))
         })
     }

@@ -1,5 +1,6 @@
 //! The rule of NodeResourcesFit: which of a pod's requests exceed what is free on a node.
 
+use super::usage::Usage;
 use crate::framework::index::NodeColumn;
 use crate::framework::resource::names;
 use crate::framework::{Handle, NodeInfo, NodeSet, Resource};
@@ -21,9 +22,14 @@ pub(super) struct Shortage<'a> {
 
 impl<'a> Shortage<'a> {
     /// Compares the requests with the node. `is_skipped` selects the scalar resources that are not compared.
-    pub(super) fn of(requests: &'a Resource, node: &NodeInfo, is_skipped: impl Fn(&str) -> bool) -> Self {
+    pub(super) fn of(
+        requests: &'a Resource,
+        node: &NodeInfo,
+        usage: &Usage<'_>,
+        is_skipped: impl Fn(&str) -> bool,
+    ) -> Self {
         let allocatable = node.allocatable();
-        let used = node.requested();
+        let used = &*usage.requested;
 
         let mut exceeds_allocatable = false;
         let mut is_short = |requested: i64, used: i64, allocatable: i64| {
@@ -34,7 +40,7 @@ impl<'a> Shortage<'a> {
             exceeds_free
         };
 
-        let pods = node.num_pods() >= allocatable.allowed_pod_number;
+        let pods = usage.n_pods.is_some_and(|n_pods| n_pods >= allocatable.allowed_pod_number);
         let cpu = is_short(requests.milli_cpu, used.milli_cpu, allocatable.milli_cpu);
         let memory = is_short(requests.memory, used.memory, allocatable.memory);
         let ephemeral_storage =

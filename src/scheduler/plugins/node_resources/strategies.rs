@@ -1,12 +1,10 @@
 //! The three scoring strategies of NodeResourcesFit.
 //!
 //! Follows `least_allocated.go`, `most_allocated.go` and `requested_to_capacity_ratio.go` of
-//! `plugins/noderesources`. All use integer division. Products wrap on overflow, as upstream's do, so that no
-//! quantity can cause a panic.
+//! `plugins/noderesources`. All use integer division. No quantity can cause a panic.
 
 use super::resource_allocation::Amounts;
 use crate::config::plugin_args::ScoringStrategy;
-use crate::framework::MAX_NODE_SCORE;
 use crate::plugins::helper::arithmetic::quotient;
 use crate::plugins::helper::shape_score::{FunctionShapePoint, broken_linear, scale_shape};
 
@@ -35,7 +33,7 @@ impl Strategy {
         let mut sum = 0_i64;
         let mut weights = 0_i64;
         for amounts in resources {
-            let score = self.resource_score(amounts.requested, amounts.allocatable);
+            let score = self.resource_score(amounts);
             // RequestedToCapacityRatio excludes resources that score 0 from the average.
             if score > 0 || !matches!(self, Self::RequestedToCapacityRatio(_)) {
                 sum = sum.wrapping_add(score.wrapping_mul(amounts.weight));
@@ -50,8 +48,9 @@ impl Strategy {
     }
 
     #[inline(always)]
-    pub(super) fn resource_score(&self, requested: i64, capacity: i64) -> i64 {
-        let percent = |amount: i64| quotient(amount.wrapping_mul(MAX_NODE_SCORE), capacity);
+    pub(super) fn resource_score(&self, amounts: Amounts) -> i64 {
+        let Amounts { requested, allocatable: capacity, overflow, .. } = amounts;
+        let percent = |amount: i64| overflow.percent(amount, capacity);
         match self {
             Self::LeastAllocated if requested > capacity => 0,
             Self::LeastAllocated => percent(capacity.wrapping_sub(requested)),

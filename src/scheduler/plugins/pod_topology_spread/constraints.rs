@@ -27,6 +27,8 @@ pub(super) struct Constraint {
     pub(super) max_skew: i32,
     pub(super) topology_key: Str,
     pub(super) selector: Selector,
+    /// Whether existing pods count. In older releases, none does if the selector is empty.
+    pub(super) counts_pods: bool,
     pub(super) min_domains: i32,
     /// Whether only nodes that match the pod's node affinity are included.
     pub(super) honors_affinity: bool,
@@ -38,21 +40,22 @@ impl Constraint {
     /// Formats the constraint with `key` for its topology key: `zone, maxSkew 1, app=web`.
     pub(super) fn describe(&self, key: &str) -> String {
         match self.selector.to_string() {
+            _ if self.counts_pods && self.selector.is_empty() => {
+                format!("{key}, maxSkew {}, all pods", self.max_skew)
+            }
             selector if selector.is_empty() => format!("{key}, maxSkew {}, no selector", self.max_skew),
             selector => format!("{key}, maxSkew {}, {selector}", self.max_skew),
         }
     }
 
-    /// Iterates over the classes whose pods count toward the constraint of `pod`. An empty selector counts no
-    /// existing pods.
+    /// Iterates over the classes whose pods count toward the constraint of `pod`.
     pub(super) fn counted_classes<'a>(
         &'a self,
         snapshot: &'a Snapshot,
         pod: &'a Pod,
     ) -> impl Iterator<Item = &'a PodClass> {
         let namespace = &pod.metadata.namespace;
-        let candidates =
-            (!self.selector.is_empty()).then(|| snapshot.pods().candidates_in(namespace, &self.selector));
+        let candidates = self.counts_pods.then(|| snapshot.pods().candidates_in(namespace, &self.selector));
         candidates.into_iter().flatten().filter(move |class| {
             let key = class.key();
             key.namespace() == namespace && !key.is_terminating() && self.selector.matches(key.labels())
@@ -96,6 +99,8 @@ pub(super) struct ConstraintParser {
     pub(super) defaults: Vec<TopologySpreadConstraint>,
     /// Whether MatchLabelKeysInPodTopologySpread is enabled.
     pub(super) match_label_keys: bool,
+    /// Whether an empty selector counts every pod of the namespace.
+    pub(super) counts_with_empty_selector: bool,
 }
 
 impl ConstraintParser {
@@ -127,6 +132,7 @@ impl ConstraintParser {
         }
         for constraint in &mut constraints {
             constraint.selector = selector.clone();
+            constraint.counts_pods = true;
         }
         Ok(constraints)
     }
@@ -154,6 +160,7 @@ impl ConstraintParser {
             Ok(Constraint {
                 max_skew: constraint.max_skew,
                 topology_key: Str::from(constraint.topology_key.as_str()),
+                counts_pods: self.counts_with_empty_selector || !selector.is_empty(),
                 selector,
                 min_domains: constraint.min_domains.unwrap_or(1),
                 honors_affinity: constraint.node_affinity_policy.as_deref().unwrap_or(HONOR) == HONOR,

@@ -27,7 +27,7 @@ use self::constraints::ConstraintParser;
 use super::helper::hints::PlacedPods;
 use super::names;
 use crate::config::plugin_args::PodTopologySpreadArgs;
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     Code, EnqueueExtensions, ExplainPlugin, FilterPlugin, Handle, Plugin, PreFilterPlugin, PreScorePlugin,
     Reason, ReasonCode, ScorePlugin, SignFragment, SignPlugin, Status,
@@ -69,7 +69,11 @@ impl PodTopologySpread {
         };
         let match_label_keys = gates.is_enabled(Gate::MatchLabelKeysInPodTopologySpread);
         Self {
-            parser: ConstraintParser { defaults, match_label_keys },
+            parser: ConstraintParser {
+                defaults,
+                match_label_keys,
+                counts_with_empty_selector: gates.has(Behavior::EmptySpreadSelector),
+            },
             is_system_defaulted,
             comparison_operators: gates.is_enabled(Gate::TaintTolerationComparisonOperators),
             placed_pods: PlacedPods::of(gates),

@@ -203,7 +203,7 @@ fn pods_by_node(snapshot: &Snapshot, constraint: &Constraint, pod: &Pod) -> Vec<
 
 /// Counts the matching pods on a node that differs from its version in the snapshot.
 fn pods_on(node: &NodeInfo, constraint: &Constraint, pod: &Pod) -> i64 {
-    if constraint.selector.is_empty() {
+    if !constraint.counts_pods {
         return 0;
     }
     let is_counted = |other: &Pod| {

@@ -257,7 +257,7 @@ impl Explainer<'_> {
             ClaimOutcome::Provisioned { .. } | ClaimOutcome::Unmatched(NotProvisioned::NoCapacity)
         );
         let capacities = match delayed.provisioning.bytes() {
-            Some(bytes) if needs_provisioning => self.capacity_candidates(delayed.claim.class(), bytes),
+            Some(_) if needs_provisioning => self.capacity_candidates(&delayed.claim),
             _ => Vec::new(),
         };
 
@@ -298,12 +298,13 @@ impl Explainer<'_> {
         candidates.collect()
     }
 
-    fn capacity_candidates(&self, class: &str, bytes: i64) -> Vec<CapacityCandidate> {
+    fn capacity_candidates(&self, claim: &PersistentVolumeClaim) -> Vec<CapacityCandidate> {
+        let class = claim.class();
         let parsed = self.claims.index.capacities(class);
         let tried = parsed.map(|parsed| CapacityCandidate {
             capacity: parsed.capacity.metadata.key(),
             limit: volume_limit(&parsed.capacity),
-            is_large_enough: is_large_enough(&parsed.capacity, bytes),
+            is_large_enough: is_large_enough(&parsed.capacity, claim),
             is_accessible: parsed.nodes.matches(&self.node.metadata.labels),
         });
         tried.collect()

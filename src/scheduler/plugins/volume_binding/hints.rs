@@ -11,7 +11,7 @@ use schedscope_api::objects::{
     CSIDriver, CSINode, CSIStorageCapacity, MIGRATED_PLUGINS_ANNOTATION, Pod, StorageClass,
 };
 
-use super::provisioning::volume_limit;
+use super::provisioning::{volume_limit, whole_bytes};
 
 /// Returns the registered events with their hint functions.
 pub fn events() -> Vec<ClusterEventWithHint> {
@@ -44,7 +44,7 @@ fn after_storage_class_change(_: &Pod, event: Event<'_>) -> Hint {
 fn after_capacity_change(_: &Pod, event: Event<'_>) -> Hint {
     let (old, new) = event.changed::<CSIStorageCapacity>()?;
     let Some(old) = old else { return Ok(QueueingHint::Queue) };
-    let limit = |capacity| volume_limit(capacity).map(schedscope_api::Quantity::value);
+    let limit = |capacity| volume_limit(capacity).map(whole_bytes);
     queue_if(match (limit(old), limit(new)) {
         (_, None) => false,
         (None, Some(_)) => true,

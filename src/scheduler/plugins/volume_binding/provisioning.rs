@@ -101,9 +101,15 @@ pub(crate) fn volume_limit(capacity: &CSIStorageCapacity) -> Option<Quantity> {
     capacity.maximum_volume_size.or(capacity.capacity)
 }
 
-/// Whether a capacity fits a volume of this many bytes.
-pub(crate) fn is_large_enough(capacity: &CSIStorageCapacity, bytes: i64) -> bool {
-    volume_limit(capacity).is_some_and(|limit| limit.value() >= bytes)
+/// Rounds a size up to whole bytes. One beyond the range of `i64` stays exact.
+// DIVERGES: Since v1.38, kube-scheduler compares storage capacities to a fraction of a byte; here they are rounded up.
+pub(super) fn whole_bytes(size: Quantity) -> Quantity {
+    Quantity::from_value(size.value()).max(size)
+}
+
+/// Whether a capacity fits the volume of a claim.
+pub(crate) fn is_large_enough(capacity: &CSIStorageCapacity, claim: &PersistentVolumeClaim) -> bool {
+    volume_limit(capacity).is_some_and(|limit| whole_bytes(limit) >= claim.request().unwrap_or_default())
 }
 
 /// Returns the free bytes required for the claim, or `None` if it has no storage request or the driver does
@@ -130,7 +136,7 @@ impl Provisioning {
             None => CapacityRequirement::Unchecked,
             Some(bytes) => {
                 let class_capacities = index.capacities(&class.metadata.name);
-                let large_enough = class_capacities.filter(|parsed| is_large_enough(&parsed.capacity, bytes));
+                let large_enough = class_capacities.filter(|parsed| is_large_enough(&parsed.capacity, claim));
                 let capacities: Vec<_> = large_enough.cloned().collect();
                 let by_label = ByLabel::of(&capacities, |parsed| parsed.nodes.required_label());
                 CapacityRequirement::Within { bytes, capacities, by_label }

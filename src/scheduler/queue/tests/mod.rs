@@ -119,6 +119,7 @@ fn profile() -> QueueProfile {
     framework.plugins.pre_enqueue =
         framework.all.iter().filter(|plugin| plugin.as_pre_enqueue().is_some()).cloned().collect();
     QueueProfile {
+        resize_framework: None,
         hints: QueueingHintMap::new(&framework, &crate::config::FeatureGates::default()),
         framework,
     }

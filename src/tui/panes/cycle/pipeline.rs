@@ -25,6 +25,7 @@ pub(super) fn phases(trace: &CycleTrace) -> Vec<Phase> {
         .filter(|phase| match phase {
             Phase::Pop | Phase::PreFilter | Phase::Filter => true,
             Phase::PostFilter => has_failed,
+            _ if trace.is_resize() => !has_failed && matches!(phase, Phase::Select | Phase::Bind),
             Phase::WaitOnPermit => {
                 trace.phase == Phase::WaitOnPermit
                     || trace.next == Some(Phase::WaitOnPermit)

@@ -146,7 +146,8 @@ impl<'a> Bars<'a> {
     }
 
     fn pending_pod(&self) -> Option<&PodInfo> {
-        if self.has_scores() { None } else { self.picture.layer.pod.as_deref() }
+        // A pod that waits for its resize is in the bar of its node.
+        self.picture.layer.pod.as_deref().filter(|info| !self.has_scores() && !info.pod.has_deferred_resize())
     }
 
     /// Returns whether the pods are low blocks without names. Adjacent bars of full height would merge.

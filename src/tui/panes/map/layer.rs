@@ -366,7 +366,7 @@ impl Layer {
             }
         }
         if let Some(evidence) = trace.preemption() {
-            layer.paint_preemption(evidence);
+            layer.paint_preemption(evidence, if trace.is_resize() { "selected" } else { "nominated" });
         }
 
         let with_verdict = |verdict: NodeVerdict| {
@@ -449,9 +449,9 @@ impl Layer {
         }
     }
 
-    fn paint_preemption(&mut self, evidence: &PreemptionEvidence) {
+    fn paint_preemption(&mut self, evidence: &PreemptionEvidence, verb: &str) {
         if let Some(node) = &evidence.selected {
-            self.paint_winner(node, &format!("nominated {node}"), "nominated");
+            self.paint_winner(node, &format!("{verb} {node}"), verb);
         }
 
         let others = evidence.candidates.iter().filter(|candidate| !evidence.is_selected(candidate));

@@ -113,7 +113,12 @@ fn first_rejected<'r>(rows: impl Iterator<Item = &'r QueueRow>, limit: usize, cx
 /// Returns whether plugins rejected the pod, here or in the cluster that it was loaded from.
 fn needs_diagnosis(row: &QueueRow, cx: &Cx<'_>) -> bool {
     let is_rejected = row.message.is_some() || cx.view.input.verdict(&row.pod).is_some();
-    is_rejected && !row.is_error_backoff && row.gated_by.is_none() && row.nominated_node.is_none()
+    // The row of a resize names the node already, so the scheduler's reason completes it.
+    is_rejected
+        && !row.pod.is_assigned()
+        && !row.is_error_backoff
+        && row.gated_by.is_none()
+        && row.nominated_node.is_none()
 }
 
 /// Returns the reasons in a `FailedScheduling` message, without the node count and the result of preemption.

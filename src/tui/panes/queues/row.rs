@@ -112,6 +112,9 @@ impl RowBuilder<'_> {
     /// Returns the row of a pod in activeQ, backoffQ or unschedulablePods.
     pub(super) fn queued(&self, row: &QueueRow) -> Row {
         let mut parts: Vec<Vec<Span<'static>>> = Vec::new();
+        if row.pod.has_deferred_resize() {
+            parts.push(vec![self.span(format!("Resize on {}", row.pod.spec.node_name), Role::Tie)]);
+        }
         if let Some(left) = backoff_left(row, self.cx.view.scheduler.now).map(human_duration) {
             // These pods follow the others, and are never popped early.
             let backoff = if row.is_error_backoff { "Error backoff" } else { "Backoff" };
@@ -149,7 +152,9 @@ impl RowBuilder<'_> {
         let plugins: Vec<&str> = row.waits.iter().map(|wait| wait.plugin).collect();
         let deadline = row.waits.iter().filter_map(|wait| wait.until).min();
 
-        let status = if predicted::observes(self.cx) {
+        let status = if row.pod.has_deferred_resize() {
+            self.span(format!("Resize fits on {}", row.node), Role::StatusSuccess)
+        } else if predicted::observes(self.cx) {
             self.span(format!("Would bind to {}", row.node), Role::StatusSuccess)
         } else if plugins.is_empty() {
             self.span(format!("{} on {}", row.phase, row.node), Role::StatusSuccess)

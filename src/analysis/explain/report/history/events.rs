@@ -32,6 +32,7 @@ pub(super) fn event_report(event: &PodEvent) -> EventReport {
             PodEnd::Evicted(eviction) => ("evicted", format!("Evicted by the kubelet: {eviction}")),
             PodEnd::Failed(failure) => ("failed", failure.to_string()),
         },
+        PodEventKind::ResizeDeferred => ("resize-deferred", format!("Resize deferred{on_node}")),
         PodEventKind::Preempted => ("preempted", format!("Preempted{on_node}")),
         PodEventKind::Disrupted(reason) => ("disrupted", format!("Disrupted{on_node}: {reason}")),
         PodEventKind::Terminating => ("terminating", "Terminating".to_owned()),

@@ -28,8 +28,9 @@ pub(super) fn explain_eviction(
 
     let headline = match preemptor.pods.as_slice() {
         [pod] if preemptor.is_known() => {
+            let resize = if pod.has_deferred_resize() { "the resize of " } else { "" };
             format!(
-                "{evicted} to make room for {names} (priority {} > {}).",
+                "{evicted} to make room for {resize}{names} (priority {} > {}).",
                 pod.priority(),
                 victim.priority()
             )
@@ -82,8 +83,12 @@ fn without_dry_run(preemptor: &Preemptor) -> CertaintyReport {
     let reason = match preemptor.pods.as_slice() {
         _ if preemptor.is_named_by_events => "The scheduler's Event names the preemptor".to_owned(),
         [] => "No nomination to its node was observed, so the preemptor is unknown".to_owned(),
+        [pod] if pod.has_deferred_resize() => format!("It was probably for the resize of {}", pod.key()),
         [pod] => {
             format!("It may have been for {}, nominated to {}", pod.key(), pod.status.nominated_node_name)
+        }
+        pods if pods.iter().any(|pod| pod.has_deferred_resize()) => {
+            "All needed room on the node then, and the input has no Event that names one".to_owned()
         }
         _ => "All were nominated to the node then, and the input has no Event that names one".to_owned(),
     };

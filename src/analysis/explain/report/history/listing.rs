@@ -116,6 +116,7 @@ fn totals(events: &[EventReport], may_have_finished: bool) -> String {
         "rejected",
         "scheduler-error",
         "nominated",
+        "resize-deferred",
         "preempted",
         "disrupted",
         "evicted",
@@ -128,7 +129,7 @@ fn totals(events: &[EventReport], may_have_finished: bool) -> String {
         // A pod can be rejected many times, and a name can be deleted many times.
         let mut pods: Vec<&str> =
             events.iter().filter(|it| it.kind == kind).map(|it| it.pod.as_str()).collect();
-        if matches!(kind, "rejected" | "scheduler-error" | "nominated") {
+        if matches!(kind, "rejected" | "scheduler-error" | "nominated" | "resize-deferred") {
             pods.sort_unstable();
             pods.dedup();
         }
@@ -136,6 +137,7 @@ fn totals(events: &[EventReport], may_have_finished: bool) -> String {
         let kind = match kind {
             "deleted" if may_have_finished => "finished or deleted",
             "scheduler-error" => "with a scheduler error",
+            "resize-deferred" => "with a deferred resize",
             _ => kind,
         };
         match (pods.len(), parts.is_empty()) {

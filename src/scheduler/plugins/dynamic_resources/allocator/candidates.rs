@@ -1,8 +1,14 @@
 //! The devices that a search on one node chooses from, and the checks that depend on a single device.
 
+use super::capacity::{CapacityError, Demands};
+use super::features::Features;
 use super::pools::Pool;
-use crate::plugins::helper::devices::{AllocatedState, ConsumedCapacity, DeviceId, IndexedSlice, PoolUse};
-use schedscope_api::objects::{Device, DeviceTaint, DeviceToleration, ResourceSliceSpec};
+use super::request::Request;
+use crate::config::Behavior;
+use crate::plugins::helper::devices::{
+    AllocatedState, ConsumedCapacity, DeviceId, IndexedSlice, PoolUse, can_skip_operations,
+};
+use schedscope_api::objects::{Device, DeviceTaint, DeviceToleration, Node, ResourceSliceSpec};
 
 /// A device of a usable pool.
 pub struct CandidateDevice<'a> {
@@ -58,6 +64,40 @@ impl<'a> CandidateDevice<'a> {
     /// Whether an allocated or in-flight claim has a share of the device, even one without capacity.
     pub(crate) fn has_shares(&self) -> bool {
         self.pool_use.iter().flatten().any(|used| used.shares.contains_key(&self.device.name))
+    }
+
+    /// Whether several requests can each have a share of the device (KEP-5075).
+    pub(super) fn is_shareable(&self, features: Features) -> bool {
+        features.consumable_capacity && self.device.allow_multiple_allocations == Some(true)
+    }
+
+    /// Whether a claim still has a share from a time at which the device was shareable.
+    pub(crate) fn has_leftover_share(&self, features: Features) -> bool {
+        features.has(Behavior::ShareAccountingFixes) && !self.is_shareable(features) && self.has_shares()
+    }
+
+    /// Whether the node declares the features that the device needs.
+    pub(crate) fn is_supported_on(&self, node: &Node, features: Features) -> bool {
+        self.slice_spec().skip_node_operations.is_empty()
+            || features.optional_node_operations && can_skip_operations(node)
+    }
+
+    /// Returns the capacity that a request would consume, or `None` if too little is left beside the `consumed` amounts.
+    pub(crate) fn share_for(
+        &self,
+        request: &Request<'_>,
+        consumed: &[Option<&ConsumedCapacity>],
+        features: Features,
+    ) -> Result<Option<ConsumedCapacity>, CapacityError> {
+        if !features.consumable_capacity {
+            return Ok(Some(ConsumedCapacity::new()));
+        }
+
+        match Demands::new(&self.pool.id.driver, &self.device.capacity, request.capacity, features)? {
+            None => Ok(None),
+            Some(demands) if request.consumes(features) => demands.share(consumed, features),
+            Some(demands) => Ok(demands.are_within_totals()?.then(ConsumedCapacity::new)),
+        }
     }
 
     /// Returns the capacity consumed by allocated claims and by in-flight claims.

@@ -2,6 +2,7 @@
 //!
 //! The rounding rules are those of `CapacityRequestPolicy` in the API reference of `resource.k8s.io/v1`.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::features::Features;
@@ -15,18 +16,21 @@ use schedscope_api::{Quantity, Str};
 
 /// The consumption of a capacity cannot be computed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("capacity {name:?}: {problem}")]
-pub struct CapacityError {
-    name: Str,
-    problem: Problem,
+pub enum CapacityError {
+    #[error("capacity {name:?}: {problem}")]
+    Amount { name: String, problem: Problem },
+    #[error("capacity {bare:?} requested both as {bare:?} and as {qualified:?}")]
+    RequestedTwice { bare: String, qualified: String },
 }
 
 const UNREPRESENTABLE: &str = "capacity request cannot be represented in the device's range arithmetic";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-enum Problem {
+pub enum Problem {
     #[error("capacity value is negative")]
     Negative,
+    #[error("capacity value is negative: request {0}")]
+    NegativeRequest(Quantity),
     #[error("{UNREPRESENTABLE}: request {0} {text}", text = .1.text("is not a representable milli value", "exceeds MaxInt64"))]
     Request(Quantity, Unit),
     #[error(
@@ -38,7 +42,7 @@ enum Problem {
 
 /// The unit in which the steps of a range are computed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Unit {
+pub enum Unit {
     Milli,
     /// Fractions are rounded up first.
     Whole,
@@ -83,38 +87,114 @@ impl Unit {
     }
 }
 
-/// Returns the amount that a request consumes of each capacity of a device. Returns `None` if the device lacks a
-/// requested capacity, a request policy rejects the request, or the amounts do not fit beside the `consumed` ones.
-///
-/// # Errors
-/// Returns an error if an amount is negative or out of range, in the releases that check this.
-// DIVERGES: If several capacities of a device are negative or out of range, kube-scheduler reports any one of them;
-// here the first by name.
-pub(crate) fn share_of(
-    capacity: &BTreeMap<Str, DeviceCapacity>,
-    requested: Option<&CapacityRequirements>,
-    consumed: &[Option<&ConsumedCapacity>],
-    features: Features,
-) -> Result<Option<ConsumedCapacity>, CapacityError> {
-    let mut requested_names = requested.into_iter().flat_map(|requested| requested.requests.keys());
-    if !requested_names.all(|name| capacity.contains_key(name)) {
-        return Ok(None);
+/// The name of a capacity of a device.
+struct CapacityName<'a> {
+    published: &'a Str,
+    /// The name with the driver's prefix added or removed, in the releases that equate the two.
+    alias: Option<Cow<'a, str>>,
+}
+
+impl<'a> CapacityName<'a> {
+    fn new(published: &'a Str, driver: &str, features: Features) -> Self {
+        let alias = match published.split_once('/') {
+            _ if !features.has(Behavior::QualifiedCapacityNames) => None,
+            Some((domain, bare)) => (domain == driver).then_some(bare.into()),
+            None => Some(format!("{driver}/{published}").into()),
+        };
+        Self { published, alias }
     }
 
-    let mut share = ConsumedCapacity::new();
-    for (name, capacity) in capacity {
-        let amount = requested.and_then(|requested| requested.requests.get(name)).copied();
-        let amount = consumption(amount, capacity, features)
-            .map_err(|problem| CapacityError { name: name.clone(), problem })?;
-        let in_use = consumed.iter().flatten().filter_map(|amounts| amounts.get(name));
-        if let Some(amount) = amount
-            && in_use.fold(amount, |sum, used| sum + *used) <= capacity.value
-        {
-            share.insert(name.clone(), amount);
+    fn spellings(&self) -> impl Iterator<Item = &str> {
+        std::iter::once(&**self.published).chain(self.alias.as_deref())
+    }
+
+    fn qualified(&self) -> &str {
+        self.spellings().max_by_key(|it| it.len()).unwrap_or_default()
+    }
+
+    fn bare(&self) -> &str {
+        self.spellings().min_by_key(|it| it.len()).unwrap_or_default()
+    }
+
+    fn amounts_in(&self, list: &BTreeMap<Str, Quantity>) -> impl Iterator<Item = Quantity> {
+        self.spellings().filter_map(|name| list.get(name).copied())
+    }
+
+    fn error(&self, problem: Problem) -> CapacityError {
+        CapacityError::Amount { name: self.qualified().to_owned(), problem }
+    }
+}
+
+/// Each capacity of a device, with the amount that a request names for it.
+pub(super) struct Demands<'a>(Vec<(CapacityName<'a>, &'a DeviceCapacity, Option<Quantity>)>);
+
+impl<'a> Demands<'a> {
+    /// Returns `None` if the device lacks a requested capacity.
+    pub(super) fn new(
+        driver: &str,
+        capacities: &'a BTreeMap<Str, DeviceCapacity>,
+        requested: Option<&CapacityRequirements>,
+        features: Features,
+    ) -> Result<Option<Self>, CapacityError> {
+        let no_requests = BTreeMap::new();
+        let requests = requested.map_or(&no_requests, |it| &it.requests);
+
+        let mut demands = Vec::new();
+        for (published, capacity) in capacities {
+            let name = CapacityName::new(published, driver, features);
+            // If a device publishes both spellings, the qualified one counts.
+            if name.qualified() != &**published && capacities.contains_key(name.qualified()) {
+                continue;
+            }
+            if name.amounts_in(requests).count() > 1 {
+                return Err(CapacityError::RequestedTwice {
+                    bare: name.bare().to_owned(),
+                    qualified: name.qualified().to_owned(),
+                });
+            }
+
+            let amount = name.amounts_in(requests).next();
+            demands.push((name, capacity, amount));
         }
+
+        let n_found = demands.iter().filter(|(.., amount)| amount.is_some()).count();
+        Ok((n_found == requests.len()).then_some(Self(demands)))
     }
 
-    Ok((share.len() == capacity.len()).then_some(share))
+    /// Whether no requested amount exceeds the whole capacity. Request policies do not apply.
+    pub(super) fn are_within_totals(&self) -> Result<bool, CapacityError> {
+        if let Some((name, ..)) = self.0.iter().find(|(.., amount)| amount.is_some_and(|it| it.signum() < 0))
+        {
+            return Err(name.error(Problem::Negative));
+        }
+        Ok(self.0.iter().all(|(_, capacity, amount)| amount.is_none_or(|it| it <= capacity.value)))
+    }
+
+    /// Returns the amount that the request consumes of each capacity. Returns `None` if a request policy rejects the
+    /// request, or the amounts do not fit beside the `consumed` ones.
+    ///
+    /// # Errors
+    /// Returns an error if an amount is negative or out of range, in the releases that check this.
+    // DIVERGES: If several capacities of a device are negative or out of range, kube-scheduler reports any one of them;
+    // here the first by name.
+    pub(super) fn share(
+        &self,
+        consumed: &[Option<&ConsumedCapacity>],
+        features: Features,
+    ) -> Result<Option<ConsumedCapacity>, CapacityError> {
+        let mut share = ConsumedCapacity::new();
+        for (name, capacity, amount) in &self.0 {
+            let amount = consumption(*amount, capacity, features).map_err(|problem| name.error(problem))?;
+            let in_use = consumed.iter().flatten().flat_map(|amounts| name.amounts_in(amounts));
+            if let Some(amount) = amount
+                && in_use.fold(amount, |sum, used| sum + used) <= capacity.value
+            {
+                share.insert(name.published.clone(), amount);
+            }
+        }
+
+        Ok((share.len() == self.0.len()).then_some(share))
+    }
 }
 
 /// Returns the amount that a request consumes of one capacity, or `None` if the request policy rejects it.
@@ -123,6 +203,12 @@ fn consumption(
     capacity: &DeviceCapacity,
     features: Features,
 ) -> Result<Option<Quantity>, Problem> {
+    if let Some(amount) = requested.filter(|it| it.signum() < 0)
+        && features.has(Behavior::NegativeAmountsInvalid)
+    {
+        return Err(Problem::NegativeRequest(amount));
+    }
+
     let amount = match (requested, &capacity.request_policy) {
         (Some(amount), Some(policy)) => smallest_valid_amount(policy, amount, features),
         (Some(amount), None) => Ok(Some(amount)),
@@ -196,7 +282,11 @@ mod tests {
             let requested = (!amount.is_empty())
                 .then(|| CapacityRequirements { requests: [("bw".into(), amount.parse().unwrap())].into() });
             let features = Features::new(&FeatureGates::default());
-            let share = share_of(&capacity, requested.as_ref(), &[], features).unwrap();
+            let share = Demands::new("driver", &capacity, requested.as_ref(), features)
+                .unwrap()
+                .unwrap()
+                .share(&[], features)
+                .unwrap();
             share.map_or_else(|| "-".to_owned(), |share| share["bw"].to_string())
         })
     }

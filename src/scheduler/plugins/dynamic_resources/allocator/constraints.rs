@@ -21,6 +21,8 @@ enum Kind {
 /// A constraint of a supported kind.
 pub(super) struct Constraint<'a> {
     kind: Kind,
+    /// Whether a value can be a list, and versions are compared without their build part.
+    compares_sets: bool,
     /// The fully qualified name of the attribute.
     attribute: &'a str,
     /// The requests and subrequests that it covers; empty for all.
@@ -65,7 +67,12 @@ impl<'a> Constraint<'a> {
             }
             _ => return None,
         };
-        Some(Self { kind, attribute, requests: &spec.requests })
+        Some(Self {
+            kind,
+            compares_sets: features.has(Behavior::AttributeSets),
+            attribute,
+            requests: &spec.requests,
+        })
     }
 
     fn allows(&self, picks: &Picks<'_>, proposal: Proposal<'_>, is_relaxed: bool) -> bool {
@@ -75,6 +82,11 @@ impl<'a> Constraint<'a> {
         let Some(value) = self.value_of(proposal.candidate) else { return false };
 
         let picks = picks.of_claim(proposal.owner.claim);
+        if self.compares_sets {
+            let covered = picks.iter().filter(|pick| self.covers(pick.request));
+            return self.allows_set(value, &covered.filter_map(|pick| self.value_of(pick.candidate)));
+        }
+
         let compare = |pick: &Pick<'_>| equals(value, self.value_of(pick.candidate)?);
         match self.kind {
             Kind::Match => {
@@ -89,6 +101,23 @@ impl<'a> Constraint<'a> {
                 .filter_map(<[_]>::last)
                 .filter(|pick| self.covers(pick.request) && !(is_relaxed && pick.owner == proposal.owner))
                 .all(|pick| compare(pick) == Some(false)),
+        }
+    }
+
+    /// Matching devices all have one element in common, and distinct ones have none, pair by pair (KEP-5491).
+    // DIVERGES: Since v1.38, kube-scheduler fails the cycle for device objects that an API server rejects, such as an
+    // attribute without a value in a constraint, or a negative consumed capacity; here they are not checked.
+    fn allows_set<'d>(
+        &self,
+        new: &DeviceAttribute,
+        earlier: &(impl Iterator<Item = &'d DeviceAttribute> + Clone),
+    ) -> bool {
+        let contains = |set, element: Element<'_>| elements(set).any(|other| other == element);
+        match self.kind {
+            Kind::Match => elements(new).any(|element| earlier.clone().all(|set| contains(set, element))),
+            Kind::Distinct | Kind::PartlyDistinct => {
+                !elements(new).any(|element| earlier.clone().any(|set| contains(set, element)))
+            }
         }
     }
 
@@ -110,6 +139,24 @@ impl<'a> Constraint<'a> {
         }
         attributes.get(name)
     }
+}
+
+/// A scalar attribute, or an item of a list.
+#[derive(Clone, Copy, PartialEq)]
+enum Element<'a> {
+    Int(i64),
+    Bool(bool),
+    String(&'a str),
+    /// A semantic version without its build part.
+    Version(&'a str),
+}
+
+fn elements(value: &DeviceAttribute) -> impl Iterator<Item = Element<'_>> {
+    let ints = value.int.iter().chain(&value.ints).map(|it| Element::Int(*it));
+    let bools = value.bool.iter().chain(&value.bools).map(|it| Element::Bool(*it));
+    let strings = value.string.iter().chain(&value.strings).map(|it| Element::String(it));
+    let versions = value.version.iter().chain(&value.versions).filter_map(|it| it.split('+').next());
+    ints.chain(bools).chain(strings).chain(versions.map(Element::Version))
 }
 
 /// Whether two values have the same type and content; `None` if `new` has no scalar value. Versions compare as text.

@@ -65,6 +65,16 @@ pub enum AllocateError {
     SeveralTerms { claim: Str, n_terms: usize },
 }
 
+impl AllocateError {
+    /// Whether a request for all devices has met an incomplete or invalid pool.
+    pub const fn is_unusable_pool(&self) -> bool {
+        matches!(
+            self,
+            Self::Request { source: RequestError::IncompletePool(_) | RequestError::InvalidPool(_), .. }
+        )
+    }
+}
+
 /// Returns the text that follows the message of a selector's runtime error.
 fn advice(error: &EvalError) -> &'static str {
     if !error.to_string().contains("no such key:") {

@@ -19,6 +19,8 @@ pub struct Features {
     pub prioritized_list: bool,
     /// `DRAFractionalCapacityRange`.
     pub fractional_capacity_range: bool,
+    /// `DRAOptionalNodeOperations`.
+    pub optional_node_operations: bool,
     gates: FeatureGates,
 }
 
@@ -34,6 +36,7 @@ impl Features {
             partitionable_devices: gates.is_enabled(Gate::DRAPartitionableDevices),
             prioritized_list: gates.is_enabled(Gate::DRAPrioritizedList),
             fractional_capacity_range: gates.is_enabled(Gate::DRAFractionalCapacityRange),
+            optional_node_operations: gates.is_enabled(Gate::DRAOptionalNodeOperations),
             gates: *gates,
         }
     }
@@ -46,6 +49,9 @@ impl Features {
     /// Whether upstream would use its incubating allocator, which supports `distinctAttribute` and
     /// `bindsToNode`.
     pub const fn is_incubating(self) -> bool {
-        self.consumable_capacity || self.device_binding_and_status || self.fractional_capacity_range
+        self.consumable_capacity
+            || self.device_binding_and_status
+            || self.fractional_capacity_range
+            || self.has(Behavior::AttributeSets)
     }
 }

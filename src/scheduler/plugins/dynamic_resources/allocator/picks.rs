@@ -26,7 +26,7 @@ pub(super) struct Pick<'a> {
     pub(super) request: &'a Request<'a>,
     pub(super) position: usize,
     pub(super) candidate: &'a CandidateDevice<'a>,
-    /// The capacity consumed of a shareable device; `None` if the pick is exclusive.
+    /// The capacity consumed of a shareable device; `None` if the pick is exclusive or consumes nothing.
     pub(super) share: Option<ConsumedCapacity>,
     /// The counters of the pool after this pick, if it was charged.
     pub(super) balance: Option<Balance<'a>>,

@@ -6,7 +6,6 @@ use std::cell::Cell;
 
 use super::Allocator;
 use super::candidates::CandidateDevice;
-use super::capacity::share_of;
 use super::constraints::Constraint;
 use super::error::{AllocateError, CelError, MAX_DEVICES, RequestError};
 use super::features::Features;
@@ -195,11 +194,7 @@ fn all_devices(
             let device = candidate.device.name.to_string();
             RequestError::Capacity { device, source: Box::new(source) }.at(claim, request.name)
         };
-        if !features.consumable_capacity
-            || share_of(&candidate.device.capacity, request.capacity, &consumed, features)
-                .map_err(invalid)?
-                .is_some()
-        {
+        if candidate.share_for(request, &consumed, features).map_err(invalid)?.is_some() {
             positions.push(position);
         }
     }

@@ -136,6 +136,8 @@ enum InvalidPool<'a> {
     UnknownCounterSet(&'a str),
     #[error("counter {counter} not found in counter set {set}")]
     UnknownCounter { set: &'a str, counter: &'a str },
+    #[error("counter {0} is negative")]
+    NegativeCounter(&'a str),
 }
 
 impl<'a> Generation<'a> {
@@ -215,7 +217,8 @@ impl<'a> Generation<'a> {
 
         let slices = self.local.iter().chain(&self.remote).copied();
         let devices = slices.flat_map(|slice| &slice.slice.spec.devices);
-        for consumption in devices.flat_map(|device| &device.consumes_counters) {
+        let consumptions = devices.flat_map(|device| &device.consumes_counters);
+        for consumption in consumptions.clone() {
             let set = &*consumption.counter_set;
             let Some(defined) = self.counter_sets().find(|defined| &*defined.name == set) else {
                 return Err(InvalidPool::UnknownCounterSet(set));
@@ -225,6 +228,14 @@ impl<'a> Generation<'a> {
             {
                 return Err(InvalidPool::UnknownCounter { set, counter });
             }
+        }
+
+        let defined = self.counter_sets().flat_map(|set| &set.counters);
+        let mut counters = defined.chain(consumptions.flat_map(|it| &it.counters));
+        if features.has(Behavior::NegativeAmountsInvalid)
+            && let Some((name, _)) = counters.find(|(_, it)| it.value.signum() < 0)
+        {
+            return Err(InvalidPool::NegativeCounter(name));
         }
         Ok(())
     }

@@ -1,5 +1,7 @@
 //! A common view of the two kinds of device requests: `exactly`, and a `firstAvailable` subrequest.
 
+use super::features::Features;
+use crate::config::Behavior;
 use schedscope_api::Str;
 use schedscope_api::objects::{
     CapacityRequirements, DeviceRequest, DeviceSelector, DeviceSubRequest, DeviceToleration,
@@ -73,6 +75,11 @@ impl<'a> Request<'a> {
     /// Whether admin access is requested.
     pub(crate) fn is_admin(&self) -> bool {
         self.admin_access == Some(true)
+    }
+
+    /// Whether the request takes capacity and counters from other requests.
+    pub(crate) fn consumes(&self, features: Features) -> bool {
+        !(self.is_admin() && features.has(Behavior::FreeAdminAccess))
     }
 
     /// Whether the allocation mode is `All`.

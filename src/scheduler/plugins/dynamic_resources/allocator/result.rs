@@ -68,6 +68,7 @@ fn device_result(
         binding_failure_conditions: conditions(&device.binding_failure_conditions),
         share_id: pick.share.is_some().then(|| share_id(claim, index, &id.to_string())),
         consumed_capacity: pick.share.clone().unwrap_or_default(),
+        skip_node_operations: pick.candidate.slice_spec().skip_node_operations.clone(),
         driver: id.pool.driver,
         pool: id.pool.pool,
         device: id.device,

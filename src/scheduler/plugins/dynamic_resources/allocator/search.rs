@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 
 use super::candidates::has_untolerated_taint;
-use super::capacity::share_of;
 use super::constraints::{self, Proposal};
 use super::counters::{Account, Balance};
 use super::error::{AllocateError, MAX_DEVICES, RequestError};
 use super::picks::{Pick, Picks, RequestId};
 use super::plan::{Alternative, ClaimPlan, Context, Demand};
+use super::request::Request;
 use crate::config::Behavior;
 use crate::plugins::helper::devices::{ConsumedCapacity, add_capacity};
 use schedscope_api::Str;
@@ -262,9 +262,12 @@ impl<'a> Search<'a> {
                 continue;
             }
 
-            let is_shareable =
-                features.consumable_capacity && device.allow_multiple_allocations == Some(true);
-            let balance = match self.charge(position, is_shareable) {
+            let is_blocked = !request.is_admin() && candidate.has_leftover_share(features);
+            if is_blocked || !candidate.is_supported_on(self.cx.node, features) {
+                continue;
+            }
+
+            let balance = match self.charge(position, request) {
                 Charge::Free => None,
                 Charge::Paid(balance) => Some(balance),
                 Charge::Rejected => continue,
@@ -282,7 +285,7 @@ impl<'a> Search<'a> {
                 );
             }
             if is_allowed && share.is_some() {
-                let share = if is_shareable { share } else { None };
+                let share = share.filter(|_| candidate.is_shareable(features) && request.consumes(features));
                 return Ok(Some(Pick { owner, request, position, candidate, share, balance, n_relaxed }));
             }
         }
@@ -298,7 +301,8 @@ impl<'a> Search<'a> {
     /// Whether no exclusive use of the device conflicts with the proposal. Admin access only conflicts with
     /// the same claim.
     fn is_available(&self, position: usize, proposal: Proposal<'_>) -> bool {
-        let mut exclusive = self.picks.of_device(position).filter(|pick| pick.share.is_none());
+        let is_shareable = proposal.candidate.is_shareable(self.cx.allocator.features);
+        let mut exclusive = self.picks.of_device(position).filter(|_| !is_shareable);
         if proposal.request.is_admin() {
             // Picks of the same claim would be the latest ones.
             exclusive.next().is_none_or(|pick| pick.owner.claim != proposal.owner.claim)
@@ -319,9 +323,6 @@ impl<'a> Search<'a> {
     ) -> Result<Option<ConsumedCapacity>, AllocateError> {
         let Proposal { request, candidate, .. } = proposal;
         let features = self.cx.allocator.features;
-        if !features.consumable_capacity {
-            return Ok(Some(ConsumedCapacity::new()));
-        }
 
         let mut picked = ConsumedCapacity::new();
         for share in self.picks.of_device(position).filter_map(|pick| pick.share.as_ref()) {
@@ -330,30 +331,30 @@ impl<'a> Search<'a> {
 
         let [allocated, in_flight] = candidate.allocated_capacity();
         let consumed = [allocated, in_flight, Some(&picked)];
-        share_of(&candidate.device.capacity, request.capacity, &consumed, features).map_err(|source| {
+        candidate.share_for(request, &consumed, features).map_err(|source| {
             let device = candidate.id().to_string();
             RequestError::Capacity { device, source: Box::new(source) }.at(claim, request.name)
         })
     }
 
     /// Charges a device to the counters of its pool.
-    fn charge(&mut self, position: usize, is_shareable: bool) -> Charge<'a> {
+    fn charge(&mut self, position: usize, request: &Request<'_>) -> Charge<'a> {
         let candidate = &self.cx.candidates[position];
         let pool = candidate.pool;
         let device = candidate.device;
         let features = self.cx.allocator.features;
 
-        if device.consumes_counters.is_empty() {
+        if device.consumes_counters.is_empty() || !request.consumes(features) {
             return Charge::Free;
         }
         if !features.partitionable_devices {
             return Charge::Rejected;
         }
         // A shareable device consumes its counters once, however many shares it has.
-        if is_shareable
+        if candidate.is_shareable(features)
             && (candidate.allocated_capacity().iter().any(Option::is_some)
                 || features.has(Behavior::ConsumableCapacityFixes) && candidate.has_shares()
-                || self.picks.of_device(position).next().is_some())
+                || self.picks.of_device(position).any(|pick| pick.share.is_some()))
         {
             return Charge::Free;
         }

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::allocated::{AllocatedDevices, AllocatedState};
+use super::allocated::{AllocatedDevices, AllocatedState, DeviceId};
 use crate::framework::saved::{RestoreError, StateReader, StateWriter, Value, save_fields, saved_struct};
 use crate::framework::{ObjectChange, QueueUpdate};
 use schedscope_api::objects::{AllocationResult, ResourceClaim};
@@ -60,6 +60,27 @@ impl Claims {
     ) -> Option<&'a Arc<ResourceClaim>> {
         let stored = objects.resource_claims.get(key)?;
         Some(self.assumed.get(key).unwrap_or(stored))
+    }
+
+    /// Returns whether the claim that an in-flight allocation is for has its devices already. Share IDs are not compared,
+    /// because redaction changes them.
+    pub(super) fn is_written(&self, objects: &ObjectStore, in_flight: &ResourceClaim) -> bool {
+        let devices = |claim: &ResourceClaim| -> Vec<DeviceId> {
+            claim
+                .status
+                .allocation
+                .iter()
+                .flat_map(|allocation| &allocation.devices.results)
+                .map(DeviceId::of)
+                .collect()
+        };
+
+        // The API server names the claim for a pod's extended resources.
+        let stored = match owners(in_flight).next().filter(|_| is_for_extended_resources(in_flight)) {
+            Some(pod) => self.of_pod(objects, &pod.name, &pod.uid.as_str().into()),
+            None => self.get(objects, &in_flight.metadata.key()),
+        };
+        stored.is_some_and(|stored| devices(stored) == devices(in_flight))
     }
 
     /// Returns the claim for a pod's extended resources (`findExtendedResourceClaim`), or the first by name

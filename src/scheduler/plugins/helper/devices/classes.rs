@@ -1,6 +1,6 @@
 //! DeviceClasses and the extended resources that they back (KEP-5004).
 //!
-//! As in kube-scheduler, the result depends on the order of events: a class that loses an explicit name when it is added
+//! Before v1.38, the result depends on the order of events: a class that loses an explicit name when it is added
 //! does not get its implicit name either, and no class takes over the name of a deleted one.
 
 use std::cmp::Reverse;
@@ -40,6 +40,18 @@ impl ExtendedResources {
     pub(crate) fn explicit_only(classes: &DeviceClasses) -> Self {
         let named = classes.values().filter_map(|class| Some((explicit(class)?.into(), Arc::clone(class))));
         Self { by_resource: named.collect() }
+    }
+
+    /// Indexes the classes by all their names. Of several with one explicit name, the newest has it.
+    pub(crate) fn by_precedence(classes: &DeviceClasses) -> Self {
+        let mut classes: Vec<&Arc<DeviceClass>> = classes.values().collect();
+        classes.sort_by_key(|class| precedence(class));
+
+        let mut by_resource = BTreeMap::new();
+        for class in classes {
+            by_resource.extend(resource_names(class).map(|name| (name, Arc::clone(class))));
+        }
+        Self { by_resource }
     }
 
     /// Returns the class that backs a resource.

@@ -16,7 +16,9 @@ pub use allocated::{
 };
 pub use claims::{AssumeError, Claims, EXTENDED_RESOURCE_CLAIM_ANNOTATION};
 pub use classes::{DeviceClasses, ExtendedResources};
-pub use node_selection::{InvalidNodeSelector, device_matches, node_matches};
+pub use node_selection::{
+    InvalidNodeSelector, can_skip_operations, device_matches, node_matches, supports_allocation,
+};
 pub use slices::{DeviceSlices, IndexedSlice};
 pub use taint_rules::TaintRules;
 
@@ -55,6 +57,21 @@ impl DeviceState {
             extended_resources: Arc::default(),
             gates: *gates,
         }
+    }
+
+    /// Returns the devices that are not free for an allocation.
+    pub(crate) fn allocated(&self, objects: &ObjectStore) -> AllocatedState {
+        let mut state = self.claims.allocated_state();
+
+        // A claim stays in flight after its allocation is written, and older releases count its shares twice.
+        if self.gates.has(Behavior::ShareAccountingFixes) {
+            for (_, claim) in
+                self.claims.in_flight().filter(|(_, claim)| self.claims.is_written(objects, claim))
+            {
+                Arc::make_mut(&mut state.in_flight).remove(claim, true);
+            }
+        }
+        state
     }
 
     /// Applies the rules again to the slices that the old or new version of a rule selects. Returns the slices that
@@ -150,7 +167,9 @@ impl PluginState for DeviceState {
 
                 if self.gates.is_enabled(Gate::DRAExtendedResource) {
                     let resources = Arc::make_mut(&mut self.extended_resources);
-                    if self.gates.has(Behavior::ExtendedResourceParity) {
+                    if self.gates.has(Behavior::NewestDeviceClassWins) {
+                        *resources = ExtendedResources::by_precedence(classes);
+                    } else if self.gates.has(Behavior::ExtendedResourceParity) {
                         resources.changed(old.map(AsRef::as_ref), new);
                     } else {
                         *resources = ExtendedResources::explicit_only(classes);

@@ -5,7 +5,18 @@
 use schedscope_api::Str;
 use schedscope_api::field::FieldErrors;
 use schedscope_api::node_selector::ParsedNodeSelector;
-use schedscope_api::objects::{self, Device, Node};
+use schedscope_api::objects::{self, AllocationResult, Device, Node};
+
+/// Whether the kubelet can run a pod whose devices have `skipNodeOperations`.
+pub fn can_skip_operations(node: &Node) -> bool {
+    node.status.declared_features.iter().any(|feature| feature == "DRAOptionalNodeOperations")
+}
+
+/// Whether a node declares the features that allocated devices need.
+pub fn supports_allocation(node: &Node, allocation: &AllocationResult) -> bool {
+    allocation.devices.results.iter().all(|it| it.skip_node_operations.is_empty())
+        || can_skip_operations(node)
+}
 
 /// The error for a node selector that cannot be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
