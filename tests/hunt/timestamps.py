@@ -4,7 +4,8 @@ import re
 
 CYCLE = re.compile(r"  cycle (\S+) ")
 FAILURE = re.compile(r" +event Warning FailedScheduling (\S+): ")
-CREATION = re.compile(r"    move (\S+) to Active by (?:Unschedulable|Unscheduled)?PodAdd")
+ARRIVAL = re.compile(r" +move (\S+) to Active by (?:(?:Unschedulable|Unscheduled)?PodAdd|AssignedPodResize)")
+RESIZE = re.compile(r" +move (\S+) to Active by AssignedPodResize")
 # The clock can advance only at these lines: a command, a stop of the clock, and a scheduling cycle.
 GROUP = re.compile(r"> |  at \+|  cycle ")
 
@@ -18,14 +19,31 @@ def is_timestamp_tie(case, lines, difference):
     if not all(cycles):
         return False
     first, second = (cycle[1] for cycle in cycles)
+    if first == second or priority(case, first) != priority(case, second):
+        return False
+
     before = lines[: difference.position]
-    failures, creations = last_groups(FAILURE, before), last_groups(CREATION, before)
+    failures = last_groups(FAILURE, before)
+    arrivals = last_groups(ARRIVAL, before)
+    groups = {max(failures.get(pod, -1), arrivals.get(pod, -1)) for pod in (first, second)}
+    if len(groups) > 1 or -1 in groups:
+        return False
+
+    (group,) = groups
+    arrived = [pod for pod in (first, second) if failures.get(pod) != group]
+    if not arrived:
+        return True
+    if len(arrived) == 2:
+        # The assigned pods of the cluster are listed at one instant, before the first group.
+        return all(last_groups(RESIZE, before).get(pod) == 0 for pod in arrived)
 
     # The clock advances before each object of a step, but not from the last one to the end of its cycle.
-    times = {pod: group for pod, group in creations.items() if pod in last_applied_in_cycles(case)} | failures
-    is_tied = first != second and first in times and times[first] == times.get(second)
-    has_failure = first in failures or second in failures
-    return is_tied and has_failure and priority(case, first) == priority(case, second)
+    heading = ["", *filter(GROUP.match, before)][group]
+    if CYCLE.match(heading):
+        return arrived[0] in last_applied_in_cycles(case)
+    # A timer that is due during a step fires at the instant of one object, whose pod is then next in the queue.
+    following = next(filter(None, map(CYCLE.match, lines[difference.position + 1 :])), None)
+    return heading.startswith("> apply") and following is not None and following[1] == second
 
 
 def last_groups(pattern, lines):
