@@ -116,7 +116,7 @@ fn a_redacted_recording_keeps_the_decisions_about_a_resize() {
 }
 
 #[test]
-fn a_pod_that_fits_only_after_a_resize_has_preempted_is_told_the_victim() {
+fn the_victim_of_a_resize_is_named_for_a_pod_that_fits_only_after_it() {
     let pending = "---\n{apiVersion: v1, kind: Pod, metadata: {name: web}, \
                    spec: {containers: [{name: main, image: web, resources: {requests: {cpu: 1}}}]}}";
     let cluster = DEFERRED_RESIZE.replace("{name: n2}", "{name: n2}\nspec: {unschedulable: true}") + pending;

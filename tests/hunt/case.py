@@ -17,12 +17,16 @@ class Case:
     config: dict | None = None
     gates: list = field(default_factory=list)
     script: list = field(default_factory=list)
+    # The responses of the extenders in `config`.
+    extenders: list = field(default_factory=list)
 
     def files(self):
         """Returns the contents of the input files by name."""
         files = {"cluster.yaml": manifest(self.cluster), "pending.yaml": manifest(self.pending)}
         if self.config:
             files["config.yaml"] = manifest([self.config])
+        if self.extenders:
+            files["extenders.yaml"] = json.dumps({"extenders": self.extenders}) + "\n"
         if self.gates:
             files["gates"] = ",".join(self.gates) + "\n"
         if self.kind == RUN:

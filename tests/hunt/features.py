@@ -28,6 +28,8 @@ ENABLED_SINCE = {
     "IsolationFeatures": 38,
     "QualifiedCapacityNames": 38,
     "SaturatingScores": 38,
+    # The sequences of situations.py, which are about rules of this release.
+    "Situations": 38,
 }
 # Gates that some cases disable where they are enabled by default.
 DISABLED_AT_TIMES = [

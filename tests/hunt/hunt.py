@@ -23,7 +23,7 @@ from pathlib import Path
 import clusters
 import scripts
 from case import ANSWER_FILES, DECIDE, RUN, Case
-from compare import RACY_RELEASES, Rules
+from compare import RACY_RELEASES, Difference, Rules
 from shrink import Shrinker
 from timestamps import is_timestamp_tie
 
@@ -110,6 +110,12 @@ def record_path(options, release, kind, seed):
     return options.directory / "answers" / release / f"{kind}-{seed:05}.json.gz"
 
 
+def records(options, release, kind):
+    """Yields the stored records of the selected seeds."""
+    paths = (record_path(options, release, kind, seed) for seed in options.seeds)
+    return map(Record.load, filter(Path.exists, paths))
+
+
 def record_seed(options, seed):
     """Stores the oracle's answers for a seed, unless they are stored."""
     for release in options.releases:
@@ -157,6 +163,8 @@ class Comparison:
         self.schedscope = Program([options.schedscope], {DECIDE: version, RUN: version})
         self.counts = collections.Counter()
         self.signatures = collections.Counter()
+        # The name of the case and the difference, for each outcome DIFFERENT.
+        self.found = []
         self.n_shrunk = 0
 
     def check(self, stored):
@@ -168,6 +176,7 @@ class Comparison:
             actual = self.schedscope.answer(stored.case)
         except Failure as failure:
             self.counts[DIFFERENT] += count
+            self.found.append((stored.name, Difference(None, 0, "failure", "an answer", str(failure))))
             print(f"{self.release} {stored.name}: schedscope failed: {failure}\n    {self.write(stored, stored.case)}")
             return
         differences = self.rules.differences(stored.answer, actual)
@@ -227,6 +236,7 @@ class Comparison:
         return f"FailedScheduling {pod}: {message}\n" in self.oracle.answer(script)
 
     def report(self, stored, difference):
+        self.found.append((stored.name, difference))
         self.signatures[difference.signature] += 1
         if self.signatures[difference.signature] > self.options.examples:
             return
@@ -270,10 +280,9 @@ def compare(options):
     n_different = 0
     for release in options.releases:
         for kind in options.kinds:
-            paths = [record_path(options, release, kind, seed) for seed in options.seeds]
             comparison = Comparison(options, release, kind)
-            for path in filter(Path.exists, paths):
-                comparison.check(Record.load(path))
+            for stored in records(options, release, kind):
+                comparison.check(stored)
             counts = [comparison.counts[outcome] for outcome in OUTCOMES]
             if sum(counts) == 0:
                 sys.exit(f"error: {options.directory} has no {kind} answers for {release}; run record first")
@@ -291,7 +300,7 @@ def seed_range(text):
     return range(int(first), int(last or first) + 1)
 
 
-def main():
+def parse_arguments(arguments):
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("action", choices=["record", "compare", "search"])
@@ -310,10 +319,15 @@ def main():
     add("--shrink", type=int, default=5, help="differences to shrink per release and kind (default: %(default)s)")
     add("--attempts", type=int, default=200, help="smaller cases to try per difference (default: %(default)s)")
     add("--whole-output", action="store_true", help="compare every line of a script in 1.33 and 1.34 too")
-    options = parser.parse_args()
+    options = parser.parse_args(arguments)
     options.kinds = [options.kind] if options.kind else list(GENERATORS)
     if options.action != "compare" and not options.oracle:
         parser.error(f"{options.action} requires --oracle or SCHEDSCOPE_ORACLE. Build one with tests/peer/build-oracle")
+    return options
+
+
+def main():
+    options = parse_arguments(sys.argv[1:])
     return {"record": record, "compare": compare, "search": search}[options.action](options)
 
 

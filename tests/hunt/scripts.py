@@ -7,6 +7,7 @@ from case import RUN
 from clusters import Cluster
 from features import RESIZE_PREEMPTION
 from objects import HOSTNAME, NODE_LABELS, POD_LABELS, Random, key_of
+from situations import Situation
 
 TEST_PREFIX = "test.schedscope.dev/"
 TEST_PLUGINS = ["TestReserveA", "TestReserveB", "TestPermitA", "TestPermitB", "TestPreBind", "TestPostBind"]
@@ -314,6 +315,8 @@ class Script:
             if action == self.create_pods:
                 self.disturb()
         self.command("wait 11s")
+        if "Situations" in cluster.features and self.random.chance(0.25):
+            Situation(self).play()
         return self.case
 
 

@@ -40,9 +40,6 @@ LESSON_CALLS = CASES / "lessons.tar.zst"
 # The archives with the inputs of CASE_RELEASES.
 INPUT_ARCHIVES = {DECIDE: ["decide", "extenders", "storage"], RUN: ["run"]}
 EXTENSIONS = {DECIDE: "jsonl", RUN: "txt"}
-GATE_LIST = "test/compatibility_lifecycle/reference/versioned_feature_list.yaml"
-# The gates in that list which kube-scheduler does not register.
-FOREIGN_GATES = {"ControllerManagerReleaseLeaderElectionLockOnExit"}
 # How often the oracle runs before a stored answer that it does not reproduce is replaced.
 ATTEMPTS = 30
 TIMEOUT_SECONDS = 600
@@ -234,51 +231,13 @@ def add_directory(archive, directory):
     return [directory.name]
 
 
-def version(release):
-    """Returns the key that sorts releases. A prerelease, such as 1.38.0-rc.0, precedes its release."""
-    numbers, _, prerelease = release.partition("-")
-    return *map(int, numbers.split(".")), not prerelease, prerelease
-
-
-def add_release(release):
-    """Gives a release the cases of the preceding one, which it replaces if they have the same minor version."""
-    cases, configurations, regressions = load(CASE_RELEASES), load(CONFIG_RELEASES), load(REGRESSIONS)
-    stored = [directory.removeprefix("v") for directory in configurations.directories()]
-    older = [other for other in stored if version(other) < version(release)]
-    if release in stored or not older:
-        raise Failure(f"{release} is not a new release. The archives have {', '.join(stored)}")
-    previous = max(older, key=version)
-    is_patch = version(previous)[:2] == version(release)[:2]
-    name = re.compile(rf"{re.escape(previous)}(?=[./])")
-    for archive in [cases, configurations, regressions] if is_patch else [cases, configurations]:
-        for path in list(filter(name.search, archive.files)):
-            data = archive.files.pop(path) if is_patch else archive.files[path]
-            archive.files[name.sub(release, path)] = f"{release}\n".encode() if path.endswith("/release") else data
-    configurations.files[f"v{release}/feature-gates.txt"] = feature_gates(release).encode()
-
-
-def feature_gates(release):
-    """Returns the name, stage, default and lock of each feature gate that the source of a release lists."""
-    command = [PEER / "go-release", release, "list", "-m", "-json", "k8s.io/kubernetes"]
-    module = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)
-    lines = []
-    for entry in (Path(module["Dir"]) / GATE_LIST).read_text().split("\n- name: ")[1:]:
-        name, *specs = entry.split("\n  - ")
-        name = name.split()[0]
-        specs = [dict(re.findall(r'(\w+): "?([^\s"]+)', spec)) for spec in specs]
-        # By default, a component is compatible with the previous minor version.
-        spec = [spec for spec in specs if spec.get("minCompatibilityVersion") != f"1.{version(release)[1]}"][-1]
-        lock = "locked" if spec["lockToDefault"] == "true" else "unlocked"
-        if name not in FOREIGN_GATES:
-            lines.append(f"{name} {spec['preRelease'].upper()} {spec['default']} {lock}\n")
-    return "".join(sorted(lines))
-
-
 def regenerate(archive, selected):
     oracles = {release: oracle_of(release) for release in sorted({query.release for query in selected})}
+    # An answer that was copied from another release is not worth further attempts.
+    answers = {path: data for path, data in archive.files.items() if path in archive.stored}
     # The oracle mostly waits for its informers.
     with ThreadPoolExecutor(2 * os.cpu_count()) as pool:
-        results = list(pool.map(lambda query: query.resolve(oracles[query.release], archive.files), selected))
+        results = list(pool.map(lambda query: query.resolve(oracles[query.release], answers), selected))
     for query, (path, text) in zip(selected, results):
         archive.files.pop(query.answer_path, None)
         archive.files.pop(query.error_path, None)
@@ -313,7 +272,6 @@ def parse_arguments(known):
     add("--release", help="regenerate only the answers of this release, such as 1.35.12")
     add("--add", action="append", type=lambda text: Path(text).resolve(), metavar="DIR",
         help="add the case or the configurations in DIR to ARCHIVE, or replace those with the same name; can be repeated")
-    add("--add-release", metavar="RELEASE", help="add the answers of a new minor version or patch release")
     add("--check", action="store_true", help="write nothing, and exit with code 1 if an archive would change")
     options = parser.parse_args()
     for path in options.archives:
@@ -321,8 +279,6 @@ def parse_arguments(known):
             parser.error(f"{path} is not an archive of stored answers")
     if options.add and len(options.archives) != 1:
         parser.error("--add requires one ARCHIVE")
-    if options.add_release and (options.archives or options.case or options.release):
-        parser.error("--add-release applies to all archives and cases")
     return options
 
 
@@ -333,12 +289,10 @@ def main():
     patterns = options.case or ["*"]
     if options.add:
         patterns = [name for directory in options.add for name in add_directory(archives[0], directory)]
-    release = options.add_release or options.release
-    if options.add_release:
-        add_release(release)
 
     def is_selected(query):
-        return release in (None, query.release) and any(fnmatch.fnmatchcase(query.name, glob) for glob in patterns)
+        is_named = any(fnmatch.fnmatchcase(query.name, glob) for glob in patterns)
+        return is_named and options.release in (None, query.release)
 
     selections = {archive: list(filter(is_selected, queries(archive))) for archive in archives}
     if not any(selections.values()):
