@@ -30,7 +30,7 @@ class Situation:
         spec["containers"] = [{"name": "main", "image": "app:1", "resources": {"requests": {"cpu": cpu}}}]
         spec["nodeSelector"] = {"side": "yes"}
         spec.setdefault("tolerations", [{"key": "side", "operator": "Exists"}])
-        return api_object("v1", "Pod", name, namespace, {"labels": {"role": name}}, spec=spec, status={})
+        return api_object("v1", "Pod", name, namespace, {"labels": {"role": name.partition("-")[0]}}, spec=spec, status={})
 
     def apply(self, *objects, moment=""):
         self.script.steps.append({"command": f"{moment}apply", "objects": copy.deepcopy(list(objects))})
@@ -72,10 +72,10 @@ class Situation:
         """Without the status patch, only the return to the queue can sign the changed pod."""
         self.default_profile()["pluginConfig"] = [{"name": "PodTopologySpread", "args": {"defaultingType": "List"}}]
         cpu = self.random.pick("1", "3")
-        self.apply(*self.nodes, self.pod("first", cpu, priority=10**6, tolerations=[]))
-        self.apply(self.pod("first", cpu, priority=10**6), moment="during prefilter ")
-        self.commands("fail patch default/first 1 forbidden", "cycle", "advance 4s")
-        self.apply(self.pod("second", cpu, priority=10**6))
+        self.apply(*self.nodes, self.pod("replica-0", cpu, priority=10**6, tolerations=[]))
+        self.apply(self.pod("replica-0", cpu, priority=10**6), moment="during prefilter ")
+        self.commands("fail patch default/replica-0 1 forbidden", "cycle", "advance 4s")
+        self.apply(self.pod("replica-1", cpu, priority=10**6))
 
     def only_an_extender_rejects(self):
         random = self.random

@@ -73,13 +73,13 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         page.text(description.next, Role::Text);
     }
 
-if pod.has_deferred_resize() {
-if predicted::observes(cx) {
-page.text("Predictions for a resize are not compared with the cluster.", Role::Muted);
-} else if cx.view.live.is_none() || cx.view.fork_view.is_some() {
-page.text("A simulated kubelet never completes a resize.", Role::Muted);
-}
-}
+    if pod.has_deferred_resize() {
+        if predicted::observes(cx) {
+            page.text("Predictions for a resize are not compared with the cluster.", Role::Muted);
+        } else if cx.view.live.is_none() || cx.view.fork_view.is_some() {
+            page.text("A simulated kubelet never completes a resize.", Role::Muted);
+        }
+    }
 
     // The chart and the last message already state the result of a failed cycle.
     let is_stated = has_chart && matches!(location, PodLocation::Unschedulable(_));
