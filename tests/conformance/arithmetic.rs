@@ -138,7 +138,8 @@ pub fn evaluate(line: &str) -> Option<usize> {
         } else if let Some(whole) = after("rounded to ") {
             (result.value - whole).abs() <= 0.5
         } else if let Some(shortfall) = after("short by ") {
-            Number { value: previous.first()?.value - shortfall, margin: 0.0 }.equals(result)
+            Number { value: previous.first()?.value - result.value, ..result }
+                .equals(Number { value: shortfall, margin: 0.0 })
         } else if clause.split(' ').any(|word| RELATIONS.contains(&word)) {
             previous = sides(clause)?;
             true
