@@ -188,6 +188,15 @@ def differences(program, release, case, expected):
     return Rules(case.kind, is_whole_output=not release.startswith(RACY_RELEASES)).differences(expected, actual)
 
 
+def contradictions(answer):
+    """Returns the decisions in which the oracle's dry run and its preemption disagree, as overlapping budgets allow."""
+    return [
+        Difference(decision["pod"], 0, "contradiction", f"nominatedNode: {node}", f"nominatedTie: {tie}")
+        for decision in map(json.loads, answer.splitlines())
+        if (node := decision.get("nominatedNode")) and (tie := decision.get("nominatedTie")) and node not in tie
+    ]
+
+
 def compare_stored(binary, release):
     """Returns the differences on the stored inputs that the release accepts, each with the name of its case."""
     archive = load(CASE_RELEASES)
@@ -197,7 +206,8 @@ def compare_stored(binary, release):
     print(f"\nStored inputs: {len(accepted)} compared, {len(queries) - len(accepted)} rejected by kube-scheduler")
 
     def differences_from(query, answer):
-        return differences(runner(binary, release), release, StoredCase(query.kind, query.inputs), answer.decode())
+        found = differences(runner(binary, release), release, StoredCase(query.kind, query.inputs), answer.decode())
+        return found + (contradictions(answer) if query.kind == DECIDE else [])
 
     different = [query for query in accepted if differences_from(query, archive.files[query.answer_path])]
     if 0 < len(different) <= MAX_RANDOM_CASES:
