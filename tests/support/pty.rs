@@ -104,14 +104,14 @@ impl PtyCommand {
 }
 
 /// The requests that the emulator received other than drawing.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Requests {
     /// Bells, titles, resize and paste requests, and unknown sequences. Tests expect none of these.
     pub unwanted: Vec<String>,
     /// The texts copied to the clipboard, in base64.
     pub copied: Vec<String>,
-    /// Whether a synchronized update is in progress, during which a terminal displays no changes.
-    is_updating: bool,
+    /// During a synchronized update, the screen from before it. A terminal displays that until the update ends.
+    previous_frame: Option<Screen>,
     /// Whether line wrapping is disabled.
     is_wrap_off: bool,
     /// Number of complete frames drawn.
@@ -153,7 +153,7 @@ impl vt100::Callbacks for Requests {
     }
     fn unhandled_csi(
         &mut self,
-        _: &mut Screen,
+        screen: &mut Screen,
         one: Option<u8>,
         two: Option<u8>,
         params: &[&[u16]],
@@ -161,12 +161,13 @@ impl vt100::Callbacks for Requests {
     ) {
         // Handle what the emulator does not support: synchronized updates, line wrap and underline color.
         match (one, params, c) {
-            (Some(b'?'), [[2026]], 'h') => self.is_updating = true,
+            (Some(b'?'), [[2026]], 'h') => {
+                self.previous_frame.get_or_insert_with(|| screen.clone());
+            }
             (Some(b'?'), [[2026]], 'l') => {
-                self.n_frames += usize::from(self.is_updating);
+                self.n_frames += usize::from(self.previous_frame.take().is_some());
                 // Real time: a benchmark reports the time to the first frame.
                 self.first_frame.get_or_insert_with(Instant::now);
-                self.is_updating = false;
             }
             (Some(b'?'), [[7]], 'l') => self.is_wrap_off = true,
             (Some(b'?'), [[7]], 'h') => self.is_wrap_off = false,
@@ -190,6 +191,17 @@ struct Shared {
     is_held: bool,
     /// Whether the reader should stop after its next read.
     is_closing: bool,
+}
+
+impl Shared {
+    fn is_updating(&self) -> bool {
+        self.emulator.callbacks().previous_frame.is_some()
+    }
+
+    /// Returns what a user sees, which is never a partial frame.
+    fn displayed(&self) -> &Screen {
+        self.emulator.callbacks().previous_frame.as_ref().unwrap_or_else(|| self.emulator.screen())
+    }
 }
 
 /// The terminal modes that a program can change.
@@ -309,12 +321,11 @@ impl Terminal {
         shared.emulator.set_size(emulated(rows), emulated(columns));
     }
 
-    /// Waits until the screen satisfies `is_so`.
+    /// Waits until the screen satisfies `condition`.
     #[track_caller]
     pub fn wait(&self, what: &str, condition: impl Fn(&Screen) -> bool) -> &Self {
         // A terminal does not display a partial frame.
-        let is_shown =
-            |shared: &Shared| !shared.emulator.callbacks().is_updating && condition(shared.emulator.screen());
+        let is_shown = |shared: &Shared| !shared.is_updating() && condition(shared.emulator.screen());
         let is_pending = |shared: &mut Shared| !shared.is_closed && !is_shown(shared);
         let seconds = std::env::var("SCHEDSCOPE_SCREEN_SECONDS").ok().map(|it| it.parse().unwrap());
         let deadline = seconds.map_or(DEADLINE, std::time::Duration::from_secs);
@@ -402,8 +413,7 @@ impl Terminal {
         self.send("\x0c");
         self.wait_until("a full redraw", || {
             let shared = self.lock();
-            shared.bytes[start..].windows(CLEAR.len()).any(|part| part == CLEAR)
-                && !shared.emulator.callbacks().is_updating
+            shared.bytes[start..].windows(CLEAR.len()).any(|part| part == CLEAR) && !shared.is_updating()
         });
         self
     }
@@ -436,12 +446,12 @@ impl Terminal {
 
     /// Returns the text on the screen.
     pub fn text(&self) -> String {
-        self.lock().emulator.screen().contents()
+        self.lock().displayed().contents()
     }
 
     /// Returns a copy of the screen.
     pub fn screen(&self) -> Screen {
-        self.lock().emulator.screen().clone()
+        self.lock().displayed().clone()
     }
 
     /// Returns all output so far.
@@ -470,7 +480,7 @@ impl Terminal {
             mouse: screen.mouse_protocol_mode() != MouseProtocolMode::None,
             bracketed_paste: screen.bracketed_paste(),
             line_wrap_off: shared.emulator.callbacks().is_wrap_off,
-            synchronized_update: shared.emulator.callbacks().is_updating,
+            synchronized_update: shared.is_updating(),
             line,
         }
     }

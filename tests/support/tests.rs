@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::process::{Command, Process};
-use super::pty::{is_running, kill};
+use super::pty::{PtyCommand, is_running, kill};
 use super::wait::wait_for;
 
 /// Starts a shell with a child of its own that never exits. Returns the shell and the ID of that child.
@@ -46,4 +46,18 @@ fn a_process_inherits_neither_a_kubeconfig_nor_other_variables() {
     let script = r#"echo "$CARGO_MANIFEST_DIR"; ls -A "$HOME"; test -n "$KUBECONFIG" -a ! -e "$KUBECONFIG""#;
     let output = Command::new("sh").args(["-c", script]).output().unwrap();
     assert!(output.status.success() && output.stdout == b"\n", "{output:?}");
+}
+
+#[test]
+fn a_terminal_shows_the_previous_frame_until_the_next_is_complete() {
+    let script = r"printf 'old frame\033[?2026h\033[2Jnew frame <part 1>'; read line; printf '\033[?2026l'";
+    let mut terminal = PtyCommand::with_program("sh".as_ref(), &["-c", script]).start();
+
+    terminal.wait_for_number("<part ");
+    for text in [terminal.text(), terminal.screen().contents()] {
+        assert!(text.contains("old frame") && !text.contains("new frame"), "{text}");
+    }
+
+    terminal.send("\n").wait_text("new frame");
+    assert!(!terminal.text().contains("old frame"));
 }
