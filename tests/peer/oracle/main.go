@@ -19,6 +19,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	goruntime "runtime"
 	"strings"
 	"unsafe"
 
@@ -46,6 +47,7 @@ func popFromBackoffQ() bool {
 
 func main() {
 	klog.LogToStderr(true)
+	klog.OsExit = reportExit
 	if err := run(os.Args[1:]); err != nil {
 		fail(err)
 	}
@@ -54,6 +56,12 @@ func main() {
 func fail(err error) {
 	fmt.Fprintln(os.Stderr, "oracle:", err)
 	os.Exit(1)
+}
+
+// reportExit names the function that called klog.FlushAndExit, because the scheduler's own log is discarded.
+func reportExit(int) {
+	caller, _, _, _ := goruntime.Caller(2)
+	fail(fmt.Errorf("kube-scheduler exited in %s", goruntime.FuncForPC(caller).Name()))
 }
 
 // printCalls runs the command calls. calls.go sets it for the release that the lessons teach.
