@@ -354,6 +354,8 @@ impl<'a> RequestSources<'a> {
         let by_totals = options.use_status && options.compares_totals;
         let is_feasible = !(by_totals && is_resize_infeasible(pod));
 
+        // DIVERGES: Since v1.38, kube-scheduler also counts a running container that is in the status but not in the
+        // spec; here it does not count. Removing a container requires the alpha gate DynamicContainers (KEP-5972).
         let containers = in_start_order(spec).map(|(container, role)| {
             let desired = &container.resources.requests;
             let mut statuses = status.init_container_statuses.iter().chain(&status.container_statuses);
