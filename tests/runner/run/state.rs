@@ -28,20 +28,23 @@ pub(super) fn lines(scheduler: &Scheduler, now: Time) -> Vec<String> {
 }
 
 fn queues(view: &View, now: Time, gates: &FeatureGates) -> Vec<String> {
-    let mut active: Vec<&QueueRow> = view.active_q.iter().collect();
     // The reference's clock does not distinguish failures within one microsecond, and it lists ties by name.
-    active.sort_by_cached_key(|row| {
-        (Reverse(row.pod.priority()), (row.since - EPOCH).as_micros(), row.pod.key().to_string())
-    });
-    let mut lines: Vec<String> =
-        active.into_iter().map(|row| queue_line("activeQ", row, now, gates)).collect();
+    let micros = |time: Time| (time - EPOCH).as_micros();
+    let name = |row: &QueueRow| row.pod.key().to_string();
+
+    let mut active: Vec<&QueueRow> = view.active_q.iter().collect();
+    active.sort_by_cached_key(|row| (Reverse(row.pod.priority()), micros(row.since), name(row)));
+
     let mut backoff: Vec<&QueueRow> = view.backoff_q.iter().collect();
-    backoff.sort_by_cached_key(|row| (row.backoff_expiration, row.pod.key().to_string()));
-    lines.extend(backoff.into_iter().map(|row| queue_line("backoffQ", row, now, gates)));
+    backoff.sort_by_cached_key(|row| (row.backoff_expiration.map(micros), name(row)));
+
     let mut unschedulable: Vec<&QueueRow> = view.unschedulable_pods.iter().collect();
-    unschedulable.sort_by_cached_key(|row| row.pod.key().to_string());
-    lines.extend(unschedulable.into_iter().map(|row| queue_line("unschedulable", row, now, gates)));
-    lines
+    unschedulable.sort_by_cached_key(|row| name(row));
+
+    [("activeQ", active), ("backoffQ", backoff), ("unschedulable", unschedulable)]
+        .into_iter()
+        .flat_map(|(queue, rows)| rows.into_iter().map(move |row| queue_line(queue, row, now, gates)))
+        .collect()
 }
 
 fn queue_line(queue: &str, row: &QueueRow, now: Time, gates: &FeatureGates) -> String {
