@@ -4,7 +4,8 @@ import re
 
 CYCLE = re.compile(r"  cycle (\S+) ")
 FAILURE = re.compile(r" +event Warning FailedScheduling (\S+): ")
-ARRIVAL = re.compile(r" +move (\S+) to Active by (?:(?:Unschedulable|Unscheduled)?PodAdd|AssignedPodResize)")
+# A gated pod arrives in unschedulablePods, and keeps that timestamp.
+ARRIVAL = re.compile(r" +move (\S+) to \w+ by (?:(?:Unschedulable|Unscheduled)?PodAdd|AssignedPodResize)")
 RESIZE = re.compile(r" +move (\S+) to Active by AssignedPodResize")
 # The clock can advance only at these lines: a command, a stop of the clock, and a scheduling cycle.
 GROUP = re.compile(r"> |  at \+|  cycle ")
