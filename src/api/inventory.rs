@@ -352,6 +352,16 @@ impl Inventory {
         Self { is_snapshot: true, has_only_watches: true, ..self }
     }
 
+    /// Records whether the extenders with these URLs are omitted.
+    pub fn set_extenders_omitted(&mut self, urls: Vec<String>, are_omitted: bool) {
+        self.omitted_extenders.retain(|url| !urls.contains(url));
+        if are_omitted {
+            self.omitted_extenders.extend(urls);
+            self.omitted_extenders.sort();
+            self.omitted_extenders.dedup();
+        }
+    }
+
     /// Stores the API server's `gitVersion` and the version that it emulates. It replaces an earlier version.
     pub fn set_server_version(&mut self, version: String, emulated: Option<String>) {
         let number = |text: &str| text.parse::<KubernetesVersion>().ok();

@@ -16,7 +16,7 @@ use schedscope_reconstruction::Delivery;
 use schedscope_recording::{InputSink, Mark, MarkKind, SavedView, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
-use schedscope_scheduler::framework::extender::ExtenderVerb;
+use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::plan::{Outdated, Plan};
 use schedscope_scheduler::trace::CycleOutcome;
@@ -71,6 +71,7 @@ pub struct Engine {
     /// The most recent withheld writes, if their retention is enabled.
     withheld: Option<VecDeque<Effect>>,
     heartbeat: Heartbeat,
+    allows_extenders: bool,
 }
 
 impl Engine {
@@ -109,6 +110,7 @@ impl Engine {
             n_withheld: 0,
             withheld: None,
             heartbeat: Heartbeat::default(),
+            allows_extenders: false,
         })
     }
 
@@ -117,6 +119,23 @@ impl Engine {
     pub fn with_heartbeat(mut self, heartbeat: Heartbeat) -> Self {
         self.heartbeat = heartbeat;
         self
+    }
+
+    /// Sets whether predictions call extenders. They never call the bind verb.
+    #[must_use]
+    pub fn with_extenders_allowed(self, allows_extenders: bool) -> Self {
+        Self { allows_extenders, ..self }
+    }
+
+    /// Returns whether predictions call extenders.
+    pub const fn allows_extenders(&self) -> bool {
+        self.allows_extenders
+    }
+
+    /// Returns whether a call is treated as a write, which is sent only while the engine is armed. An extender can
+    /// modify the cluster in any call.
+    pub fn requires_arming(&self, call: &ExtenderCall) -> bool {
+        call.verb == ExtenderVerb::Bind || !self.allows_extenders
     }
 
     /// Returns the heartbeat of the thread that runs the engine.
@@ -672,11 +691,17 @@ impl Engine {
     }
 
     fn withhold(&mut self, effect: Effect) {
-        self.n_withheld += 1;
+        if let EffectKind::CallExtender(call) = &effect.kind {
+            if self.requires_arming(call) {
+                self.handle(Input::ExtenderResponded { id: effect.id, answer: ExtenderResponse::Omitted });
+            } else {
+                self.cluster_effects.push_back(effect);
+            }
+            return;
+        }
 
-        if let Some(withheld) = &mut self.withheld
-            && !matches!(&effect.kind, EffectKind::CallExtender(call) if call.verb != ExtenderVerb::Bind)
-        {
+        self.n_withheld += 1;
+        if let Some(withheld) = &mut self.withheld {
             if withheld.len() == MAX_WITHHELD {
                 withheld.pop_front();
             }
@@ -691,8 +716,6 @@ impl Engine {
                 self.predicted_binds.insert(uid.clone(), effect.id);
             }
             (_, Some(result)) => self.handle(result),
-            // Extender calls other than bind do not modify the cluster.
-            (EffectKind::CallExtender(_), None) => self.cluster_effects.push_back(effect),
             (_, None) => {}
         }
     }

@@ -15,6 +15,9 @@ pub enum ReadOnly {
         "cannot arm: this session uses a preset, rules or an adapted configuration; restart it with --operate and --config"
     )]
     Adapted,
+    /// The TLS files of an extender cannot be used. They usually exist only in the cluster.
+    #[error("cannot arm: the tlsConfig of an extender cannot be used; restart with --operate to see why")]
+    ExtenderTls,
     /// The process is an observer.
     #[error("cannot arm: this instance runs with --observe, and has no client that can write")]
     Observer,

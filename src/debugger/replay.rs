@@ -18,6 +18,7 @@ use schedscope_sandbox::store::object_limit::ObjectLimit;
 use schedscope_sandbox::{ClusterSnapshot, Sandbox, Supplement};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
+use schedscope_scheduler::framework::extender::ExtenderVerb;
 use schedscope_scheduler::input::{Command, Input};
 
 use crate::operation::ExternalInput;
@@ -79,7 +80,10 @@ impl Replay {
     /// See [`Target::as_reported`](crate::Target::as_reported).
     pub(crate) fn as_reported(&self) -> Self {
         let mut reported = self.clone();
-        let awaits_binding = self.pending.0.values().any(|it| matches!(it.kind, EffectKind::Bind { .. }));
+        let awaits_binding = self.pending.0.values().any(|it| match &it.kind {
+            EffectKind::CallExtender(call) => call.verb == ExtenderVerb::Bind,
+            kind => matches!(kind, EffectKind::Bind { .. }),
+        });
         if self.is_observing() || awaits_binding {
             reported.replayer.input(self.now, Input::Command(Command::Operate));
             reported.pending = PendingEffects::default();

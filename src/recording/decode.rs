@@ -63,6 +63,7 @@ struct Fields<'a> {
     id: Option<u64>,
     status: Option<u16>,
     body: Option<String>,
+    omitted: Option<bool>,
     failure: Option<String>,
     message: Option<String>,
     uid: Option<String>,
@@ -371,6 +372,7 @@ impl Fields<'_> {
                 let id = self.effect_id()?;
                 let answer = match self.status {
                     Some(status) => ExtenderResponse::Http { status, body: required(self.body, "body")? },
+                    None if self.omitted == Some(true) => ExtenderResponse::Omitted,
                     None => ExtenderResponse::Failed(required(self.message, "message")?),
                 };
                 Input::ExtenderResponded { id, answer }

@@ -128,6 +128,7 @@ impl Line {
                         self.field("status", status).field("body", body)
                     }
                     ExtenderResponse::Failed(text) => self.field("message", text),
+                    ExtenderResponse::Omitted => self.field("omitted", &true),
                 };
             }
             Input::Written { id, result } => {

@@ -18,10 +18,10 @@ use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
 use schedscope_recording::recorder::{InputLog, SharedInputLog};
 use schedscope_recording::{InputSink, Mark, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, Effect, EffectKind};
+use schedscope_scheduler::extender_policy::ExtenderPolicy;
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse};
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::transport::ExtenderTransport;
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions, TieBreak};
 
 use crate::backlog::DormantPods;
@@ -44,16 +44,6 @@ use crate::workloads::Workloads;
 /// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.
 pub const TICK: Duration = Duration::from_micros(1);
 
-/// A transport that fails every call.
-#[derive(Clone, Copy, Debug, Default)]
-struct NoTransport;
-
-impl ExtenderTransport for NoTransport {
-    fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
-        ExtenderResponse::Failed(format!("Post {:?}: extenders are not called here", call.url))
-    }
-}
-
 /// A simulated cluster with its scheduler.
 #[derive(Clone, Debug)]
 pub struct Sandbox {
@@ -67,7 +57,7 @@ pub struct Sandbox {
     last_change: LastChange,
     pub(crate) dormant_pods: DormantPods,
     pub(crate) faults: Injector,
-    transport: Arc<dyn ExtenderTransport>,
+    extenders: ExtenderPolicy,
     pub(crate) controllers: Controllers,
     /// The running scenario, if any.
     pub(crate) scenario: Option<Scenario>,
@@ -211,7 +201,7 @@ impl Sandbox {
             last_change: LastChange::at(start),
             dormant_pods: DormantPods::default(),
             faults: Injector::default(),
-            transport: Arc::new(NoTransport),
+            extenders: ExtenderPolicy::Omit,
             controllers: Controllers::default(),
             scenario: None,
             capture: None,
@@ -223,6 +213,7 @@ impl Sandbox {
             manifest_namespace: None,
             loaded: None,
         }
+        .with_omissions_listed()
     }
 
     /// Returns a copy of the cluster and its controllers with a newly started scheduler. The copy has no faults and
@@ -255,13 +246,14 @@ impl Sandbox {
             };
             Arc::new(Mutex::new(state))
         });
-        Self { inventory, loaded, ..self }
+        Self { inventory, loaded, ..self }.with_omissions_listed()
     }
 
     /// Declares that the cluster derives from the same input as `other`.
     #[must_use]
     pub fn with_input_of(self, other: &Self) -> Self {
         Self { inventory: Arc::clone(&other.inventory), loaded: other.loaded.clone(), ..self }
+            .with_omissions_listed()
     }
 
     /// Returns a copy of the state before the simulation, or `None` if the input is not a snapshot.
@@ -294,11 +286,25 @@ impl Sandbox {
         self
     }
 
-    /// Sets the transport for extender calls.
+    /// Sets whether extenders are called. By default, they are omitted.
     #[must_use]
-    pub fn with_transport(mut self, transport: Arc<dyn ExtenderTransport>) -> Self {
-        self.transport = transport;
+    pub fn with_extenders(self, extenders: ExtenderPolicy) -> Self {
+        Self { extenders, ..self }.with_omissions_listed()
+    }
+
+    /// Makes the inventory, from which every report takes its warnings, agree with the policy for extenders.
+    fn with_omissions_listed(mut self) -> Self {
+        if self.scheduler.has_extenders() {
+            let urls = self.scheduler.extender_urls();
+            let are_called = matches!(self.extenders, ExtenderPolicy::Query(_));
+            self.inventory_mut().set_extenders_omitted(urls, !are_called);
+        }
         self
+    }
+
+    /// Returns whether a restart, which removes the extenders, would change more than the user has edited.
+    pub(crate) fn depends_on_extenders(&self) -> bool {
+        self.scheduler.has_extenders() && !matches!(self.extenders, ExtenderPolicy::Omit)
     }
 
     /// Adds controllers and lets them reconcile the cluster immediately.
@@ -609,7 +615,7 @@ impl Sandbox {
     }
 
     /// Starts capturing watch events and extender responses. The next extender calls receive `responses` instead
-    /// of using the transport.
+    /// of being sent or omitted.
     pub fn begin_capture(&mut self, responses: impl IntoIterator<Item = ExtenderResponse>) {
         self.capture =
             Some(Capture { queued_responses: responses.into_iter().collect(), ..Capture::default() });
@@ -824,6 +830,9 @@ impl Sandbox {
     /// # Errors
     /// Returns an error if the target does not exist or cannot be edited.
     pub fn editable_manifest(&self, target: &EditTarget) -> Result<EditableManifest, EditError> {
+        if *target == EditTarget::Configuration && self.depends_on_extenders() {
+            return Err(EditError::ConfigurationHasExtenders);
+        }
         EditableManifest::new(target, &self.scheduler, &self.api, self.workloads())
     }
 
@@ -869,8 +878,8 @@ impl Sandbox {
     }
 
     fn call_extender(&mut self, call: &ExtenderCall) -> ExtenderResponse {
-        let Some(capture) = &mut self.capture else { return self.transport.call(call) };
-        let response = capture.queued_responses.pop_front().unwrap_or_else(|| self.transport.call(call));
+        let Some(capture) = &mut self.capture else { return self.extenders.respond(call) };
+        let response = capture.queued_responses.pop_front().unwrap_or_else(|| self.extenders.respond(call));
         capture.responses.push(response.clone());
         response
     }

@@ -385,7 +385,7 @@ impl Scheduler {
                 self.binding_done(&mut binding);
                 self.resume_after_bind(number, binding);
             }
-            Err(_) if extender.ignorable => {
+            Err(error) if extender.is_skipped_after(&error) => {
                 binding.stage = BindingStage::Bind;
                 self.resume_after_bind(number, binding);
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::framework::ApiWrite;
-use crate::framework::extender::{ExtenderCall, ExtenderResponse, ExtenderVerb};
+use crate::framework::extender::ExtenderCall;
 use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value};
 use crate::input::Input;
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup};
@@ -99,11 +99,7 @@ impl Effect {
     pub fn predicted_result(&self) -> Option<Input> {
         let id = self.id;
         match &self.kind {
-            EffectKind::Event(_) => None,
-            EffectKind::CallExtender(call) => (call.verb == ExtenderVerb::Bind).then(|| {
-                let answer = ExtenderResponse::Failed("binding is disabled in observe mode".to_owned());
-                Input::ExtenderResponded { id, answer }
-            }),
+            EffectKind::Event(_) | EffectKind::CallExtender(_) => None,
             EffectKind::Write(write) => Some(Input::Written { id, result: Ok(write.object.clone()) }),
             EffectKind::Bind { .. }
             | EffectKind::PatchPodStatus { .. }

@@ -55,6 +55,11 @@ impl Scheduler {
         !self.shared.extenders.is_empty()
     }
 
+    /// Returns the URLs of the extenders, without credentials.
+    pub fn extender_urls(&self) -> Vec<String> {
+        self.shared.extenders.iter().map(|extender| extender.name().to_owned()).collect()
+    }
+
     /// Removes the extenders from a clone that an analysis runs.
     pub fn remove_extenders(&mut self) {
         self.shared.extenders = Arc::default();

@@ -66,7 +66,7 @@ impl Scheduler {
                 let mut call = traced_call(EXTENDER_NAME, extender, feasible.iter());
                 match &result {
                     Ok(result) => call.rejected = &call.nodes - &names(result.nodes.iter()),
-                    Err(error) => call.error = Some(error.to_string()),
+                    Err(error) => call.error = Some(error.clone()),
                 }
                 trace.extenders.push(call);
             }
@@ -84,7 +84,7 @@ impl Scheduler {
                     }
                     feasible = result.nodes;
                 }
-                Err(_) if extender.ignorable => {}
+                Err(error) if extender.is_skipped_after(&error) => {}
                 Err(error) => {
                     record_statuses(cycle, trace, statuses);
                     return Err(Status::error(error));
@@ -153,7 +153,7 @@ impl Scheduler {
 
             if cycle.trace.is_some() {
                 let plugin = if self.shared.extenders.len() == 1 { EXTENDER_NAME } else { numbered(index) };
-                let error = scores.as_ref().err().map(ToString::to_string);
+                let error = scores.as_ref().err().cloned();
                 calls.push(ExtenderTrace { error, ..traced_call(plugin, extender, feasible.iter()) });
                 columns.push(PluginScores { plugin, weight: extender.weight, raw, normalized });
             }

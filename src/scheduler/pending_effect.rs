@@ -15,7 +15,8 @@ use crate::framework::extender::ExtenderResponse;
 use crate::input::Input;
 
 impl Scheduler {
-    /// Returns, for each effect whose result is pending, the input that reports that it failed with `message`.
+    /// Returns, for each effect whose result is pending, the input that reports that it failed with `message`. A call
+    /// to an extender is omitted instead.
     pub fn pending_effect_failures<'a>(
         &'a self,
         message: &'a str,
@@ -24,7 +25,7 @@ impl Scheduler {
             let failure = ApiFailure { reason: ApiFailureReason::Other, message: message.to_owned() };
             let input = match (effect, self.external_calls.get(&id)) {
                 (PendingEffect::ExtenderBind { .. }, _) | (_, Some((ExternalCall::Extender(_), _))) => {
-                    Input::ExtenderResponded { id, answer: ExtenderResponse::Failed(failure.message) }
+                    Input::ExtenderResponded { id, answer: ExtenderResponse::Omitted }
                 }
                 (PendingEffect::Write { .. } | PendingEffect::ExternalCall, _) => {
                     Input::Written { id, result: Err(failure) }

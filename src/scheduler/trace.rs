@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use crate::config::FeatureGates;
 use crate::framework::explain::Explainers;
+use crate::framework::extender::ExtenderError;
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::runtime::{PluginScores, PluginVerdict, ScoreOutcome};
 use crate::framework::{
@@ -138,8 +139,15 @@ pub struct ExtenderTrace {
     pub nodes: BTreeSet<Str>,
     /// The nodes that a filter call removed.
     pub rejected: BTreeSet<Str>,
-    /// Why the call failed.
-    pub error: Option<String>,
+    /// Why the call has no result.
+    pub error: Option<ExtenderError>,
+}
+
+impl ExtenderTrace {
+    /// Returns whether the request was not sent.
+    pub const fn is_omitted(&self) -> bool {
+        matches!(self.error, Some(ExtenderError::Omitted))
+    }
 }
 
 /// The trace of the PostFilter phase.

@@ -262,22 +262,17 @@ fn converted_configuration_keeps_the_default_weights_of_its_version() {
 }
 
 #[test]
-fn extenders_in_a_config_map_must_be_allowed_or_omitted() {
+fn extenders_in_a_config_map_are_omitted_unless_they_are_allowed() {
     let dir = TestDir::new();
     let pods = cluster("default-scheduler")
         .replace(r#""cpu":"500m""#, r#""cpu":"500m","example.com/gpu-memory":"1""#);
     dir.write("cluster.json", pods);
     dir.write("wrapped.json", config_map("kube-system", "gpu", &format!("{HEAD}{EXTENDER}")).to_string());
-    let done = run(&dir, "run --config wrapped.json");
-    assert_eq!(done.code, 2);
-    assert!(
-        done.stderr.contains("--allow-extenders") && done.stderr.contains("--ignore-extenders"),
-        "{done:?}"
-    );
     // No node has the resource, but it is the extender's to check.
-    let (node, done) = place(&dir, "--config wrapped.json --ignore-extenders");
+    let (node, done) = place(&dir, "--config wrapped.json");
     assert_eq!(node, "empty");
     assert!(done.stdout.contains("http://gpu.kube-system.invalid"), "{done:?}");
+    assert!(done.stderr.contains("--allow-extenders"), "{done:?}");
 }
 
 #[test]
@@ -352,10 +347,7 @@ fn recordings_with_adapted_configurations_replay() {
         (GKE, ""),
         ("default-scheduler", "--preset openshift-no-scoring"),
         ("default-scheduler", "--preset openshift-high-node-utilization"),
-        (
-            "volcano",
-            "--scheduler-profile volcano=default-scheduler --config c.yaml --ignore-unknown-plugins --ignore-extenders",
-        ),
+        ("volcano", "--scheduler-profile volcano=default-scheduler --config c.yaml --ignore-unknown-plugins"),
     ] {
         let dir = dir(scheduler);
         dir.write("c.yaml", &unknown);

@@ -23,6 +23,7 @@ mod drop_in;
 mod dump;
 mod e2e;
 mod expected_writes;
+mod extenders;
 mod faults;
 mod flight;
 mod harness;

@@ -15,11 +15,11 @@ use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::testkit::sandboxes::{START, node, pod};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
+use schedscope_scheduler::extender_policy::{ExtenderPolicy, ExtenderQuery, ExtenderTransport};
 use schedscope_scheduler::framework::call_observer::Method;
-use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse};
+use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
-use schedscope_scheduler::transport::ExtenderTransport;
 use schedscope_session::{
     Advance, Backend, NavigateCommand, RecordCommand, RecordTo, RecordingControl, RunCommand, SandboxBackend,
 };
@@ -35,7 +35,7 @@ const CONFIG: &str = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSche
 struct OnlyB(AtomicUsize);
 
 impl ExtenderTransport for OnlyB {
-    fn call(&self, _: &ExtenderCall) -> ExtenderResponse {
+    fn query(&self, _: ExtenderQuery<'_>) -> ExtenderResponse {
         self.0.fetch_add(1, Ordering::Relaxed);
         let body = r#"{"NodeNames":["b"],"FailedNodes":{"a":"not this one"},"Error":""}"#;
         ExtenderResponse::Http { status: 200, body: body.to_owned() }
@@ -62,7 +62,7 @@ fn saving_recent_history_reuses_recorded_extender_responses() {
     let sandbox =
         Sandbox::recorded(profiles.into_values().collect(), options, api, START, Some(log)).unwrap();
     let shared: Arc<dyn ExtenderTransport> = Arc::<OnlyB>::clone(&transport);
-    let mut backend = SandboxBackend::new(sandbox.with_transport(shared));
+    let mut backend = SandboxBackend::new(sandbox.with_extenders(ExtenderPolicy::Query(shared)));
     backend.set_recording_control(RecordingControl::new(header, Masking::default(), None));
     for i in 0..20 {
         let name = format!("pod-{i}");

@@ -7,6 +7,7 @@
 mod alerts;
 mod client;
 mod console;
+mod extenders;
 mod floods;
 mod logs;
 mod observer;

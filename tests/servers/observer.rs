@@ -181,7 +181,7 @@ fn flags_of_a_scheduler_and_of_an_observer_are_not_mixed() {
     for (flags, message) in [
         (["--observe", "--leader-elect"], "--leader-elect cannot be used with --observe"),
         (["--observe", "--audit=audit.jsonl"], "--audit cannot be used with --observe"),
-        (["--observe=false", "--ignore-extenders"], "require --observe"),
+        (["--observe=false", "--allow-extenders"], "require --observe"),
     ] {
         let output = Command::schedscope().arg("serve").args(flags).output().unwrap();
         assert_eq!(output.status.code(), Some(2));

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 pub mod answer;
+pub mod extender;
 pub mod hostile;
 #[cfg(unix)]
 pub mod process;

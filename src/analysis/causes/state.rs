@@ -41,6 +41,11 @@ impl<'a> ClusterState<'a> {
         }
     }
 
+    /// Returns whether scheduling cycles call extenders. An evaluation of one pod never does.
+    pub fn calls_extenders(self) -> bool {
+        self.scheduler.has_extenders() && self.inventory.omitted_extenders.is_empty()
+    }
+
     /// Returns the objects.
     pub fn objects(self) -> &'a ObjectStore {
         self.scheduler.objects()

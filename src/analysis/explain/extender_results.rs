@@ -21,6 +21,10 @@ pub fn extenders_code(trace: &CycleTrace, filter: &FilterTrace) -> Code {
 
 /// Describes a call in one line: `http://x/ext: 3 nodes sent, 1 rejected`.
 pub fn describe_extender_call(call: &ExtenderTrace) -> String {
+    if call.is_omitted() {
+        return format!("{}: not called", call.url);
+    }
+
     let result = match (&call.error, call.rejected.len()) {
         (Some(error), _) => format!("failed: {error}"),
         (None, 0) => String::from("none rejected"),
@@ -46,6 +50,9 @@ pub(super) fn filter_result(
         }
         (None, Code::Success) => String::from("No extender rejected the node."),
         (None, Code::Error) => String::from("The call to an extender that is not ignorable failed."),
+        (None, _) if calls().all(ExtenderTrace::is_omitted) => {
+            String::from("No extender was called, so the node stays feasible.")
+        }
         (None, _) => String::from("No extender responded, so the node stays feasible."),
     };
     ResultExplanation::new(code, sentence).with_arithmetic(calls().map(describe_extender_call).collect())
@@ -54,7 +61,7 @@ pub(super) fn filter_result(
 /// Returns the lines that lead from an extender's response to its score on the scale of the plugins.
 pub(super) fn score_lines(call: &ExtenderTrace, raw: i64, normalized: i64) -> Vec<String> {
     match &call.error {
-        Some(_) => vec![describe_extender_call(call), String::from("a failed call adds nothing")],
+        Some(_) => vec![describe_extender_call(call), String::from("without a response, it adds nothing")],
         None => vec![
             match raw {
                 0 => format!("{} returned 0 of 10, or no score for this node", call.url),

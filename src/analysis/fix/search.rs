@@ -8,6 +8,7 @@ use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
+use schedscope_scheduler::extender_policy::ExtenderPolicy;
 
 use super::change::{Change, Risk, SpreadEdit, TemplateEdit};
 use super::consequence::{Consequence, Objection};
@@ -23,7 +24,7 @@ use crate::causes::{
 };
 use crate::explain::report::Summary;
 use crate::findings::{Finding, Stuck, workload_findings, workload_reports};
-use crate::placement::{AcceptingExtenders, Placement, PlacementReport};
+use crate::placement::{Placement, PlacementReport};
 use crate::rollout::{roll_out, working_copy};
 use crate::warnings::{Action, Answer, Aspect, StatedOutcome};
 
@@ -53,7 +54,7 @@ impl Analysis for FixQuery {
         // The other Pending pods are scheduled first, so that a fix does not count on capacity that they take.
         let mut cluster = working_copy(base);
         if is_bound {
-            cluster = cluster.with_transport(Arc::new(AcceptingExtenders));
+            cluster = cluster.with_extenders(ExtenderPolicy::AcceptAll);
         }
         roll_out(base, &mut cluster, job)?;
         if let Some(stuck) = Stuck::find(base, &loaded).filter(|it| !it.is_reproduced_in(&cluster)) {

@@ -14,13 +14,14 @@ use schedscope_sandbox::edit::{Edit, WorkloadSelector};
 use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_sandbox::variation::Variation;
 use schedscope_sandbox::with_default_controllers;
+use schedscope_scheduler::extender_policy::ExtenderPolicy;
 use schedscope_scheduler::framework::ScoreOrigin;
 use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::sampling::NodeSampling;
 use schedscope_scheduler::trace::CycleTrace;
 
-use super::experiment::{AcceptingExtenders, Experiment, Factor};
+use super::experiment::{Experiment, Factor};
 use super::goal::{Defect, Goal};
 use super::replicas::{Replicas, nodes_of};
 use crate::analysis::{AnalysisError, scratch_copy};
@@ -265,7 +266,7 @@ impl CauseSearch<'_> {
         }
 
         let mut start = with_default_controllers(scratch_copy(self.cluster.sandbox))
-            .with_transport(Arc::new(AcceptingExtenders));
+            .with_extenders(ExtenderPolicy::AcceptAll);
         let moved = start.apply_external_change(|api, now| {
             self.replicas.pods.iter().zip(&good.nodes).try_for_each(|(pod, node)| {
                 let mut moved = Pod::clone(pod);

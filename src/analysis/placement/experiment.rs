@@ -7,11 +7,10 @@ use schedscope_api::workload_name::apparent_owner;
 use schedscope_api::{Object, Str};
 use schedscope_sandbox::reevaluation::unbound;
 use schedscope_scheduler::effect::EffectKind;
-use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse, ExtenderVerb};
+use schedscope_scheduler::extender_policy::ExtenderPolicy;
 use schedscope_scheduler::framework::{PodTerm, ScoreOrigin, ScoreTerm};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::CycleTrace;
-use schedscope_scheduler::transport::ExtenderTransport;
 use schedscope_scheduler::{Scheduler, TieBreak};
 
 use super::replicas::Replicas;
@@ -25,23 +24,6 @@ pub(crate) enum Factor {
     Extenders,
     /// `percentageOfNodesToScore`.
     Sampling,
-}
-
-/// Stands in for extenders that accept every node and add no score.
-#[derive(Debug)]
-pub(crate) struct AcceptingExtenders;
-
-impl ExtenderTransport for AcceptingExtenders {
-    fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
-        match call.verb {
-            // The result lists its nodes in the same fields as the request.
-            ExtenderVerb::Filter => ExtenderResponse::Http { status: 200, body: call.body.clone() },
-            ExtenderVerb::Prioritize => ExtenderResponse::Http { status: 200, body: "[]".to_owned() },
-            ExtenderVerb::Preempt | ExtenderVerb::Bind => {
-                ExtenderResponse::Failed("extenders are not called".to_owned())
-            }
-        }
-    }
 }
 
 /// A cluster without the replicas, and the replicas without their nodes.
@@ -169,12 +151,13 @@ impl Experiment {
         self.scheduler.handle(now, input);
 
         while let Some(effect) = self.scheduler.poll_effect() {
-            if let EffectKind::CallExtender(call) = &effect.kind
-                && call.verb != ExtenderVerb::Bind
-            {
+            if let EffectKind::CallExtender(call) = &effect.kind {
                 self.scheduler.handle(
                     now,
-                    Input::ExtenderResponded { id: effect.id, answer: AcceptingExtenders.call(call) },
+                    Input::ExtenderResponded {
+                        id: effect.id,
+                        answer: ExtenderPolicy::AcceptAll.respond(call),
+                    },
                 );
             }
         }

@@ -15,7 +15,7 @@ mod rules;
 mod unmet;
 
 pub(crate) use cause::PlacementCause;
-pub(crate) use experiment::{AcceptingExtenders, Factor};
+pub(crate) use experiment::Factor;
 pub(crate) use goal::{Aim, Defect, Goal};
 pub(crate) use query::Placement;
 pub(crate) use replicas::nodes_of;

@@ -242,9 +242,7 @@ fn evidence(placement: &Placement<'_>, cause: &PlacementCause) -> Vec<String> {
         }
 
         if cluster.scheduler.has_extenders() {
-            lines.push(
-                "The extenders were not called. These results assume that they accept every node.".to_owned(),
-            );
+            lines.push("These results assume that the extenders accept every node.".to_owned());
         }
         if let omitted @ [_, ..] = &cluster.inventory.omitted_plugins[..] {
             lines.push(format!(

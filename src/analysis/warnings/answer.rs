@@ -21,6 +21,7 @@ use super::assumption::{Action, Assumption};
 use super::dependencies::{Admission, Dependencies, Dependency, Lift, Need, claim_keys};
 use super::doubt::{Doubt, doubts};
 use super::evidence::Evidence;
+use super::extenders;
 use super::features::Feature;
 use super::gaps::{GapEvidence, Gaps};
 use super::list::{Findings, Warnings};
@@ -31,6 +32,7 @@ use super::recorded::{
 use super::unknown_value::UnknownValue;
 use super::unread::Unwatched;
 use super::warning::{GapEffect, LikelyReason, Severity, WarningSubject};
+use crate::causes::ClusterState;
 use crate::causes::outside::SkippedRequeue;
 
 /// Maximum number of pending pods that are evaluated to confirm that pods are missing.
@@ -399,6 +401,13 @@ impl<'a> Review<'a> {
             self.findings.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
         }
 
+        if outcome == StatedOutcome::Scheduled
+            && let Some(message) = extenders::rejection(sandbox, pod)
+        {
+            let subject = WarningSubject::ExtenderRejects(message);
+            self.findings.add(Severity::Inconclusive, subject, GapEffect::MayNotFit, Some(pod.key()));
+        }
+
         if let Some(how) = sandbox.inventory().approximations.get(scheduler_name) {
             self.findings.add_approximation(scheduler_name, how, Some(pod.key()));
         }
@@ -664,7 +673,7 @@ impl<'a> Review<'a> {
         let comparison = verdict.compare(&evaluation);
 
         // The message of a nominated pod predates its preemption, and an evaluation calls no extenders.
-        let is_from_extender = self.scheduler.is_some_and(Scheduler::has_extenders)
+        let is_from_extender = ClusterState::of(self.answer.sandbox).calls_extenders()
             && comparison.unmatched.iter().any(|reason| !is_known_reason(reason));
         if comparison.agreement != VerdictAgreement::Agrees && is_nominated || is_from_extender {
             return not_compared;

@@ -335,7 +335,7 @@ fn stuck_pod<'a>(
 /// Finds a pod of any revision of `source` that the cluster's scheduler rejects although it fits.
 fn rejected_pod(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {
     // An evaluation calls no extenders.
-    if cluster.scheduler.has_extenders() {
+    if cluster.calls_extenders() {
         return None;
     }
 

@@ -23,6 +23,7 @@ mod cluster;
 pub(crate) mod dependencies;
 mod doubt;
 mod evidence;
+mod extenders;
 mod features;
 pub(crate) mod gaps;
 mod list;

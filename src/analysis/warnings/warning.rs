@@ -17,7 +17,7 @@ use crate::explain::{counted, listed};
 const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 20] = [
+pub const CODES: [&str; 21] = [
     "verdict-disagrees",
     "watch-outage",
     "kind-missing",
@@ -32,6 +32,7 @@ pub const CODES: [&str; 20] = [
     "not-simulated",
     "plugins-omitted",
     "extenders-omitted",
+    "extender-rejects",
     "profile-approximate",
     "owners-inferred",
     "version-unsupported",
@@ -113,6 +114,8 @@ pub enum WarningSubject {
     OmittedPlugins(Vec<String>),
     /// These extenders of the configuration are not called.
     OmittedExtenders(Vec<String>),
+    /// The plugins accept a pod, and the extenders that were called do not. Holds the scheduler's message.
+    ExtenderRejects(String),
     /// The profile with this scheduler name only approximates the cluster's scheduler.
     Approximate(Str, Approximation),
     /// The input has no objects of these kinds, and the cluster may have none either.
@@ -177,6 +180,7 @@ impl Warning {
             | WarningSubject::UnsimulatedFeature(_) => "not-simulated",
             WarningSubject::OmittedPlugins(_) => "plugins-omitted",
             WarningSubject::OmittedExtenders(_) => "extenders-omitted",
+            WarningSubject::ExtenderRejects(_) => "extender-rejects",
             WarningSubject::Approximate(..) => "profile-approximate",
             WarningSubject::Absent(_) => "kind-absent",
             WarningSubject::InferredOwners(_) => "owners-inferred",
@@ -238,6 +242,7 @@ impl Warning {
             WarningSubject::OmittedPlugins(plugins) => {
                 format!("{} omitted", counted(plugins.len(), "plugin"))
             }
+            WarningSubject::ExtenderRejects(_) => "an extender rejects the nodes that fit".to_owned(),
             WarningSubject::OmittedExtenders(extenders) => {
                 format!("{} omitted", counted(extenders.len(), "extender"))
             }
@@ -341,6 +346,9 @@ impl Warning {
                 "Plugins omitted from the configuration: {}. The cluster's scheduler may reject or prefer other nodes.",
                 plugins.join(", ")
             ),
+            WarningSubject::ExtenderRejects(message) => {
+                format!("The nodes that pass the plugins do not pass the extenders: {message}")
+            }
             WarningSubject::OmittedExtenders(extenders) => format!(
                 "Extenders omitted from the configuration: {}. The cluster's scheduler may reject or prefer other nodes.",
                 extenders.join(", ")

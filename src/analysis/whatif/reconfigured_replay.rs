@@ -205,13 +205,7 @@ impl Lockstep {
             sandbox.map_err(ReconfigureError::Scheduler)?.with_controllers(Controllers::new(header.seed));
 
         let writes = SchedulerWrites::default();
-        let mut omitted = BTreeMap::new();
-        if !config.extenders.is_empty() {
-            let n = config.extenders.len() as u64;
-            omitted.insert("extenders of the other configuration, whose calls all fail", n);
-        }
-
-        let mut lockstep = Self { recorded, writes, sandbox, has_started: false, omitted };
+        let mut lockstep = Self { recorded, writes, sandbox, has_started: false, omitted: BTreeMap::new() };
         while let Some(record) = branch.next_record()? {
             match record {
                 Record::Input { at, input, .. } => lockstep.input(at, *input),

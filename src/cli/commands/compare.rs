@@ -150,7 +150,7 @@ fn selections(
     let read = |entry: &PathBuf| {
         let input = select(entry, &args.target.input);
         let text = ConfigText::read(input.config.as_deref())?;
-        let request = ConfigRequest::new(text, &gates, &input.profiles, input.trust);
+        let request = ConfigRequest::new(text, &gates, &input.profiles);
         let selection = request.select(Some(version.cluster), program)?;
         Ok((entry.display().to_string(), selection))
     };
@@ -202,6 +202,7 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec
         inventory.omitted_plugins = omissions.omitted_plugins;
         inventory.omitted_extenders = omissions.omitted_extenders;
         inventory.approximations = omissions.approximations;
+        sandbox = sandbox.with_extenders(setup::extender_policy(&configuration, &input.profiles)?);
         if !input.controllers.is_scheduler_only() {
             sandbox = sandbox.with_controllers(Controllers::new(input.seed).with_input(cluster));
         }
@@ -278,7 +279,7 @@ fn compare_recording(
         .map(|path| Compression::from_file_name(&path.to_string_lossy()))
         .unwrap_or_default();
     for (name, selection) in selections(args, version, &gates, program)? {
-        let (configuration, omissions) = resolve(selection, &schedulers, program)?;
+        let (configuration, omissions) = resolve(selection.without_extenders(), &schedulers, program)?;
         for scheduler in schedulers.names().filter(|scheduler| configuration.profile(scheduler).is_none()) {
             print_notice(&format!(
                 "{name} has no profile for the schedulerName {scheduler:?}: its pods are not evaluated"

@@ -23,12 +23,11 @@ use serde_json::json;
 
 use crate::cli::configuration::config_file;
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
-use crate::cli::configuration::embedded_config::TrustArgs;
 use crate::cli::configuration::profiles::ProfileArgs;
 use crate::cli::flags::{
     AuditLogArgs, ConnectionArgs, ConsoleArgs, GateArgs, HistoryArgs, OutputFormat, RecordArgs, StallArgs,
 };
-use crate::cli::live_session::config::{LiveConfig, LiveSchedulers};
+use crate::cli::live_session::config::{LiveConfig, LiveSchedulers, at_start};
 use crate::cli::live_session::headless::{Ending, HeadlessSession, Reporter};
 use crate::cli::live_session::{Cluster, SessionPlan, runtime};
 use crate::cli::output::provenance::{ClusterSource, Provenance};
@@ -50,9 +49,6 @@ pub struct LiveArgs {
     /// Flags that adapt the configuration to the cluster's own scheduler.
     #[command(flatten)]
     pub profiles: ProfileArgs,
-    /// Whether the extenders in a ConfigMap are called.
-    #[command(flatten)]
-    pub trust: TrustArgs,
     /// Feature gate flags.
     #[command(flatten)]
     pub gates: GateArgs,
@@ -64,7 +60,7 @@ pub struct LiveArgs {
     #[arg(short = 'n', long, value_name = "NAMESPACE", conflicts_with = "operate")]
     pub namespace: Option<String>,
     /// Act as the scheduler for the configured profiles: bind pods, report their status and preempt
-    #[arg(long, conflicts_with_all = ["preset", "substitutes", "OmitArgs"])]
+    #[arg(long, conflicts_with_all = ["preset", "substitutes", "ignore_unknown_plugins"])]
     pub operate: bool,
     /// Acquire the leaderElection lease before writing, so that only one instance writes; defaults to the
     /// value in the configuration, or true
@@ -113,7 +109,7 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     let request = if args.operate {
         ConfigRequest::strict(args.config.as_deref(), &args.gates)?
     } else {
-        ConfigRequest::new(ConfigText::read(args.config.as_deref())?, &args.gates, &args.profiles, args.trust)
+        ConfigRequest::new(ConfigText::read(args.config.as_deref())?, &args.gates, &args.profiles)
     };
     request.select_any(program)?;
 
@@ -253,7 +249,8 @@ async fn prepare(
     };
     let LiveConfig { resolved, inventory, alternatives } =
         schedulers.resolve(request, &cluster.versions, program)?;
-    resolved.print(&inventory);
+    let omits_extenders = !args.operate && !args.profiles.allow_extenders;
+    resolved.print(&at_start(&inventory, &resolved.config, omits_extenders));
     let provenance = Provenance {
         source: ClusterSource::Context(cluster.target.context.clone()),
         kubernetes: resolved.version,
@@ -283,6 +280,7 @@ async fn prepare(
         options: setup::options(config, connection::random_seed(), RunMode::Console),
         writes,
         operator: OperatorSettings { default_audit, absence, ..operator },
+        allows_extenders: args.profiles.allow_extenders,
         fallback_namespace: args.namespace.as_deref(),
         is_running: !args.paused,
         heartbeat,

@@ -48,7 +48,7 @@ use crate::cli::commands::serve::log_reporter::LogReporter;
 use crate::cli::configuration::config_file;
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::flags::GateArgs;
-use crate::cli::live_session::config::{LiveConfig, LiveSchedulers};
+use crate::cli::live_session::config::{LiveConfig, LiveSchedulers, at_start};
 use crate::cli::live_session::headless::{Ending, HeadlessSession};
 use crate::cli::live_session::{Cluster, SessionPlan, runtime};
 use crate::cli::logging::klog::{Klog, LogFormat};
@@ -81,12 +81,7 @@ pub(super) fn run(
     let started = now();
 
     let request = if args.observe {
-        ConfigRequest::new(
-            ConfigText::read(args.config.as_deref())?,
-            &gates(args)?,
-            &args.profiles,
-            args.trust,
-        )
+        ConfigRequest::new(ConfigText::read(args.config.as_deref())?, &gates(args)?, &args.profiles)
     } else {
         ConfigRequest::strict(args.config.as_deref(), &gates(args)?)?
     };
@@ -141,7 +136,8 @@ pub(super) fn run(
         versionSource = version.cluster.source.code(),
         "Starting {role}"
     );
-    for warning in cluster_warnings(&ObjectStore::default(), &inventory).iter() {
+    let omissions = at_start(&inventory, &configuration, args.observe && !args.profiles.allow_extenders);
+    for warning in cluster_warnings(&ObjectStore::default(), &omissions).iter() {
         tracing::warn!("{}", warning.message());
     }
 
@@ -181,6 +177,7 @@ pub(super) fn run(
         // An observer drops the only client that can write.
         writes: (!args.observe).then_some(access).ok_or(ReadOnly::Observer),
         operator: OperatorSettings { write_verbosity: Some(3), absence, ..operator },
+        allows_extenders: args.profiles.allow_extenders,
         fallback_namespace: None,
         is_running: true,
         heartbeat,

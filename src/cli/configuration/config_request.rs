@@ -12,7 +12,7 @@ use schedscope_sandbox::sample;
 use schedscope_scheduler::config::{FeatureGates, PortedGates, Release, UnknownPlugins};
 
 use crate::cli::configuration::config_file::{self, ConfigError};
-use crate::cli::configuration::embedded_config::TrustArgs;
+use crate::cli::configuration::embedded_config::confine_tls_files;
 use crate::cli::configuration::profiles::{ConfigSelection, ProfileArgs, import};
 use crate::cli::flags::GateArgs;
 use crate::cli::output::provenance::ConfigurationSource;
@@ -47,13 +47,12 @@ pub(crate) struct ConfigRequest {
     /// Whether to add the gates that the sample cluster requires.
     pub has_sample: bool,
     pub profiles: ProfileArgs,
-    pub trust: TrustArgs,
 }
 
 impl ConfigRequest {
     /// Creates the request for a cluster other than the sample.
-    pub fn new(text: ConfigText, gates: &GateArgs, profiles: &ProfileArgs, trust: TrustArgs) -> Self {
-        Self { text, gates: gates.clone(), has_sample: false, profiles: profiles.clone(), trust }
+    pub fn new(text: ConfigText, gates: &GateArgs, profiles: &ProfileArgs) -> Self {
+        Self { text, gates: gates.clone(), has_sample: false, profiles: profiles.clone() }
     }
 
     /// Reads the configuration of a scheduler that writes to a cluster. Nothing is adapted to the cluster.
@@ -62,7 +61,7 @@ impl ConfigRequest {
             .map(schedscope_input::read_file)
             .transpose()?
             .map_or(ConfigText::Default, ConfigText::Strict);
-        Ok(Self::new(text, gates, &ProfileArgs::default(), TrustArgs::default()))
+        Ok(Self::new(text, gates, &ProfileArgs::default()))
     }
 
     /// Validates the request for the release of `--kubernetes-version`, or else for the one that was detected.
@@ -133,16 +132,16 @@ impl ConfigRequest {
                 selection
             }
             ConfigText::File(source, directory) => {
-                let omits = flags.omit.ignore_unknown_plugins;
+                let omits = flags.ignore_unknown_plugins;
                 let unknown = if omits { UnknownPlugins::Omit } else { UnknownPlugins::Reject };
                 let imported = import(source, &gates, unknown, program)?;
                 config_file::check_profiles(&imported.config, &source.name, program)?;
 
                 let is_embedded = imported.is_embedded;
                 let mut selection = ConfigSelection::imported(imported, source, version, flags);
-                if is_embedded {
+                if is_embedded && flags.allow_extenders {
                     // The user named a manifest, and may not have seen the extenders in it.
-                    self.trust.check_extenders(&mut selection.config, &source.name, directory)?;
+                    confine_tls_files(&mut selection.config, &source.name, directory)?;
                 }
                 selection
             }
@@ -151,7 +150,9 @@ impl ConfigRequest {
                 let config = config_file::parse(source, &gates, program)
                     .map_err(|errors| anyhow!("{errors}\n(use --config to specify another configuration)"))?;
                 let mut selection = select_file(config, source);
-                self.trust.check_extenders(&mut selection.config, &source.name, directory)?;
+                if flags.allow_extenders {
+                    confine_tls_files(&mut selection.config, &source.name, directory)?;
+                }
                 selection
             }
         })

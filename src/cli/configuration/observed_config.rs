@@ -22,16 +22,13 @@ impl ObservedConfig {
     pub fn read(args: &InputArgs, header: &Header, program: &Program) -> anyhow::Result<Self> {
         let recorded = header.configuration(&|_| true)?;
         let gates = GateArgs { list: recorded.gates.to_list(), ..GateArgs::default() };
-        let mut request =
-            ConfigRequest::new(ConfigText::read(args.config.as_deref())?, &gates, &args.profiles, args.trust);
-        // An extender would answer for the present.
-        request.profiles.omit.ignore_extenders = true;
+        let request = ConfigRequest::new(ConfigText::read(args.config.as_deref())?, &gates, &args.profiles);
 
         let schedulers =
             ClusterSchedulers::named(recorded.profiles.into_iter().map(|profile| profile.scheduler_name));
         let mut inventory = Inventory::default();
         let selection = request.select(header.version().map(|version| version.cluster), program)?;
-        let resolved = selection.resolve(&schedulers, &mut inventory, program)?;
+        let resolved = selection.without_extenders().resolve(&schedulers, &mut inventory, program)?;
         resolved.print(&inventory);
 
         Ok(Self { text: resolved.config.document.to_document().to_string(), origin: resolved.origin })

@@ -29,6 +29,10 @@ use crate::cli::program::Program;
 /// Maximum number of configurations in an input that are read.
 const MAX_FOUND: usize = 32;
 
+/// The notice for extenders that are omitted in spite of the flag.
+pub(crate) const ALLOW_EXTENDERS_UNUSED: &str =
+    "--allow-extenders has no effect on a recording, or on a configuration that is found in the cluster";
+
 /// Flags that adapt a configuration to the cluster's own scheduler.
 #[derive(Clone, Debug, Default, Args)]
 pub struct ProfileArgs {
@@ -41,29 +45,19 @@ pub struct ProfileArgs {
     /// be repeated
     #[arg(long = "scheduler-profile", value_name = "SCHEDULER=PROFILE", value_parser = scheduler_and_profile)]
     pub substitutes: Vec<(String, String)>,
-    /// Flags that omit parts of a configuration.
-    #[command(flatten)]
-    pub omit: OmitArgs,
-}
-
-/// Flags that omit the parts of a configuration that only run in its cluster.
-#[derive(Clone, Copy, Debug, Default, Args)]
-pub struct OmitArgs {
     /// Omit the configuration's out-of-tree plugins instead of failing; results have a warning
     #[arg(long)]
     pub ignore_unknown_plugins: bool,
-    /// Omit the configuration's extenders instead of calling them; results have a warning
+    /// Send pods and nodes to the configuration's extenders instead of omitting them; they may modify the cluster,
+    /// but are not called to bind
     #[arg(long)]
-    pub ignore_extenders: bool,
+    pub allow_extenders: bool,
 }
 
 impl ProfileArgs {
-    /// Whether any of the flags is given.
+    /// Whether a flag changes the configuration.
     pub const fn is_set(&self) -> bool {
-        self.preset.is_some()
-            || !self.substitutes.is_empty()
-            || self.omit.ignore_unknown_plugins
-            || self.omit.ignore_extenders
+        self.preset.is_some() || !self.substitutes.is_empty() || self.ignore_unknown_plugins
     }
 }
 
@@ -204,9 +198,7 @@ impl ResolvedConfig {
 
 impl ConfigSelection {
     /// Selects a configuration that has been parsed.
-    pub fn new(mut config: SchedulerConfig, version: SelectedVersion, flags: &ProfileArgs) -> Self {
-        let omitted_extenders =
-            if flags.omit.ignore_extenders { config.omit_extenders() } else { Vec::new() };
+    pub fn new(config: SchedulerConfig, version: SelectedVersion, flags: &ProfileArgs) -> Self {
         Self {
             config,
             version,
@@ -217,7 +209,7 @@ impl ConfigSelection {
             flags: flags.clone(),
             notes: Vec::new(),
             omitted_plugins: Vec::new(),
-            omitted_extenders,
+            omitted_extenders: Vec::new(),
         }
     }
 
@@ -236,6 +228,16 @@ impl ConfigSelection {
             omitted_plugins: imported.omitted_plugins,
             ..Self::new(imported.config, version, flags)
         }
+    }
+
+    /// Removes extenders that no flag may allow: those that the user has not named, and those for a recording, which
+    /// would respond for the present.
+    pub fn without_extenders(mut self) -> Self {
+        self.omitted_extenders = self.config.omit_extenders();
+        if self.flags.allow_extenders && !self.omitted_extenders.is_empty() {
+            self.notes.push(ALLOW_EXTENDERS_UNUSED.to_owned());
+        }
+        self
     }
 
     /// Returns the feature gates.
@@ -286,6 +288,7 @@ impl ConfigSelection {
             source,
             mut notes,
             is_verbatim,
+            flags,
             omitted_plugins,
             omitted_extenders,
             ..
@@ -300,7 +303,7 @@ impl ConfigSelection {
         }
 
         config.drop_unavailable_plugins(&|name| program.registry.contains(name));
-        notes.extend(configuration_notes(&config));
+        notes.extend(configuration_notes(&config, &flags));
         Ok(ResolvedConfig { config, version, origin, source, notes, is_verbatim })
     }
 
@@ -350,8 +353,8 @@ impl ConfigSelection {
     ) -> anyhow::Result<()> {
         let candidates = self.read_candidates(cluster, is_snapshot, program);
         if let Some((source, imported)) = self.only_candidate(&candidates, DEFAULT_SCHEDULER_NAME) {
-            let mut own = Self::imported(imported.clone(), source, self.version, &self.flags);
-            own.omitted_extenders.extend(own.config.omit_extenders());
+            let mut own =
+                Self::imported(imported.clone(), source, self.version, &self.flags).without_extenders();
             own.notes.insert(0, format!("using the cluster's scheduler configuration from {}", source.name));
             own.notes.append(&mut self.notes);
             own.origin = ConfigurationSource::Cluster(source.name.clone());
@@ -488,7 +491,7 @@ pub(crate) fn import(
 }
 
 /// Returns the notices about the settings of a configuration.
-fn configuration_notes(configuration: &SchedulerConfig) -> Vec<String> {
+fn configuration_notes(configuration: &SchedulerConfig, flags: &ProfileArgs) -> Vec<String> {
     let mut notes = Vec::new();
     if !configuration.warnings.is_empty() {
         notes.push(configuration.warnings.to_string());
@@ -498,10 +501,12 @@ fn configuration_notes(configuration: &SchedulerConfig) -> Vec<String> {
         notes.push(format!("omitted from all profiles because they are not implemented yet: {plugins}"));
     }
     if !configuration.extenders.is_empty() {
-        let urls: Vec<&str> = configuration.extenders.iter().map(|it| it.url_prefix.redacted()).collect();
-        notes.push(format!(
-            "the configuration has the extenders {urls:?}; to evaluate pods without them, use --ignore-extenders"
-        ));
+        let urls = configuration.extender_urls().join(", ");
+        notes.push(if flags.allow_extenders {
+            format!("--allow-extenders: pods and nodes can be sent to {urls}")
+        } else {
+            format!("only an armed scheduler calls {urls}, unless you pass --allow-extenders")
+        });
     }
     notes
 }

@@ -6,7 +6,6 @@ use clap::Args;
 use schedscope_api::manifest::limits::DEFAULT_MAX_INPUT_MIB;
 use schedscope_sandbox::store::object_limit::ObjectLimit;
 
-use crate::cli::configuration::embedded_config::TrustArgs;
 use crate::cli::configuration::profiles::ProfileArgs;
 use crate::cli::flags::GateArgs;
 use crate::cli::flags::controllers::{ControllerArgs, Sample};
@@ -43,9 +42,6 @@ pub struct InputArgs {
     /// Flags that select the Kubernetes release and its feature gates.
     #[command(flatten)]
     pub gates: GateArgs,
-    /// Whether the extenders of a scenario or in a ConfigMap are called.
-    #[command(flatten)]
-    pub trust: TrustArgs,
     /// The size limit of the simulation.
     #[command(flatten)]
     pub limit: ObjectLimitArgs,

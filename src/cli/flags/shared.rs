@@ -3,7 +3,6 @@
 use clap::{Arg, Args as _, Command, Id};
 
 use super::{ConnectionArgs, ConsoleArgs, GateArgs, HistoryArgs, InputArgs, InputLimitArgs, RecordArgs};
-use crate::cli::configuration::embedded_config::TrustArgs;
 use crate::cli::configuration::profiles::ProfileArgs;
 
 /// Adds flags to a command.
@@ -12,7 +11,7 @@ type AddFlags = fn(Command) -> Command;
 /// The sections of the page. A flag is in the first one that has it.
 const SECTIONS: [(&str, AddFlags); 7] = [
     ("Connection", ConnectionArgs::augment_args),
-    ("Scheduler", |it| TrustArgs::augment_args(GateArgs::augment_args(ProfileArgs::augment_args(it)))),
+    ("Scheduler", |it| GateArgs::augment_args(ProfileArgs::augment_args(it))),
     ("Simulation", InputArgs::augment_args),
     ("Console", ConsoleArgs::augment_args),
     ("Recording", RecordArgs::augment_args),

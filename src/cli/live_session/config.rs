@@ -8,7 +8,7 @@ use schedscope_cluster::alternatives::Alternative;
 use schedscope_cluster::list::read_schedulers;
 use schedscope_cluster::read_only::ReadOnlyClient;
 use schedscope_cluster::scheduler_names::scheduler_names_in_use;
-use schedscope_scheduler::config::{Gate, Preset, Release};
+use schedscope_scheduler::config::{Gate, Preset, Release, SchedulerConfig};
 
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::configuration::profiles::{ClusterSchedulers, ResolvedConfig};
@@ -141,4 +141,12 @@ impl LiveSchedulers {
         let known = list.split(',').filter(is_known).collect::<Vec<_>>().join(",");
         replicas.all(|other| other.flags.get("feature-gates") == Some(list)).then_some((&first.pod, known))
     }
+}
+
+/// Returns the inventory for the warnings at the start of a session. The session's own does not list the extenders,
+/// because arming it changes whether they are called.
+pub(crate) fn at_start(inventory: &Inventory, config: &SchedulerConfig, omits_extenders: bool) -> Inventory {
+    let mut inventory = inventory.clone();
+    inventory.set_extenders_omitted(config.extender_urls(), omits_extenders);
+    inventory
 }

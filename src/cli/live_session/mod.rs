@@ -28,6 +28,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::cli::flags::{HistoryArgs, RecordArgs};
 use crate::cli::history;
+use crate::cli::output::print_notice;
 use crate::cli::program::Program;
 use crate::cli::sources::{connection, setup};
 
@@ -65,6 +66,8 @@ pub(super) struct SessionPlan<'a> {
     pub options: SchedulerOptions,
     pub writes: Result<WriteAccess, ReadOnly>,
     pub operator: OperatorSettings,
+    /// Whether extenders are called while the session is not armed.
+    pub allows_extenders: bool,
     pub fallback_namespace: Option<&'a str>,
     pub is_running: bool,
     pub heartbeat: Heartbeat,
@@ -75,8 +78,8 @@ pub(super) struct SessionPlan<'a> {
 impl SessionPlan<'_> {
     /// Builds the scheduler and starts its flight recorder.
     pub fn build(self, cluster: Cluster, program: &Program) -> anyhow::Result<LiveSetup> {
-        let Self { config, inventory, options, writes, .. } = self;
-        let transport = Arc::new(HttpTransport::new(&Extender::all_from_config(&config.extenders))?);
+        let Self { config, inventory, options, mut writes, allows_extenders, .. } = self;
+        let transport = Arc::new(extender_transport(&options.extenders, allows_extenders, &mut writes)?);
         let kinds = connection::watched_kinds(config);
         let header = Header::new(config, &options, now(), &cluster.target.context)
             .map(|header| header.with_version(inventory.version).as_observed());
@@ -92,6 +95,7 @@ impl SessionPlan<'_> {
         let engine = Engine::new(profiles, setup::profiles(config, program)?, options, &kinds)
             .context("building the scheduler")?
             .with_alternatives(self.alternatives)
+            .with_extenders_allowed(allows_extenders)
             .with_heartbeat(self.heartbeat)
             .with_inventory(inventory);
 
@@ -113,4 +117,25 @@ impl SessionPlan<'_> {
             headless: None,
         })
     }
+}
+
+/// Creates the clients of the extenders, if the session can ever call them. A session that would call them only after
+/// it is armed loses `writes` instead of failing, so that a cluster's configuration can be observed from outside.
+fn extender_transport(
+    extenders: &[Extender],
+    is_allowed: bool,
+    writes: &mut Result<WriteAccess, ReadOnly>,
+) -> anyhow::Result<HttpTransport> {
+    if is_allowed || writes.as_ref().is_ok_and(|access| access.is_armed) {
+        return Ok(HttpTransport::new(extenders)?);
+    }
+
+    if writes.is_ok() {
+        match HttpTransport::new(extenders) {
+            Ok(transport) => return Ok(transport),
+            Err(error) => print_notice(&format!("this session cannot be armed: {error}")),
+        }
+        *writes = Err(ReadOnly::ExtenderTls);
+    }
+    Ok(HttpTransport::default())
 }

@@ -18,9 +18,11 @@ use schedscope_scheduler::config::Release;
 
 use crate::cli::configuration::config_request::ConfigRequest;
 use crate::cli::configuration::observed_config::ObservedConfig;
+use crate::cli::configuration::profiles::ALLOW_EXTENDERS_UNUSED;
 use crate::cli::configuration::recorded_release;
 use crate::cli::flags::controllers::Sample;
 use crate::cli::flags::{ConnectionArgs, GateArgs, InputArgs, RecordArgs};
+use crate::cli::output::print_notice;
 use crate::cli::output::print_summary_of_report;
 use crate::cli::output::provenance::{ClusterSource, Provenance};
 use crate::cli::program::Program;
@@ -68,6 +70,9 @@ impl AnalysisArgs {
         let Some(location) = &self.rec else { return Ok(None) };
         let mut recording = RecordedPosition::find(location)?;
 
+        if self.input.profiles.allow_extenders && !self.selects_configuration() {
+            print_notice(ALLOW_EXTENDERS_UNUSED);
+        }
         if !recording.index.has_only_observed() {
             self.check_recording_flags()?;
         } else if self.selects_configuration() {
@@ -136,9 +141,8 @@ impl AnalysisArgs {
             ("--live", self.live),
             ("--sample", controllers.sample == Some(Sample::default())),
             ("--run", self.run || run),
-            ("--ignore-unknown-plugins", profiles.omit.ignore_unknown_plugins),
-            ("--ignore-extenders", profiles.omit.ignore_extenders),
-            ("--allow-extenders", self.input.trust.allow_extenders),
+            ("--ignore-unknown-plugins", profiles.ignore_unknown_plugins),
+            ("--allow-extenders", profiles.allow_extenders),
         ] {
             if is_set {
                 command = command.switch(switch);

@@ -69,7 +69,7 @@ fn configuration(
         (Some(_), _) | (None, None) => ConfigText::read(args.config.as_deref())?,
         (None, Some(source)) => ConfigText::Embedded(source.clone(), directory.clone()),
     };
-    let mut request = ConfigRequest::new(text, &args.gates, &args.profiles, args.trust);
+    let mut request = ConfigRequest::new(text, &args.gates, &args.profiles);
     if args.gates.list.is_empty() {
         request.gates.list.clone_from(&file.feature_gates);
         request.has_sample = file.has_sample;

@@ -23,12 +23,14 @@ use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::{Sandbox, sample};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::SchedulerConfig;
+use schedscope_scheduler::extender_policy::ExtenderPolicy;
 use schedscope_scheduler::framework::Framework;
+use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_session::{LoadMessages, RecordingControl};
 
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
-use crate::cli::configuration::profiles::{ClusterSchedulers, ResolvedConfig};
+use crate::cli::configuration::profiles::{ClusterSchedulers, ProfileArgs, ResolvedConfig};
 use crate::cli::flags::controllers::{take_input, workload_notes};
 use crate::cli::flags::{InputArgs, RecordArgs};
 use crate::cli::output::provenance::{ClusterSource, Provenance};
@@ -303,6 +305,7 @@ pub(crate) fn assemble(
         controllers = controllers.with_manager(settings);
     }
     let sandbox = new_sandbox(&configuration, options, api, start, input_log, program)?
+        .with_extenders(extender_policy(&configuration, &request.profiles)?)
         .with_inventory(inventory)
         .with_controllers(controllers);
     notes.extend(workload_notes(&sandbox));
@@ -380,8 +383,7 @@ pub(crate) fn read_configuration(
         bail!("--config and --filename cannot both be read from standard input");
     }
     let text = ConfigText::read(args.config.as_deref())?;
-    let request =
-        ConfigRequest { has_sample, ..ConfigRequest::new(text, &args.gates, &args.profiles, args.trust) };
+    let request = ConfigRequest { has_sample, ..ConfigRequest::new(text, &args.gates, &args.profiles) };
     request.select_any(program)?;
     Ok(request)
 }
@@ -440,7 +442,7 @@ pub(crate) fn profiles(configuration: &SchedulerConfig, program: &Program) -> an
     Ok(profiles.context("building the profiles")?.into_values().collect())
 }
 
-/// Creates a sandbox whose extenders are called over HTTP.
+/// Creates a sandbox with the profiles of a configuration.
 pub(crate) fn new_sandbox(
     configuration: &SchedulerConfig,
     options: SchedulerOptions,
@@ -450,10 +452,20 @@ pub(crate) fn new_sandbox(
     program: &Program,
 ) -> anyhow::Result<Sandbox> {
     let profiles = profiles(configuration, program)?;
-    let transport = HttpTransport::new(&options.extenders)?;
-    Ok(Sandbox::recorded(profiles, options, api, start, recording)
-        .context("building the scheduler")?
-        .with_transport(Arc::new(transport)))
+    Sandbox::recorded(profiles, options, api, start, recording).context("building the scheduler")
+}
+
+/// Returns whether a sandbox calls the extenders of a configuration. Reads their TLS files only if it does.
+pub(crate) fn extender_policy(
+    configuration: &SchedulerConfig,
+    flags: &ProfileArgs,
+) -> anyhow::Result<ExtenderPolicy> {
+    if !flags.allow_extenders {
+        return Ok(ExtenderPolicy::Omit);
+    }
+
+    let transport = HttpTransport::new(&Extender::all_from_config(&configuration.extenders))?;
+    Ok(ExtenderPolicy::Query(Arc::new(transport)))
 }
 
 fn source_name(paths: &[PathBuf]) -> Str {

@@ -18,8 +18,8 @@ use ureq::{Agent, Error};
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, Url, go_quoted};
 use schedscope_files::{InputBudget, InputTooLarge};
+use schedscope_scheduler::extender_policy::{ExtenderQuery, ExtenderTransport};
 use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse, is_complete};
-use schedscope_scheduler::transport::ExtenderTransport;
 
 use super::http_errors::{awaiting_headers, reading_body};
 use super::tls::{TlsError, tls_config};
@@ -45,8 +45,8 @@ enum CallError {
     TooLarge(#[from] InputTooLarge),
 }
 
-/// The HTTP clients for the configured extenders.
-#[derive(Debug)]
+/// The HTTP clients for the configured extenders. The default has none.
+#[derive(Debug, Default)]
 pub struct HttpTransport {
     /// One client per extender, in the scheduler's order.
     clients: Vec<Client>,
@@ -72,15 +72,20 @@ impl HttpTransport {
         let clients: Result<_, _> = extenders.iter().map(Client::new).collect();
         Ok(Self { clients: clients? })
     }
-}
 
-impl ExtenderTransport for HttpTransport {
-    fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
+    /// Sends a call with any verb, and blocks until it completes. A bind call modifies the cluster.
+    pub fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
         let result = match self.clients.get(call.extender) {
             Some(client) => client.call(call),
             None => Err(CallError::UnknownExtender(go_quoted(call.url.redacted()))),
         };
         result.unwrap_or_else(|error| ExtenderResponse::Failed(error.to_string()))
+    }
+}
+
+impl ExtenderTransport for HttpTransport {
+    fn query(&self, query: ExtenderQuery<'_>) -> ExtenderResponse {
+        self.call(query.call())
     }
 }
 

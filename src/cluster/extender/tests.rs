@@ -14,7 +14,6 @@ use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
 use schedscope_api::Duration;
 use schedscope_api::objects::Pod;
 use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse, ExtenderTls};
-use schedscope_scheduler::transport::ExtenderTransport;
 
 use crate::extender::HttpTransport;
 

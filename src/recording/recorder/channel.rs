@@ -102,6 +102,7 @@ impl Message {
             Self::Input { input: Input::ExtenderResponded { answer, .. }, .. } => match answer {
                 ExtenderResponse::Http { body, .. } => body.len() as u64,
                 ExtenderResponse::Failed(text) => text.len() as u64,
+                ExtenderResponse::Omitted => 0,
             },
             _ => 0,
         }

@@ -120,6 +120,7 @@ impl Redactor {
                         body: fields::extender_body(&mut self.names, body),
                     },
                     ExtenderResponse::Failed(_) => ExtenderResponse::Failed("redacted".to_owned()),
+                    ExtenderResponse::Omitted => ExtenderResponse::Omitted,
                 };
                 Input::ExtenderResponded { id: *id, answer }
             }

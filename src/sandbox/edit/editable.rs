@@ -92,9 +92,6 @@ impl EditableManifest {
             }
             None => {
                 let configuration = scheduler.configuration();
-                if !configuration.extenders.is_empty() {
-                    return Err(EditError::ConfigurationHasExtenders);
-                }
                 let document = without_connection_settings(configuration.to_document());
                 (target.clone(), document, vec![EditNote::RestartsScheduler])
             }

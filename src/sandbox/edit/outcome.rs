@@ -308,7 +308,9 @@ pub enum EditError {
     )]
     IdentityChanged(EditTarget),
     /// The scheduler cannot restart with its own configuration.
-    #[error("a configuration with extenders cannot be edited while a session runs: start one with --config")]
+    #[error(
+        "the configuration cannot be edited while its extenders are called: start a session without --allow-extenders"
+    )]
     ConfigurationHasExtenders,
     /// An object cannot be written as YAML, for this reason.
     #[error("cannot write the object as YAML: {0}")]

@@ -2,7 +2,6 @@
 
 use schedscope_api::inventory::Approximation;
 use schedscope_recording::without_connection_settings;
-use schedscope_scheduler::ReconfigureError;
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{
     ConfigReadOptions, ImportedConfig, Preset, SchedulerConfig, UnknownPlugins,
@@ -64,8 +63,9 @@ pub(super) fn with_preset(sandbox: &mut Sandbox, preset: Preset) -> Result<EditO
 
 /// Restarts the scheduler. Presets and substitute profiles remain in use for the names that `config` lacks.
 fn restart(sandbox: &mut Sandbox, mut config: SchedulerConfig) -> Result<(), EditError> {
-    if !config.extenders.is_empty() {
-        return Err(ReconfigureError::Extenders.into());
+    let omitted = config.omit_extenders();
+    if !omitted.is_empty() && sandbox.depends_on_extenders() {
+        return Err(EditError::ConfigurationHasExtenders);
     }
 
     let scheduler = sandbox.scheduler();
@@ -86,6 +86,7 @@ fn restart(sandbox: &mut Sandbox, mut config: SchedulerConfig) -> Result<(), Edi
     }
 
     sandbox.inventory_mut().approximations = approximations;
+    sandbox.inventory_mut().set_extenders_omitted(omitted, true);
     sandbox.faults.cancel_calls();
     sandbox.input(Input::Command(Command::Configure { configuration }));
     Ok(())

@@ -14,9 +14,6 @@ pub(super) fn configuration(
     change: &RuleChange,
 ) -> Result<(String, EditOutcome), EditError> {
     let mut configuration = scheduler.configuration();
-    if !configuration.extenders.is_empty() {
-        return Err(EditError::ConfigurationHasExtenders);
-    }
 
     let (name, operation) = match change {
         RuleChange::Set(rule) => {

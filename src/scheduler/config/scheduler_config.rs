@@ -274,14 +274,21 @@ impl SchedulerConfig {
         Ok(())
     }
 
+    /// Returns the URLs of the extenders, without credentials.
+    pub fn extender_urls(&self) -> Vec<String> {
+        self.extenders.iter().map(|extender| extender.url_prefix.redacted().to_owned()).collect()
+    }
+
     /// Removes the extenders and returns their URLs, without credentials. NodeResourcesFit still ignores the
     /// resources that they manage, because nodes need not report those.
     pub fn omit_extenders(&mut self) -> Vec<String> {
         let omitted = std::mem::take(&mut self.document.extenders);
         // The extenders were checked when the configuration was read.
         let _ = extenders::check(&omitted, &mut self.document.profiles);
+
+        let urls = self.extender_urls();
         self.extenders.clear();
-        omitted.iter().map(|extender| extender.url_prefix.redacted().to_owned()).collect()
+        urls
     }
 
     /// Drops unavailable in-tree plugins from all profiles and records them in `left_out`. Everything else is

@@ -85,7 +85,11 @@ fn input_bytes(input: &Input) -> usize {
             Input::ExtenderResponded { answer: ExtenderResponse::Http { body, .. }, .. } => body.len(),
             Input::ExtenderResponded { answer: ExtenderResponse::Failed(text), .. } => text.len(),
             Input::Fact(fact) => OBJECT + serde_json::to_vec(&**fact).map_or(0, |text| text.len()),
-            Input::Added(_) | Input::EffectDone { .. } | Input::Timeout | Input::Command(_) => 0,
+            Input::ExtenderResponded { answer: ExtenderResponse::Omitted, .. }
+            | Input::Added(_)
+            | Input::EffectDone { .. }
+            | Input::Timeout
+            | Input::Command(_) => 0,
         }
 }
 

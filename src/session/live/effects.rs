@@ -12,14 +12,14 @@ use schedscope_api::Str;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::control::Leadership;
 use schedscope_cluster::engine::Engine;
+use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::mutation_log::MutationLog;
 use schedscope_cluster::pod_ordering::PodWriteOrder;
 use schedscope_cluster::write_gate::WriteGate;
 use schedscope_cluster::writer::{EffectContext, Writer};
 use schedscope_scheduler::effect::{Effect, EffectKind};
-use schedscope_scheduler::framework::extender::{ExtenderResponse, ExtenderVerb};
+use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::transport::ExtenderTransport;
 
 use crate::reply::Reply;
 
@@ -36,7 +36,7 @@ pub(super) struct EffectExecutor {
     writer: Option<Writer>,
     pub gate: WriteGate,
     write_order: PodWriteOrder,
-    transport: Arc<dyn ExtenderTransport>,
+    transport: Arc<HttpTransport>,
     runtime: Handle,
     /// Sending fails only after the session has ended.
     result_sender: UnboundedSender<Input>,
@@ -49,7 +49,7 @@ impl EffectExecutor {
         log: MutationLog,
         writer: Option<Writer>,
         gate: WriteGate,
-        transport: Arc<dyn ExtenderTransport>,
+        transport: Arc<HttpTransport>,
         runtime: Handle,
     ) -> Self {
         let (result_sender, results) = unbounded_channel();
@@ -109,9 +109,11 @@ impl EffectExecutor {
 
         if let EffectKind::CallExtender(call) = effect.kind {
             let transport = Arc::clone(&self.transport);
+            let requires_arming = engine.requires_arming(&call);
             self.runtime.spawn_blocking(move || {
-                let answer = match (call.verb, pass.check()) {
-                    (ExtenderVerb::Bind, Err(denied)) => ExtenderResponse::Failed(denied.to_string()),
+                let answer = match pass.check() {
+                    // An armed scheduler must not decide without its extenders, so the call is not omitted.
+                    Err(denied) if requires_arming => ExtenderResponse::Failed(denied.to_string()),
                     _ => transport.call(&call),
                 };
                 let _ = results.send(Input::ExtenderResponded { id: effect.id, answer });

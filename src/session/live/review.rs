@@ -25,6 +25,7 @@ pub(super) struct Review {
     /// Set once the pods and nodes have been listed.
     pub loaded: Option<Arc<LoadMessages>>,
     is_outdated: bool,
+    was_armed: bool,
     not_before: Instant,
 }
 
@@ -32,7 +33,14 @@ impl Review {
     pub fn new(engine: &Engine) -> Self {
         let inventory = Arc::new(engine.informers().inventory());
         let input = Arc::new(InputView::of_objects(engine.informers().objects(), Arc::clone(&inventory)));
-        Self { inventory, input, loaded: None, is_outdated: false, not_before: Instant::now() }
+        Self {
+            inventory,
+            input,
+            loaded: None,
+            is_outdated: false,
+            was_armed: false,
+            not_before: Instant::now(),
+        }
     }
 
     /// Notes that the cache has changed. Returns whether its coverage has changed too.
@@ -60,6 +68,8 @@ impl Review {
         source: &str,
         has_console: bool,
     ) -> bool {
+        let is_armed = engine.control().is_armed();
+        self.is_outdated |= std::mem::replace(&mut self.was_armed, is_armed) != is_armed;
         if self.due_in() != Some(Duration::ZERO) {
             return false;
         }
@@ -68,9 +78,13 @@ impl Review {
         let now = now();
         let objects = engine.informers().objects();
         // While the session is armed, the verdicts in the cluster are its own.
-        self.input = Arc::new(if has_console && !engine.control().is_armed() {
+        self.input = Arc::new(if has_console && !is_armed {
             let snapshot = ClusterSnapshot::new(engine.verifier(), Arc::clone(&self.inventory), now);
-            InputView::of_sandbox(&snapshot.with_supplement(supplement).resume(|_| {}))
+            let mut sandbox = snapshot.with_supplement(supplement).resume(|_| {});
+            if engine.allows_extenders() {
+                sandbox.inventory_mut().set_extenders_omitted(engine.scheduler().extender_urls(), false);
+            }
+            InputView::of_sandbox(&sandbox)
         } else {
             InputView::of_objects(objects, Arc::clone(&self.inventory))
         });

@@ -7,12 +7,12 @@ use kube::Client;
 use schedscope_api::{Kind, Str};
 use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::engine::Engine;
+use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_cluster::read_only::{ReadOnly, ReadOnlyClient};
-use schedscope_scheduler::transport::ExtenderTransport;
 
 use super::headless::Headless;
 use crate::flight::FlightRecorder;
@@ -59,7 +59,7 @@ pub struct LiveSetup {
     /// The host name, for Events.
     pub host: String,
     /// The transport for extender calls.
-    pub transport: Arc<dyn ExtenderTransport>,
+    pub transport: Arc<HttpTransport>,
     /// Whether the session starts running rather than paused.
     pub is_running: bool,
     /// The flight recorder, which was created for `engine`. `None` if no history is kept.

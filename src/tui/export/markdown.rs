@@ -10,8 +10,9 @@ use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Str, Time};
 use schedscope_recording::{Mark, MarkKind};
-use schedscope_scheduler::framework::Status;
+use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::runtime::PluginVerdict;
+use schedscope_scheduler::framework::{Code, Status};
 use schedscope_scheduler::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PostFilterTrace, ScoreTrace,
 };
@@ -284,6 +285,8 @@ fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, no
 
     let rows = filter_rows(trace, filter, nodes_max);
     let selected = rows.iter().position(|row| trace.selected_node().is_some_and(|node| row.nodes == [node]));
+    let is_skipped = explain::extenders_code(trace, filter) == Code::Skip;
+    let skipped_extenders = plugins.iter().position(|plugin| is_skipped && *plugin == EXTENDER_NAME);
     let cells = |FilterRow { nodes, verdict, by_extender }: &FilterRow<'_>| {
         let rejecting =
             rejecting_plugin(verdict).and_then(|plugin| plugins.iter().position(|it| *it == plugin));
@@ -291,6 +294,7 @@ fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, no
             (NodeVerdict::Excluded | NodeVerdict::NotEvaluated, _) => "",
             (_, Some(rejecting)) if position > rejecting => "",
             (_, Some(rejecting)) if position == rejecting => "✗",
+            _ if Some(position) == skipped_extenders => "",
             _ => "✓",
         };
         let extender = by_extender.map(|status| format!("; extender: {}", status.message()));

@@ -735,8 +735,9 @@ impl TreeDrawer<'_> {
                 let n_extenders = score.extenders.len();
                 let mut plugins =
                     explain::counted(score.scores.plugins.len().saturating_sub(n_extenders), "plugin");
-                if n_extenders > 0 {
-                    plugins = format!("{plugins}, {}", explain::counted(n_extenders, "extender"));
+                let n_called = score.extenders.iter().filter(|call| !call.is_omitted()).count();
+                if n_called > 0 {
+                    plugins = format!("{plugins}, {}", explain::counted(n_called, "extender"));
                 }
                 Some((format!("{}, {plugins}", explain::counted(score.nodes.len(), "node")), Role::Text))
             }

@@ -1,8 +1,9 @@
 //! Scenarios, lessons and snapshots read only regular files below their directory and call extenders
 //! only if allowed.
 
-use super::{assert_rejected, config_with_extender, failing_extender};
+use super::{assert_rejected, config_with_extender};
 use crate::cli::{FITS, NODE, TestDir};
+use crate::support::extender::ExtenderServer;
 
 const OUTSIDE: &str = "only files below";
 
@@ -88,7 +89,8 @@ fn a_dash_is_a_file_name_and_not_standard_input() {
 
 #[test]
 fn an_embedded_extender_is_called_only_with_the_flag() {
-    let (address, requests) = failing_extender();
+    let server = ExtenderServer::start(|_, _| None);
+    let address = server.address;
     let config = config_with_extender(&format!(r#""urlPrefix": "http://{address}", "filterVerb": "filter""#));
     let dir = dir();
     dir.write("received/config.json", &config);
@@ -99,16 +101,18 @@ fn an_embedded_extender_is_called_only_with_the_flag() {
         &["run", "--scenario", "received/file.yaml"],
         &["compare", "--configs", "default,default", "--scenario", "received/file.yaml"],
     ] {
-        assert_rejected(&dir.run(args), &[&address.to_string(), "--allow-extenders"]);
-        assert_eq!(requests.try_iter().count(), 0, "{args:?}");
+        let done = dir.run(args);
+        let warning = format!("Extenders omitted from the configuration: http://{address}");
+        assert!(done.stdout.contains(&warning) || done.stderr.contains(&warning), "{done:?}");
+        assert_eq!(server.take_requests().len(), 0, "{args:?}");
         let done = dir.run(&[args, &["--allow-extenders"]].concat());
-        assert!(done.code == 0 && requests.try_iter().count() > 0, "{done:?}");
+        assert!(done.code == 0 && !server.take_requests().is_empty(), "{done:?}");
     }
 
     let with_extender = format!("config-file = 'config.json'\n{}", lesson("data/cluster.yaml"));
     dir.write("received/lesson.toml", with_extender);
     let done = dir.run(&["learn", "--check", "received/lesson.toml"]);
-    assert!(done.code < 2 && requests.try_iter().count() == 0, "{done:?}");
+    assert!(done.code < 2 && server.take_requests().is_empty(), "{done:?}");
 }
 
 #[test]

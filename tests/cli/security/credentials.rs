@@ -1,7 +1,8 @@
 //! A marker secret is put in every place that can hold a credential, and searched for in every output.
 
-use super::{assert_rejected, config_with_extender, failing_extender};
+use super::{assert_rejected, config_with_extender};
 use crate::cli::{NODE, TestDir};
+use crate::support::extender::ExtenderServer;
 
 const SECRET: &str = "hunter2marker";
 /// `printf hunter2marker | base64`
@@ -35,7 +36,7 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
     let config =
         config_with_extender(&format!("{extender}, \"tlsConfig\": {{\"keyData\": \"{SECRET_BASE64}\"}}"));
     let dir = TestDir::with(&[("cluster.yaml", &cluster()), ("config.json", &config)]);
-    let input = "-f cluster.yaml --config config.json";
+    let input = "-f cluster.yaml --config config.json --allow-extenders";
     let console =
         "cycle\nshow log\nshow cycle\nshow queues\nselect pod default/web\nshow details\nmode\nmode\nquit\n";
     let mut outputs = Vec::new();
@@ -49,6 +50,7 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
         format!("fix web {input} -o json"),
         format!("capacity web {input}"),
         format!("whatif cordon n1 {input} -o json"),
+        "run -f cluster.yaml --config config.json --record omitted.rec".to_owned(),
         "config view config.json".to_owned(),
         "config view -o yaml config.json".to_owned(),
         "config view --changed config.json".to_owned(),
@@ -96,12 +98,13 @@ fn an_unreachable_extender_is_named_as_kube_scheduler_names_it() {
 
 #[test]
 fn credentials_reach_the_extender_and_no_output() {
-    let (address, requests) = failing_extender();
+    let server = ExtenderServer::start(|_, _| None);
+    let address = server.address;
     let extender =
         format!(r#""urlPrefix": "http://user:{SECRET}@{address}", "filterVerb": "filter?token={SECRET}""#);
     let output = assert_no_output_has_the_secret(&extender);
     assert!(output.contains(&format!("at URL http://user:***@{address}/filter?***, code 500")), "{output}");
-    let request = requests.try_recv().unwrap();
+    let request = server.take_requests().remove(0);
     assert!(request.starts_with(&format!("POST /filter?token={SECRET} ")), "{request}");
     // RFC 7617: `printf user:hunter2marker | base64`
     assert!(request.contains("Basic dXNlcjpodW50ZXIybWFya2Vy"), "{request}");

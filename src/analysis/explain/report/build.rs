@@ -31,9 +31,9 @@ use crate::explain::{
 };
 use crate::findings::Finding;
 
-/// The caveat for a configuration with extenders.
+/// The caveat for a dry run in a cluster whose scheduling cycles call extenders. Omitted ones have a warning instead.
 pub const EXTENDERS_NOTE: &str =
-    "The configuration has extenders. They were not called; they may reject nodes or change scores.";
+    "The results for each node are those of the plugins. The extenders may reject nodes or change scores.";
 
 const N_EXAMPLES: usize = 5;
 /// Number of nodes that are one change away for which a detailed explanation is built.
@@ -121,7 +121,7 @@ pub(super) fn explain_with_trace(
              now; the original decision may have had different reasons."
         ));
     }
-    if scheduler.has_extenders() && recorded.is_none() {
+    if cluster.calls_extenders() && recorded.is_none() {
         notes.push(EXTENDERS_NOTE.to_owned());
     }
 

@@ -69,7 +69,7 @@ impl VersionQuery {
         })?;
         sandbox.api().quota.check()?;
 
-        sandbox.inventory_mut().omitted_extenders.extend(extender_urls(base.scheduler()));
+        sandbox.inventory_mut().set_extenders_omitted(base.scheduler().extender_urls(), true);
         self.report(&schedulers, &timeline, &sandbox, &|config, tie_break, seed| {
             let options =
                 SchedulerOptions { tie_break, seed, is_tracing: false, ..SchedulerOptions::default() };
@@ -95,7 +95,7 @@ impl VersionQuery {
         let schedulers = schedulers(replay.scheduler(), registry);
         let inventory = Inventory {
             version: Some(self.current),
-            omitted_extenders: extender_urls(replay.scheduler()),
+            omitted_extenders: replay.scheduler().extender_urls(),
             ..Inventory::default()
         };
 
@@ -230,10 +230,6 @@ impl VersionQuery {
 
 fn schedulers<'a>(scheduler: &Scheduler, registry: &'a Registry) -> Schedulers<'a> {
     Schedulers { config: PortableConfig::new(&scheduler.configuration(), scheduler.gates()), registry }
-}
-
-fn extender_urls(scheduler: &Scheduler) -> Vec<String> {
-    scheduler.configuration().extenders.iter().map(|it| it.url_prefix.redacted().to_owned()).collect()
 }
 
 /// Describes a report for its warnings.

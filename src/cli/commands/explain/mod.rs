@@ -231,7 +231,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
 
     // The details of a verbose report have these among their notes.
     let summary = &mut explanation.diagnosis;
-    if !is_verbose && cluster.scheduler.has_extenders() && !pod.is_assigned() {
+    if !is_verbose && cluster.calls_extenders() && !pod.is_assigned() {
         summary.remarks.push(EXTENDERS_NOTE.to_owned());
     }
     if !is_verbose && is_displaced && against.is_some() {

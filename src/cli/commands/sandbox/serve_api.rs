@@ -18,7 +18,7 @@ use schedscope_scheduler::config::SchedulerConfig;
 use schedscope_session::{SessionHandle, Speed, spawn_served};
 
 use crate::cli::commands::sandbox::SandboxArgs;
-use crate::cli::output::{print, print_notice, print_summary};
+use crate::cli::output::{print, print_input_warnings, print_notice, print_summary};
 use crate::cli::program::Program;
 use crate::cli::signals::StopSignals;
 use crate::cli::sources::setup::{self, Recording, RunMode};
@@ -76,6 +76,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     let banner = format!("serving at {}; for kubectl: {}", listener.url(), export_kubeconfig(&file)?);
     let session_cache = Arc::clone(&watch_cache);
     let loaded = setup.load_messages();
+    let inventory = Arc::clone(setup.sandbox.inventory());
     let (session, writer) = spawn_served(
         setup.sandbox,
         setup.provenance.source.short_name().into(),
@@ -96,6 +97,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
             for line in &setup.notes {
                 print_notice(line);
             }
+            print_input_warnings(&inventory);
             serve_until_signal(&server, &file, session)?
         }
         Some(options) => {

@@ -10,7 +10,6 @@ use schedscope_https::policy::TlsVersion;
 use schedscope_https::sni::NamedCertKey;
 
 use crate::cli::commands::serve::metric_flags::MetricArgs;
-use crate::cli::configuration::embedded_config::TrustArgs;
 use crate::cli::configuration::profiles::ProfileArgs;
 use crate::cli::flags::go_flags::{parse_duration, with_optional_bool};
 use crate::cli::flags::{AuditLogArgs, GateArgs, HistoryArgs, RecordArgs, StallArgs};
@@ -39,9 +38,6 @@ pub struct ServeArgs {
     /// Flags that adapt the configuration of an observer to the cluster's own scheduler.
     #[command(flatten)]
     pub profiles: ProfileArgs,
-    /// Whether an observer calls the extenders in a ConfigMap.
-    #[command(flatten)]
-    pub trust: TrustArgs,
     /// Feature gate flags.
     #[command(flatten)]
     pub gates: GateArgs,
@@ -98,8 +94,8 @@ impl ServeArgs {
     pub(super) fn check_mode(&self) -> anyhow::Result<()> {
         if !self.observe {
             ensure!(
-                !self.profiles.is_set() && !self.trust.allow_extenders,
-                "--preset, --scheduler-profile, --ignore-unknown-plugins, --ignore-extenders and --allow-extenders \
+                !self.profiles.is_set() && !self.profiles.allow_extenders,
+                "--preset, --scheduler-profile, --ignore-unknown-plugins and --allow-extenders \
                  require --observe: a scheduler runs its configuration as it is written"
             );
             return Ok(());

@@ -149,12 +149,17 @@ pub enum ExtenderResponse {
     },
     /// A transport error, with its message.
     Failed(String),
+    /// The driver has not sent the request. The scheduler continues without the extender, even if it is not ignorable.
+    Omitted,
 }
 
 /// An error from a call to an extender. The messages match kube-scheduler's, except for some of [`JsonError`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the fields")]
 pub enum ExtenderError {
+    /// See [`ExtenderResponse::Omitted`].
+    #[error("not called")]
+    Omitted,
     /// The extender could not be reached. Holds the transport's message.
     #[error("{0}")]
     Transport(String),
@@ -261,6 +266,11 @@ impl Extender {
     /// Returns whether the extender takes part in preemption.
     pub const fn supports_preemption(&self) -> bool {
         !self.preempt_verb.is_empty()
+    }
+
+    /// Returns whether scheduling continues without the extender after this error.
+    pub(crate) const fn is_skipped_after(&self, error: &ExtenderError) -> bool {
+        self.ignorable || matches!(error, ExtenderError::Omitted)
     }
 
     /// Returns whether the extender applies to a pod: it has no managed resources, or a container lists one
@@ -422,6 +432,7 @@ impl Extender {
                 status: *status,
             }),
             ExtenderResponse::Failed(text) => Err(ExtenderError::Transport(text.clone())),
+            ExtenderResponse::Omitted => Err(ExtenderError::Omitted),
         }
     }
 }

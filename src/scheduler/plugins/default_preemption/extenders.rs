@@ -44,7 +44,7 @@ pub fn call_extenders(
         let response = handle.call_extender(extender.preempt_call(index, pod, &remaining))?;
         let mut returned = match extender.preempt_response(&response, handle.snapshot) {
             Ok(returned) => returned,
-            Err(_) if extender.ignorable => continue,
+            Err(error) if extender.is_skipped_after(&error) => continue,
             Err(error) => return Some(Err(Status::error(error))),
         };
 

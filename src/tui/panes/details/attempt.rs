@@ -189,8 +189,10 @@ fn scores(page: &mut Page, trace: &CycleTrace, plugin: &str) {
 
     if let Some(call) = score.extender(plugin) {
         page.item("extender", call.url.to_string());
-        if let Some(error) = &call.error {
-            page.item_in("failed", error.clone(), Role::StatusError);
+        if call.is_omitted() {
+            page.item("result", "not called".to_owned());
+        } else if let Some(error) = &call.error {
+            page.item_in("failed", error.to_string(), Role::StatusError);
         }
     }
 

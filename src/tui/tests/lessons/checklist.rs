@@ -8,9 +8,9 @@ use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{build, node, pod, sandbox_with_test_plugins};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
-use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse, ExtenderVerb};
+use schedscope_scheduler::extender_policy::{ExtenderPolicy, ExtenderQuery, ExtenderTransport};
+use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::plugins::registry::in_tree_registry;
-use schedscope_scheduler::transport::ExtenderTransport;
 use schedscope_session::{spawn_replay, spawn_sandbox};
 
 use super::console::Console;
@@ -22,8 +22,8 @@ const PAGE: &str = include_str!("../../../../docs/reference/internals.md");
 struct Picky;
 
 impl ExtenderTransport for Picky {
-    fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
-        let body = match call.verb {
+    fn query(&self, query: ExtenderQuery<'_>) -> ExtenderResponse {
+        let body = match query.call().verb {
             ExtenderVerb::Filter => r#"{"NodeNames":["b","c"],"FailedNodes":{"a":"not this one"}}"#,
             _ => r#"[{"Host":"b","Score":0},{"Host":"c","Score":7}]"#,
         };
@@ -44,7 +44,8 @@ fn with_extender() -> Sandbox {
         extenders: Extender::all_from_config(&config.extenders),
         ..SchedulerOptions::default()
     };
-    build(&manifest, Some(text), &Calls::default(), options).with_transport(Arc::new(Picky))
+    build(&manifest, Some(text), &Calls::default(), options)
+        .with_extenders(ExtenderPolicy::Query(Arc::new(Picky)))
 }
 
 /// Returns a sandbox whose Reserve plugin returns Pending for the pod `web`, and is requeued by a pod's deletion.

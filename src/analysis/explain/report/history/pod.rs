@@ -19,7 +19,7 @@ use super::query::{
     selector,
 };
 use crate::causes::{ClusterState, as_clause};
-use crate::explain::report::build::{EXTENDERS_NOTE, empty_report, explain_with_trace};
+use crate::explain::report::build::{empty_report, explain_with_trace};
 use crate::explain::report::decision::{RecordedCycle, explain_decision};
 use crate::explain::report::model::{DecisionReport, Explanation, PodStatus, VictimReport};
 use crate::explain::report::summary::{Summary, sentence};
@@ -419,7 +419,15 @@ fn warnings(before: &Sandbox, trace: &CycleTrace) -> Warnings {
     if let Some(old) = scheduler.objects().get(Kind::Pod, &pod.key()) {
         scheduler.handle(now, Input::Updated { old, new: Object::Pod(Arc::clone(&pod)) });
     }
-    let sandbox = ClusterSnapshot::new(&scheduler, Arc::clone(before.inventory()), now).resume(|_| {});
+    let mut sandbox = ClusterSnapshot::new(&scheduler, Arc::clone(before.inventory()), now).resume(|_| {});
+
+    // This sandbox calls no extender, but the report is about a cycle that may have.
+    let filters = trace.filter.iter().flat_map(|filter| &filter.extenders);
+    let mut calls = filters.chain(trace.score.iter().flat_map(|score| &score.extenders));
+    if calls.any(|call| !call.is_omitted()) {
+        sandbox.inventory_mut().set_extenders_omitted(scheduler.extender_urls(), false);
+    }
+
     Answer::for_pod(&sandbox, pod, StatedOutcome::Counted).warnings()
 }
 
@@ -463,9 +471,6 @@ fn explain_reconstruction(
         summary
             .remarks
             .insert(1, "The scheduler's message counts the nodes differently than that state.".to_owned());
-    }
-    if reconstruction.before.has_extenders() {
-        summary.remarks.push(EXTENDERS_NOTE.to_owned());
     }
     if !reconstruction.deviations.is_empty() {
         explanation.notes.push(format!("The pod is evaluated {}.", reconstruction.deviations));
