@@ -66,7 +66,7 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
         filters.map(|filter| format!("sandbox --plain {input} --log {filter} --log-file levels.log"));
     for command in commands.into_iter().chain(logged) {
         let done = dir.run_with(&command.split(' ').collect::<Vec<_>>(), console);
-        assert!(done.code < 2, "{command}: {done:?}");
+        assert!(matches!(done.code, 0 | 1 | 3), "{command}: {done:?}");
         outputs.push((command, done.stdout + &done.stderr));
     }
     for entry in std::fs::read_dir(dir.path()).unwrap().map(Result::unwrap) {

@@ -117,7 +117,7 @@ fn an_endless_file_is_rejected_by_every_reader() {
     for command in [
         "run -f /dev/zero",
         "run --config /dev/zero",
-        "run --config config.json",
+        "run --config config.json --allow-extenders",
         "run --scenario /dev/zero",
         "run --device-drivers /dev/zero",
         "explain --pod /dev/zero --sample",
