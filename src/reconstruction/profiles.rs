@@ -113,6 +113,10 @@ struct Alternative {
 impl ProfileTrial {
     /// Returns `None` if the scheduler has no default profile, or has extenders, whose scores are unknown.
     pub fn new(scheduler: &Scheduler) -> Option<Self> {
+        if scheduler.has_extenders() {
+            return None;
+        }
+
         let recorded =
             scheduler.profiles().find(|profile| *profile.profile_name == *DEFAULT_SCHEDULER_NAME)?;
         let config =

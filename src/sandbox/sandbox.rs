@@ -302,7 +302,19 @@ impl Sandbox {
         self
     }
 
-    /// Returns whether a restart, which removes the extenders, would change more than the user has edited.
+    /// Restarts the scheduler with a valid configuration. Its extenders are omitted, because no flag has allowed them.
+    pub(crate) fn restart_scheduler(&mut self, configuration: String) {
+        let earlier = self.scheduler.extender_urls();
+        self.extenders = ExtenderPolicy::Omit;
+        self.faults.cancel_calls();
+        self.input(Input::Command(Command::Configure { configuration }));
+
+        let current = self.scheduler.extender_urls();
+        self.inventory_mut().set_extenders_omitted(earlier, false);
+        self.inventory_mut().set_extenders_omitted(current, true);
+    }
+
+    /// Returns whether a restart, which omits the extenders, would change more than the user has edited.
     pub(crate) fn depends_on_extenders(&self) -> bool {
         self.scheduler.has_extenders() && !matches!(self.extenders, ExtenderPolicy::Omit)
     }

@@ -112,7 +112,7 @@ pub enum Command {
     },
     /// Restarts the scheduler with another configuration.
     Configure {
-        /// A `KubeSchedulerConfiguration` without extenders, as JSON.
+        /// A `KubeSchedulerConfiguration`, as JSON.
         configuration: String,
     },
     /// Starts an [observed period](crate::observed_periods): the driver withholds writes from now on.

@@ -26,9 +26,6 @@ pub enum ReconfigureError {
     /// The profiles do not form a scheduler.
     #[error("the profiles cannot be built: {0}")]
     Scheduler(SchedulerError),
-    /// The configuration has extenders.
-    #[error("extenders cannot be added while a session runs: start one with --config")]
-    Extenders,
 }
 
 /// The current weight of a Score plugin in one profile.
@@ -124,15 +121,12 @@ impl Scheduler {
     /// Parses and validates a configuration and returns it with all defaults applied.
     ///
     /// # Errors
-    /// Returns an error if the configuration is invalid, has extenders, or its profiles cannot be built.
+    /// Returns an error if the configuration is invalid, or its profiles cannot be built.
     pub fn read_configuration(&self, text: &str) -> Result<SchedulerConfig, ReconfigureError> {
         let registry = self.registry();
         let has_plugin = |name: &str| registry.contains(name);
         let options = ConfigLoadOptions { gates: &self.options.gates, has_plugin: &has_plugin };
         let config = SchedulerConfig::load(text, options).map_err(ReconfigureError::Configuration)?;
-        if !config.extenders.is_empty() {
-            return Err(ReconfigureError::Extenders);
-        }
         build_profiles(&config.profiles, registry, &config.gates).map_err(ReconfigureError::Profiles)?;
         Ok(config)
     }

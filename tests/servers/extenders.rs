@@ -299,8 +299,12 @@ fn a_recorded_decision_has_the_warning_only_if_its_cycle_omitted_the_extender() 
     let bench = Bench::start();
     bench.run("run -f cluster.json --config config.json --record omitted.rec");
 
-    assert!(bench.run("explain web --rec omitted.rec").contains(WARNING));
-    assert!(!bench.run("explain web --rec called.rec").contains(WARNING));
+    for command in ["explain web --rec", "recording export --markdown", "replay --plain"] {
+        for (recording, is_omitted) in [("omitted.rec", true), ("called.rec", false)] {
+            let output = bench.run_with(&format!("{command} {recording}"), "show input\n");
+            assert_eq!(output.contains(WARNING), is_omitted, "{command} {recording}: {output}");
+        }
+    }
 }
 
 #[test]
@@ -308,10 +312,20 @@ fn a_configuration_can_be_changed_unless_its_extenders_are_called() {
     let bench = Bench::start();
     let add_rule = "rule filter Any true\nshow input\n";
 
-    for (flags, input) in [("--config config.json", add_rule), ("", "set config config.json\nshow input\n")] {
+    for (flags, input) in
+        [("--config config.json", add_rule), ("--record set.rec", "set config config.json\nshow input\n")]
+    {
         let output = bench.run_with(&format!("sandbox --plain -f cluster.json {flags}"), input);
         assert!(output.contains("restarted") && output.contains(WARNING), "{output}");
     }
+    assert!(bench.run("capacity web --rec set.rec").contains(WARNING));
+
+    let mut without = bench.extender.configuration();
+    without["extenders"] = json!([]);
+    bench.write("without.json", &without);
+    let output = bench
+        .run_with("--plain -f cluster.json --config config.json", "set config without.json\nexplain web\n");
+    assert!(!output.split_once("restarted").unwrap().1.contains(WARNING), "{output}");
 
     let output =
         bench.run_with(&format!("sandbox --plain -f cluster.json --config config.json {ALLOW}"), add_rule);
@@ -349,4 +363,38 @@ fn a_pod_that_a_called_extender_rejects_is_not_reported_as_fitting() {
             assert_eq!(output_of(&process).contains("1 no GPU memory"), code == 3);
         }
     }
+}
+
+#[test]
+fn an_extender_that_is_found_in_a_dump_is_never_called() {
+    let bench = Bench::start();
+    bench.run("dump -o dump.json");
+    let config_map = json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "kube-system", "name": "scheduler"},
+        "data": {"config": bench.extender.configuration().to_string()},
+    });
+    let dump = fs::read_to_string(bench.dir.path().join("dump.json")).unwrap();
+    bench.write("dump.json", &format!("{dump}\n{config_map}"));
+
+    let output = bench.run(&format!("run -f dump.json {ALLOW}"));
+    assert!(output.contains(WARNING) && output.contains("--allow-extenders has no effect"), "{output}");
+    assert_eq!(bench.extender.take_verbs(), BTreeSet::new());
+}
+
+#[test]
+fn a_rejection_in_the_cluster_is_attributed_to_the_omitted_extender() {
+    let bench = Bench::start();
+    let mut rejected = pod("web", "1", json!({}));
+    let message = "0/1 nodes are available: 1 no GPU memory.";
+    let condition =
+        json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": message});
+    rejected["metadata"]["uid"] = "u1".into();
+    rejected["status"] = json!({"phase": "Pending", "conditions": [condition]});
+    bench.write("dump.json", &format!("{}\n{rejected}", node("node-1")));
+
+    let output = bench.run("explain web -f dump.json --config config.json");
+    assert!(
+        output.starts_with("INCONCLUSIVE") && output.contains("check the log of the extender"),
+        "{output}"
+    );
 }

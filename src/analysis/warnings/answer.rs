@@ -740,7 +740,13 @@ impl<'a> Review<'a> {
         }
 
         let unknown = comparison.unmatched.iter().find(|reason| !is_known_reason(reason));
-        reasons.extend(unknown.cloned().map(LikelyReason::UnknownReason));
+        let inventory = self.answer.sandbox.inventory();
+        if inventory.omitted_plugins.is_empty() && !inventory.omitted_extenders.is_empty() {
+            reasons.extend(unknown.cloned().map(LikelyReason::OmittedExtender));
+        } else {
+            reasons.extend(unknown.cloned().map(LikelyReason::UnknownReason));
+        }
+
         if reasons.is_empty() {
             reasons.push(LikelyReason::ChangeOrConfiguration);
         }

@@ -81,6 +81,8 @@ pub enum LikelyReason {
     Missing(Kind, GapEvidence),
     /// The message has this reason, which no in-tree plugin reports.
     UnknownReason(String),
+    /// Like `UnknownReason`, and the simulation omits an extender.
+    OmittedExtender(String),
     /// The cluster changed after the message, or its scheduler has another configuration.
     ChangeOrConfiguration,
 }
@@ -467,6 +469,11 @@ impl Warning {
                  which a restart of kube-scheduler clears."
                     .to_owned()
             }
+            WarningSubject::Disagreement(_, reasons)
+                if reasons.iter().any(|reason| matches!(reason, LikelyReason::OmittedExtender(_))) =>
+            {
+                "Rely on the cluster's message, and check the log of the extender.".to_owned()
+            }
             WarningSubject::Disagreement(..) if kinds.is_empty() => {
                 "Create a new dump, and specify the scheduler's configuration with --config.".to_owned()
             }
@@ -561,6 +568,9 @@ fn reason_clause(reason: &LikelyReason) -> String {
         }
         LikelyReason::UnknownReason(reason) => {
             format!("the reason {reason:?} comes from a plugin or extender that is not simulated")
+        }
+        LikelyReason::OmittedExtender(reason) => {
+            format!("the reason {reason:?} comes from an extender that the simulation omits")
         }
         LikelyReason::ChangeOrConfiguration => {
             "the cluster changed after the message, or its scheduler has another configuration".to_owned()

@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Kind, NamespacedName, Object, SelectedVersion, Time, Uid};
 use schedscope_recording::recorder::{InputLog, Recorder, RecorderError, RecorderOptions};
@@ -92,7 +93,9 @@ pub fn replay_with_config<R: BufRead>(
     let header = branch.header();
     let options = rerun_options(header, config)?;
     let source = format!("what if: {}", header.source);
-    let new_header = Header::new(config, &options, header.start, &source)?.with_version(version);
+    let omissions = Inventory { omitted_extenders: config.extender_urls(), ..Inventory::default() };
+    let new_header =
+        Header::new(config, &options, header.start, &source)?.with_version(version).with_coverage(&omissions);
 
     let buffer = SharedBuffer::default();
     let recorder_options = RecorderOptions { compression, ..RecorderOptions::default() };

@@ -50,7 +50,7 @@ pub struct ProfileArgs {
     pub ignore_unknown_plugins: bool,
     /// Send pods and nodes to the configuration's extenders instead of omitting them; they may modify the cluster,
     /// but are not called to bind
-    #[arg(long)]
+    #[arg(long, overrides_with = "allow_extenders")]
     pub allow_extenders: bool,
 }
 

@@ -232,7 +232,7 @@ pub(crate) fn assemble(
         }
         None => SandboxApi::from_loaded(&mut loaded, &sources, start)?,
     };
-    let inventory = loaded.inventory;
+    let mut inventory = loaded.inventory;
     let mut report = loaded.report;
 
     // Without nodes, there is still an answer if a dump records why it has none, or pods have the cluster's verdict
@@ -288,6 +288,7 @@ pub(crate) fn assemble(
     }
 
     let options = SchedulerOptions { is_grouping, ..options(&configuration, args.seed, mode) };
+    inventory.set_extenders_omitted(configuration.extender_urls(), !request.profiles.allow_extenders);
     let header = Header::new(&configuration, &options, start, &name)
         .map(|it| it.with_version(inventory.version).with_coverage(&inventory));
     let (recorder, input_log) = start_recording(record, &header, mode, program)?.unzip();

@@ -45,6 +45,7 @@ impl RecordedInventory {
 
         let has_more_than_objects = inventory.is_snapshot
             || has_workloads(inventory)
+            || !inventory.omitted_extenders.is_empty()
             || !inventory.pod_webhooks.is_empty()
             || !inventory.autoscaling.groups.is_empty();
         has_more_than_objects.then(|| Self {
@@ -100,7 +101,7 @@ impl RecordedInventory {
             }
         }
 
-        self.omitted_extenders.fill("redacted".to_owned());
+        self.omitted_extenders = (0..self.omitted_extenders.len()).map(redacted_extender_url).collect();
         self.approximations.retain(|scheduler, _| &**scheduler == "default-scheduler");
         for approximation in self.approximations.values_mut() {
             if let Approximation::Substitute(profile) = approximation {
@@ -108,6 +109,11 @@ impl RecordedInventory {
             }
         }
     }
+}
+
+/// Returns the pseudonym of the extender with this index, which is the same in a configuration and in a warning.
+pub(crate) fn redacted_extender_url(index: usize) -> String {
+    format!("http://extender-{index}")
 }
 
 fn is_recorded(kind: &str) -> bool {

@@ -8,6 +8,7 @@ use super::attributes::AttributeUse;
 use super::known;
 use super::names::Names;
 use crate::encode::ObjectFields;
+use crate::inventory::redacted_extender_url;
 use crate::lossless_json::Exact;
 use schedscope_api::{Kind, KubernetesVersion, Object};
 
@@ -318,7 +319,7 @@ pub(super) fn configuration(names: &mut Names, configuration: &mut Value) {
 
     for (number, extender) in items(configuration, "extenders").enumerate() {
         if let Some(Value::String(url)) = extender.get_mut("urlPrefix") {
-            *url = format!("http://extender-{number}");
+            *url = redacted_extender_url(number);
         }
         for verb in ["filterVerb", "prioritizeVerb", "preemptVerb", "bindVerb"] {
             if let Some(Value::String(path)) = extender.get_mut(verb) {

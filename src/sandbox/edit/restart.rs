@@ -6,7 +6,6 @@ use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{
     ConfigReadOptions, ImportedConfig, Preset, SchedulerConfig, UnknownPlugins,
 };
-use schedscope_scheduler::input::{Command, Input};
 
 use super::outcome::{EditError, EditOutcome};
 use crate::sandbox::Sandbox;
@@ -63,8 +62,7 @@ pub(super) fn with_preset(sandbox: &mut Sandbox, preset: Preset) -> Result<EditO
 
 /// Restarts the scheduler. Presets and substitute profiles remain in use for the names that `config` lacks.
 fn restart(sandbox: &mut Sandbox, mut config: SchedulerConfig) -> Result<(), EditError> {
-    let omitted = config.omit_extenders();
-    if !omitted.is_empty() && sandbox.depends_on_extenders() {
+    if !config.extenders.is_empty() && sandbox.depends_on_extenders() {
         return Err(EditError::ConfigurationHasExtenders);
     }
 
@@ -86,8 +84,6 @@ fn restart(sandbox: &mut Sandbox, mut config: SchedulerConfig) -> Result<(), Edi
     }
 
     sandbox.inventory_mut().approximations = approximations;
-    sandbox.inventory_mut().set_extenders_omitted(omitted, true);
-    sandbox.faults.cancel_calls();
-    sandbox.input(Input::Command(Command::Configure { configuration }));
+    sandbox.restart_scheduler(configuration);
     Ok(())
 }

@@ -282,6 +282,9 @@ fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, no
     let (skipped, plugins): (Vec<&str>, Vec<&str>) =
         filter.plugins.iter().partition(|plugin| filter.skipped.contains(*plugin));
     write_skipped(out, &skipped);
+    for call in &filter.extenders {
+        out.paragraph(format!("Extender {}.", explain::describe_extender_call(call)));
+    }
 
     let rows = filter_rows(trace, filter, nodes_max);
     let selected = rows.iter().position(|row| trace.selected_node().is_some_and(|node| row.nodes == [node]));

@@ -149,7 +149,11 @@ impl<'a> Playback<'a> {
     pub(super) fn caveats(&self) -> Vec<String> {
         let redaction = self.header().redacted.then(|| "Names are pseudonyms.".to_owned());
         let truncation = self.truncation().map(|error| format!("The recording is incomplete: {error}."));
-        [redaction, truncation, self.omitted_marks()].into_iter().flatten().collect()
+        let omitted = self.header().inventory().omitted_extenders;
+        let extenders = (!omitted.is_empty())
+            .then(|| format!("Extenders omitted from the configuration: {}.", omitted.join(", ")));
+
+        [redaction, truncation, extenders, self.omitted_marks()].into_iter().flatten().collect()
     }
 
     /// Returns the changes before the range, which the range shows the results of.
