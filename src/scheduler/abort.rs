@@ -9,6 +9,7 @@ use crate::cycle::{Cycle, Failure, framework_of};
 use crate::framework::{NominatingInfo, Status};
 use crate::pending_effect::PendingEffect;
 use crate::pod_group_cycle;
+use crate::trace::CycleOutcome;
 
 /// Executes [`Command::Abort`](crate::input::Command::Abort).
 pub(crate) fn abort(scheduler: &mut Scheduler, message: &str) {
@@ -54,6 +55,28 @@ pub(crate) fn fail_binding(scheduler: &mut Scheduler, uid: Uid, status: &Status)
     let nomination = PendingEffect::Nomination { uid };
     scheduler.pending_effects.retain(|_, effect| *effect != nomination);
     scheduler.fail_bind(*binding, Failure::Status(status.clone()));
+}
+
+/// Ends the binding cycle that an earlier pod with this UID has left, before the UID is assumed again.
+///
+/// An API server never repeats a UID, but a file or a recording can. The cache, the waiting pods, the plugins and the
+/// results of calls all identify a pod by it, so two cycles would undo each other's work.
+// DIVERGES: If a pod has the UID of a deleted pod whose binding cycle still runs, kube-scheduler runs both cycles; here the
+// earlier one ends when the new pod is assumed.
+pub(crate) fn supersede_binding(scheduler: &mut Scheduler, uid: &Uid) {
+    let Some((_, mut binding)) = scheduler.binding_cycles.take(uid) else { return };
+    scheduler.shared.waiting_pods.remove(uid);
+
+    let profiles = Arc::clone(&scheduler.shared.profiles);
+    if let Some(framework) = framework_of(&profiles, binding.cycle.queued.pod()) {
+        scheduler.unreserve_and_forget(&mut binding.cycle, framework);
+    }
+    scheduler.pending_effects.retain(|_, effect| effect.resumed_pod() != Some(uid));
+
+    // The usual handling of a failure would requeue the new pod, and patch its status.
+    let message = "another pod with the same UID is being scheduled".to_owned();
+    binding.cycle.update_trace(|trace| trace.next = None);
+    scheduler.finish_trace(binding.cycle, CycleOutcome::Error { message });
 }
 
 /// Reverts the scheduling cycle, and returns a cycle for each of its pods.

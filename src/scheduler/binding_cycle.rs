@@ -103,7 +103,7 @@ impl Scheduler {
         let mut from = 0;
         loop {
             self.mark_signalled_ready();
-            match self.binding_cycles.next_ready(from) {
+            match self.binding_cycles.take_next_ready(from) {
                 Some((number, uid)) => {
                     self.resume_binding_cycle(&uid);
                     from = number + 1;

@@ -13,7 +13,7 @@ use super::cycle::BindingCycle;
 /// The sequence number of a binding cycle.
 pub(super) type BindingNumber = u64;
 
-/// All running binding cycles.
+/// All running binding cycles. A UID has at most one: see [`supersede_binding`](crate::abort::supersede_binding).
 #[derive(Clone, Debug, Default)]
 pub(super) struct BindingCycles {
     /// Boxed, because a cycle is large and is taken out and put back at every stage.
@@ -120,12 +120,15 @@ impl BindingCycles {
         self.timers.first().map(|(at, _)| *at)
     }
 
-    /// Returns the first ready cycle numbered `from` or higher that is not being stepped.
-    pub(crate) fn next_ready(&self, from: BindingNumber) -> Option<(BindingNumber, Uid)> {
-        self.ready.range(from..).find_map(|number| {
+    /// Returns the first ready cycle numbered `from` or higher that is not being stepped, and clears its ready flag.
+    pub(crate) fn take_next_ready(&mut self, from: BindingNumber) -> Option<(BindingNumber, Uid)> {
+        let (number, uid) = self.ready.range(from..).find_map(|number| {
             let binding = self.cycles.get(number).filter(|binding| !binding.cycle.is_stepped)?;
             Some((*number, binding.cycle.queued.uid().clone()))
-        })
+        })?;
+
+        self.ready.remove(&number);
+        Some((number, uid))
     }
 
     /// Returns the ready cycles and clears their ready flags.

@@ -76,6 +76,19 @@ pub(super) enum PendingEffect {
     },
 }
 
+impl PendingEffect {
+    /// Returns the pod whose binding cycle receives the result.
+    pub(super) const fn resumed_pod(&self) -> Option<&Uid> {
+        match self {
+            Self::Bind { uid, .. }
+            | Self::ExtenderBind { uid, .. }
+            | Self::Write { uid, .. }
+            | Self::Nomination { uid } => Some(uid),
+            _ => None,
+        }
+    }
+}
+
 saved_enum!(PendingEffect {
     Bind { uid => Uid, plugin },
     ExternalCall,

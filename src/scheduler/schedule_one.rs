@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::abort::supersede_binding;
 use crate::config::{Behavior, Gate};
 use crate::framework::extender::{EXTENDER_NAME, Extender};
 use crate::framework::runtime::{NodeSearch, PermitOutcome, PostFilterOutcome, SearchOutcome};
@@ -715,6 +716,7 @@ impl Scheduler {
             return Next::Phase(Phase::Reserve);
         }
 
+        supersede_binding(self, assumed.uid());
         if let Err(error) = self.cache.assume_pod(Arc::clone(&assumed)) {
             return Next::failed(Status::error(error));
         }

@@ -68,3 +68,50 @@ fn unknown_field_is_a_warning_wherever_a_manifest_is_taken() {
         assert!(format!("{}{}", done.stdout, done.stderr).contains(warning), "{command}: {done:?}");
     }
 }
+
+#[test]
+fn a_pod_that_is_applied_with_a_used_uid_gets_a_new_one() {
+    let pod = "{apiVersion: v1, kind: Pod, metadata: {name: web, uid: used}, spec: {containers: [{name: c, image: i}]}}";
+    let dir = TestDir::with(&[
+        ("node.yaml", super::NODE),
+        ("web.yaml", pod),
+        ("copy.yaml", &pod.replace("web", "copy")),
+    ]);
+
+    for change in ["delete pod/web\ny\napply web.yaml", "apply copy.yaml"] {
+        let input =
+            format!("fault bind slow 30s\ncycle\n{change}\ncycle\nadvance 1m\nrecord save-last a.rec\n");
+        let done = dir.run_with(&["--plain", "-f", "node.yaml", "-f", "web.yaml"], input);
+        assert!(done.stdout.contains("Cycle 2"), "{done:?}");
+
+        let recording = std::fs::read_to_string(dir.path().join("a.rec")).unwrap();
+        let mut bound = recording.lines().filter(|line| line.contains(r#""nodeName":"n1""#));
+        assert!(bound.any(|line| !line.contains(r#""uid":"used""#)), "{recording}");
+        std::fs::remove_file(dir.path().join("a.rec")).unwrap();
+    }
+}
+
+#[test]
+fn a_pod_that_gets_a_new_uid_still_owns_the_claim_in_its_manifest() {
+    let manifest = "apiVersion: v1
+kind: Pod
+metadata: {name: web, uid: used}
+spec:
+  containers: [{name: c, image: i}]
+  volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {}}}}]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: web-data
+  ownerReferences: [{apiVersion: v1, kind: Pod, name: web, uid: used, controller: true}]
+spec: {storageClassName: s, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: s}, provisioner: p, volumeBindingMode: WaitForFirstConsumer}
+";
+    let dir = TestDir::with(&[("node.yaml", super::NODE), ("web.yaml", manifest)]);
+
+    let input = "delete pod/web\ny\nadvance 5s\napply web.yaml\nexplain web\n";
+    let done = dir.run_with(&["--plain", "-f", "node.yaml", "-f", "web.yaml"], input);
+    assert!(done.stdout.contains("would be placed on n1"), "{done:?}");
+}

@@ -21,6 +21,7 @@ use schedscope_scheduler::{QueueOptions, Scheduler, SchedulerOptions};
 use super::calls::{Call, Calls, failure, verb_of};
 use super::checks::{Checks, Violation};
 use super::plan::{FailureKind, Plan, StepAction};
+use super::repeated_uids;
 use super::restarts::Restarts;
 use super::watch::Watches;
 
@@ -112,6 +113,8 @@ pub struct SimulatedCluster<'a> {
     n_steps: usize,
     orphan_deadline: Option<Time>,
     is_healed: bool,
+    /// Returns the UID for the name of a new pod. Without it, no UID is repeated.
+    pub repeated_uids: Option<fn(&str) -> String>,
     pub stats: Stats,
     /// Each input with its time and the digest after it. `None` disables recording.
     pub recorded: Option<Vec<(Time, Input, u64)>>,
@@ -150,6 +153,7 @@ impl<'a> SimulatedCluster<'a> {
             n_steps: 0,
             orphan_deadline: None,
             is_healed: false,
+            repeated_uids: None,
             stats: Stats::default(),
             recorded: None,
         }
@@ -173,6 +177,12 @@ impl<'a> SimulatedCluster<'a> {
 
     /// Ends all faults, runs until the cluster settles, and compares the result with a fresh scheduler.
     pub fn end(&mut self) -> Result<(), Violation> {
+        self.settle()?;
+        self.compare_with_a_fresh_scheduler()
+    }
+
+    /// Ends all faults, and runs until the cluster settles.
+    pub fn settle(&mut self) -> Result<(), Violation> {
         self.is_healed = true;
         self.calls.heal();
         self.watches.heal(self.now);
@@ -193,7 +203,7 @@ impl<'a> SimulatedCluster<'a> {
         let counts = self.core.counts();
         self.stats.attempts = counts.cycles;
         self.stats.evictions = counts.preempted;
-        self.compare_with_a_fresh_scheduler()
+        Ok(())
     }
 
     /// Activates the preemptors that kube-scheduler leaves gated, and returns whether there were any.
@@ -383,7 +393,12 @@ impl<'a> SimulatedCluster<'a> {
     }
 
     fn apply(&mut self, yaml: &str) {
-        for object in objects_of(yaml) {
+        for mut object in objects_of(yaml) {
+            if let Some(uid_of) = self.repeated_uids
+                && object.kind() == Kind::Pod
+            {
+                object.metadata_mut().uid = uid_of(&object.metadata().name).into();
+            }
             self.api.apply(object, self.now).expect("a valid object");
         }
     }
@@ -525,12 +540,17 @@ impl<'a> SimulatedCluster<'a> {
                 continue;
             }
             self.stats.calls += 1;
-            self.checks.called(&effect, self.now)?;
+            if self.repeated_uids.is_none() {
+                self.checks.called(&effect, self.now)?;
+            }
             let latency = (self.plan.has_latency && !self.is_healed).then_some(self.plan.seed);
             self.calls.make(effect, self.now, latency);
         }
         if let (Some(list), Some(input)) = (&mut self.recorded, recorded) {
             list.push((self.now, input, self.core.digest()));
+        }
+        if self.repeated_uids.is_some() {
+            return repeated_uids::check(&self.core, self.now);
         }
         self.checks.after(&self.core, &self.api, self.now)
     }
@@ -574,7 +594,9 @@ impl<'a> SimulatedCluster<'a> {
                     if fault.is_some() {
                         self.checks.allow_overcommit(node);
                     }
-                    self.checks.bound(api, uid, node, now)?;
+                    if self.repeated_uids.is_none() {
+                        self.checks.bound(api, uid, node, now)?;
+                    }
                 }
                 let result = lost(&name).map_or(result, Err);
                 Input::EffectDone { id, result }

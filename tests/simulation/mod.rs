@@ -20,6 +20,7 @@ mod model;
 mod objects;
 mod plan;
 mod pod_groups;
+mod repeated_uids;
 pub mod restarts;
 mod script;
 mod shrink;

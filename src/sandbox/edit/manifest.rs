@@ -7,7 +7,7 @@ use schedscope_api::workloads::ControllerObject;
 use schedscope_api::{Kind, Object, Time};
 
 use super::outcome::{ApplySummary, EditError};
-use super::recreate;
+use super::{recreate, used_uids};
 use crate::controllers::Controllers;
 use crate::controllers::manager::workloads::updates::{self, HELM_HOOK};
 use crate::store::admission::chain::in_creation_order;
@@ -65,7 +65,7 @@ pub(crate) fn apply(
 /// object that a policy forbids is recorded as a rejection, and the others are still applied.
 pub(super) fn apply_objects(
     api: &mut SandboxApi,
-    objects: Vec<Object>,
+    mut objects: Vec<Object>,
     reported_elsewhere: &[String],
     now: Time,
 ) -> Result<ApplySummary, ApiError> {
@@ -76,6 +76,8 @@ pub(super) fn apply_objects(
             if kind == Kind::Namespace { namespace_errors(&key.name) } else { name_errors(&key.name) };
         validate_names(kind.as_str(), &key, errors, kind.is_namespaced())?;
     }
+
+    used_uids::renew(api, &mut objects);
 
     // A single apply is atomic; several need a snapshot to roll back to.
     let snapshot = (objects.len() > 1).then(|| api.clone());

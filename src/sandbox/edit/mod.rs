@@ -22,6 +22,7 @@ mod rule;
 mod rule_change;
 pub mod scheduler;
 mod target;
+mod used_uids;
 
 use std::fmt;
 

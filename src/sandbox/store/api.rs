@@ -297,6 +297,12 @@ impl SandboxApi {
         self.insert(object, needs_admission, now)
     }
 
+    /// Returns the UID for a pod that replaces a deleted one or `is_copy` of another, or else `None`.
+    pub(crate) fn renewed_pod_uid(&self, key: &NamespacedName, is_copy: bool) -> Option<Uid> {
+        let deletions = self.deletions.get(&(Kind::Pod, key.clone()));
+        (is_copy || deletions.is_some()).then(|| generate_uid(Kind::Pod.as_str(), key, deletions).into())
+    }
+
     /// Returns a pod of the past as admission completes it, or `None` if it is invalid. A quota may be used up only now.
     pub(crate) fn as_once_admitted(&self, pod: Pod) -> Option<Pod> {
         let object = Object::from(pod);
