@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use schedscope_cluster::engine::Engine;
-use schedscope_recording::{Header, HeaderError};
+use schedscope_recording::{Header, HeaderError, Masking, Placeholders};
 use schedscope_session::flight::{
     AutosaveSettings, DiskSettings, FlightRecorder, FlightSettings, RecordingFormat,
 };
@@ -55,7 +55,10 @@ pub(super) fn start(
     let settings = FlightSettings {
         format: RecordingFormat {
             header: header.context("cannot keep a history; --history-memory=0 disables it")?,
-            masking: setup::masking(record, program),
+            masking: Masking {
+                placeholders: Placeholders::with_random_key()?,
+                ..setup::masking(record, program)
+            },
             redact_with: record.redact.then(|| program.registry.clone()),
         },
         memory: usize::try_from(args.history_memory).unwrap_or(usize::MAX),

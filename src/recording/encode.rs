@@ -62,7 +62,7 @@ impl Line {
         self.field("t", &time_text::text(at))
     }
 
-    fn object(&mut self, object: &Object, masking: &Masking) -> &mut Self {
+    fn object(&mut self, object: &Object, masking: &mut Masking) -> &mut Self {
         let object = masking.object(object);
         let kind = object.kind();
         self.bytes.extend_from_slice(b"{\"apiVersion\":\"");
@@ -89,7 +89,7 @@ impl Line {
         input: &Input,
         decided: Option<u32>,
         objects: &mut ObjectStore,
-        masking: &Masking,
+        masking: &mut Masking,
     ) -> &mut Self {
         self.begin().time(at).key("in");
         match input {
@@ -123,7 +123,7 @@ impl Line {
             }
             Input::ExtenderResponded { id, answer } => {
                 self.value("answered").field("id", &id.0);
-                match answer {
+                match &*masking.extender_response(answer) {
                     ExtenderResponse::Http { status, body } => {
                         self.field("status", status).field("body", body)
                     }
@@ -162,7 +162,7 @@ impl Line {
         self.field("failure", reason).field("message", &failure.message)
     }
 
-    fn command(&mut self, command: &Command, masking: &Masking) {
+    fn command(&mut self, command: &Command, masking: &mut Masking) {
         match command {
             Command::ScheduleOne => {
                 self.value("scheduleOne");
@@ -264,7 +264,7 @@ impl Line {
         if is_operating { self.field("operating", &true) } else { self }
     }
 
-    pub(super) fn snapshot_object(&mut self, object: &Object, masking: &Masking) -> &mut Self {
+    pub(super) fn snapshot_object(&mut self, object: &Object, masking: &mut Masking) -> &mut Self {
         self.begin().key("object").object(object, masking)
     }
 
@@ -284,7 +284,7 @@ impl Line {
         key: &str,
         at: Time,
         input: &Input,
-        masking: &Masking,
+        masking: &mut Masking,
     ) -> &mut Self {
         let mut nested = Self::default();
         nested.input(at, input, None, &mut ObjectStore::default(), masking);

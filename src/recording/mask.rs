@@ -2,17 +2,20 @@
 //!
 //! Fields that the scheduler never reads (managedFields, env, args, data) are already dropped when an object
 //! is loaded. The remaining free text is in annotations and volume options. Plugins read a few annotations;
-//! every other value is replaced by its digest. The scheduler only checks whether those values changed, which
-//! the digest preserves.
+//! every other value is replaced by a placeholder. The scheduler only checks whether those values changed, which
+//! the placeholders preserve.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use schedscope_api::objects::{EVICTION_ANNOTATIONS, Labels, ObjectMeta, OpaqueDeviceConfiguration, Pod};
-use schedscope_api::{Digest, Object, Str, Url};
+use schedscope_api::{Object, Str, Url};
+use schedscope_scheduler::framework::extender::{ExtenderResponse, first_value};
+
+use crate::placeholders::Placeholders;
 
 /// Annotations that plugins of kube-scheduler read.
 pub const READ_ANNOTATIONS: &[&str] = &[
@@ -33,31 +36,42 @@ pub const READ_ANNOTATIONS: &[&str] = &[
 const DEFAULT_CLASS_ANNOTATIONS: &[&str] =
     &["storageclass.beta.kubernetes.io/is-default-class", "storageclass.kubernetes.io/is-default-class"];
 
-/// The prefix of a masked value, followed by its digest.
-const MASK_PREFIX: &str = "hidden:";
+/// The fields of extender responses that the scheduler reads, in any case.
+const RESPONSE_FIELDS: &[&str] = &[
+    "Error",
+    "FailedAndUnresolvableNodes",
+    "FailedNodes",
+    "Host",
+    "NodeNames",
+    "NodeNameToMetaVictims",
+    "Nodes",
+    "Score",
+];
 
 /// Options for masking objects.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Masking {
     /// Annotations to preserve in addition to [`READ_ANNOTATIONS`], for custom plugins.
     pub preserved_annotations: BTreeSet<String>,
     /// Whether the objects come from a recording, whose digests depend on what was masked then.
     pub is_already_applied: bool,
+    /// What replaces the hidden values.
+    pub placeholders: Placeholders,
 }
 
 impl Masking {
     /// Returns the object in its masked form, for recording.
-    pub fn object<'a>(&self, object: &'a Object) -> Cow<'a, Object> {
+    pub fn object<'a>(&mut self, object: &'a Object) -> Cow<'a, Object> {
         if self.is_already_applied {
             return Cow::Borrowed(object);
         }
 
-        let masks_annotations = self.has_unmasked_annotations(&object.metadata().annotations);
-        let masks_volumes = matches!(object, Object::Pod(pod) if has_unmasked_options(pod));
-        let masks_parameters = has_unmasked_parameters(object);
+        let masks_annotations = self.has_hidden_annotations(&object.metadata().annotations);
+        let masks_volumes = matches!(object, Object::Pod(pod) if has_options(pod));
+        let masks_parameters = has_parameters(object);
         // The metadata that a template copies to its claims.
         let masks_template = matches!(object, Object::ResourceClaimTemplate(template)
-            if self.has_unmasked_annotations(&template.spec.metadata.annotations));
+            if self.has_hidden_annotations(&template.spec.metadata.annotations));
         // Only kubelets and controllers read it.
         let masks_restart_policy = matches!(object, Object::Pod(pod) if pod.spec.restart_policy.is_some());
         let masks_urls = has_url_credentials(object);
@@ -77,10 +91,10 @@ impl Masking {
             self.mask_annotations(object.metadata_mut());
         }
         if masks_volumes && let Object::Pod(pod) = &mut object {
-            mask_options(Arc::make_mut(pod));
+            mask_options(Arc::make_mut(pod), &mut self.placeholders);
         }
         if masks_parameters {
-            mask_parameters(&mut object);
+            mask_parameters(&mut object, &mut self.placeholders);
         }
         if masks_urls {
             redact_urls(&mut object);
@@ -95,6 +109,47 @@ impl Masking {
         Cow::Owned(object)
     }
 
+    /// Returns an extender's response in its masked form. Without `nodeCacheCapable`, it has whole nodes.
+    pub(crate) fn extender_response<'a>(
+        &mut self,
+        response: &'a ExtenderResponse,
+    ) -> Cow<'a, ExtenderResponse> {
+        let ExtenderResponse::Http { status, body } = response else { return Cow::Borrowed(response) };
+        let has_objects = body.to_ascii_lowercase().contains("metadata");
+        if self.is_already_applied || !has_objects {
+            return Cow::Borrowed(response);
+        }
+
+        // The values in a truncated body cannot be found. The scheduler reports the same error for this response.
+        let mut result = match first_value(body) {
+            Ok(result) => result,
+            Err(error) => return Cow::Owned(ExtenderResponse::Failed(error.to_string())),
+        };
+
+        retain_response_fields(&mut result);
+        fields(&mut result, "Nodes").for_each(|nodes| self.mask_nested_annotations(nodes));
+        Cow::Owned(ExtenderResponse::Http { status: *status, body: result.to_string() })
+    }
+
+    /// Masks the annotations at any depth, because a response that the scheduler rejects is recorded too.
+    fn mask_nested_annotations(&mut self, value: &mut Value) {
+        for (key, annotation) in fields(value, "annotations").filter_map(Value::as_object_mut).flatten() {
+            if let Value::String(text) = annotation
+                && !self.preserves(key, text)
+            {
+                *text = self.placeholders.of(text);
+            }
+        }
+
+        match value {
+            Value::Object(object) => {
+                object.values_mut().for_each(|field| self.mask_nested_annotations(field))
+            }
+            Value::Array(items) => items.iter_mut().for_each(|item| self.mask_nested_annotations(item)),
+            _ => {}
+        }
+    }
+
     fn preserves(&self, key: &str, value: &str) -> bool {
         let is_switch = DEFAULT_CLASS_ANNOTATIONS.contains(&key) || EVICTION_ANNOTATIONS.contains(&key);
         is_switch && matches!(value, "true" | "false")
@@ -102,27 +157,34 @@ impl Masking {
             || self.preserved_annotations.contains(key)
     }
 
-    fn has_unmasked_annotations(&self, annotations: &Labels) -> bool {
-        annotations.iter().any(|(key, text)| !self.preserves(key, text) && !is_masked(text))
+    fn has_hidden_annotations(&self, annotations: &Labels) -> bool {
+        annotations.iter().any(|(key, text)| !self.preserves(key, text))
     }
 
-    fn mask_annotations(&self, metadata: &mut ObjectMeta) {
+    fn mask_annotations(&mut self, metadata: &mut ObjectMeta) {
         for (key, text) in metadata.annotations.iter_mut() {
-            if !self.preserves(key, text) && !is_masked(text) {
-                *text = Str::from(masked(text));
+            if !self.preserves(key, text) {
+                *text = Str::from(self.placeholders.of(text));
             }
         }
     }
 }
 
-/// Returns whether a recorded value is only the digest of the real one.
-pub fn is_masked(text: &str) -> bool {
-    text.strip_prefix(MASK_PREFIX)
-        .is_some_and(|digits| digits.len() == 16 && digits.bytes().all(|byte| byte.is_ascii_hexdigit()))
+/// Iterates over the values of a field of a JSON object, whose name can be repeated in another case.
+fn fields<'a>(object: &'a mut Value, name: &'a str) -> impl Iterator<Item = &'a mut Value> {
+    let entries = object.as_object_mut().into_iter().flatten();
+    entries.filter(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
 }
 
-fn masked(text: &str) -> String {
-    format!("{MASK_PREFIX}{:016x}", Digest::new().str(text).finish())
+/// Removes what an extender has sent in addition to its result, such as the pod of the request.
+fn retain_response_fields(response: &mut Value) {
+    match response {
+        Value::Object(result) => {
+            result.retain(|key, _| RESPONSE_FIELDS.iter().any(|name| key.eq_ignore_ascii_case(name)))
+        }
+        Value::Array(scores) => scores.iter_mut().for_each(retain_response_fields),
+        _ => {}
+    }
 }
 
 /// The fields of volume sources that hold a URL.
@@ -171,74 +233,76 @@ fn redact_urls(object: &mut Object) {
 /// Volume sources and their fields that hold driver-specific options.
 const OPTIONS: &[(&str, &str)] = &[("csi", "volumeAttributes"), ("flexVolume", "options")];
 
-fn has_unmasked_options(pod: &Pod) -> bool {
+fn has_options(pod: &Pod) -> bool {
     pod.spec.volumes.iter().any(|volume| {
         OPTIONS.iter().any(|(source, options)| {
             let options = volume.get(source).and_then(|source| source.get(*options));
-            options.and_then(Value::as_object).is_some_and(has_unmasked_values)
+            options.and_then(Value::as_object).is_some_and(|values| !values.is_empty())
         }) || volume
             .get("ephemeral")
             .and_then(|source| source.pointer(TEMPLATE_ANNOTATIONS))
             .and_then(Value::as_object)
-            .is_some_and(has_unmasked_values)
+            .is_some_and(|values| !values.is_empty())
     })
 }
 
 /// JSON pointer to the annotations in an ephemeral volume's claim template.
 const TEMPLATE_ANNOTATIONS: &str = "/volumeClaimTemplate/metadata/annotations";
 
-fn has_unmasked_values(options: &Map<String, Value>) -> bool {
-    options.values().any(|value| !value.as_str().is_some_and(is_masked))
-}
-
-fn mask_options(pod: &mut Pod) {
+fn mask_options(pod: &mut Pod, placeholders: &mut Placeholders) {
     for volume in &mut pod.spec.volumes {
         for (source, options) in OPTIONS {
-            mask_all(volume.get_mut(source).and_then(|source| source.get_mut(*options)));
+            mask_all(volume.get_mut(source).and_then(|source| source.get_mut(*options)), placeholders);
         }
-        mask_all(volume.get_mut("ephemeral").and_then(|source| source.pointer_mut(TEMPLATE_ANNOTATIONS)));
+        mask_all(
+            volume.get_mut("ephemeral").and_then(|source| source.pointer_mut(TEMPLATE_ANNOTATIONS)),
+            placeholders,
+        );
     }
 }
 
-fn mask_all(options: Option<&mut Value>) {
+fn mask_all(options: Option<&mut Value>, placeholders: &mut Placeholders) {
     let Some(options) = options.and_then(Value::as_object_mut) else { return };
-    for value in options.values_mut().filter(|value| !value.as_str().is_some_and(is_masked)) {
-        *value = Value::String(match &*value {
-            Value::String(text) => masked(text),
-            other => masked(&other.to_string()),
-        });
+    for value in options.values_mut() {
+        *value = masked(value, placeholders);
     }
 }
 
-/// Returns whether an object has unmasked opaque device parameters. They may contain anything, and the
+fn masked(value: &Value, placeholders: &mut Placeholders) -> Value {
+    Value::String(match value {
+        Value::String(text) => placeholders.of(text),
+        other => placeholders.of(&other.to_string()),
+    })
+}
+
+/// Returns whether an object has opaque device parameters. They may contain anything, and the
 /// scheduler only copies them.
-fn has_unmasked_parameters(object: &Object) -> bool {
-    let is_unmasked = |opaque: &Option<OpaqueDeviceConfiguration>| {
+fn has_parameters(object: &Object) -> bool {
+    let is_set = |opaque: &Option<OpaqueDeviceConfiguration>| {
         let parameters = opaque.as_ref().map(|opaque| &opaque.parameters);
-        parameters
-            .is_some_and(|parameters| !parameters.is_null() && !parameters.as_str().is_some_and(is_masked))
+        parameters.is_some_and(|parameters| !parameters.is_null())
     };
 
     match object {
-        Object::DeviceClass(class) => class.spec.config.iter().any(|config| is_unmasked(&config.opaque)),
+        Object::DeviceClass(class) => class.spec.config.iter().any(|config| is_set(&config.opaque)),
         Object::ResourceClaim(claim) => {
             let mut allocated =
                 claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.config);
-            claim.spec.devices.config.iter().any(|config| is_unmasked(&config.opaque))
-                || allocated.any(|config| is_unmasked(&config.opaque))
+            claim.spec.devices.config.iter().any(|config| is_set(&config.opaque))
+                || allocated.any(|config| is_set(&config.opaque))
         }
         Object::ResourceClaimTemplate(template) => {
-            template.spec.spec.devices.config.iter().any(|config| is_unmasked(&config.opaque))
+            template.spec.spec.devices.config.iter().any(|config| is_set(&config.opaque))
         }
         _ => false,
     }
 }
 
-fn mask_parameters(object: &mut Object) {
-    let mask = |opaque: &mut Option<OpaqueDeviceConfiguration>| {
+fn mask_parameters(object: &mut Object, placeholders: &mut Placeholders) {
+    let mut mask = |opaque: &mut Option<OpaqueDeviceConfiguration>| {
         let Some(opaque) = opaque else { return };
-        if !opaque.parameters.is_null() && !opaque.parameters.as_str().is_some_and(is_masked) {
-            opaque.parameters = Value::String(masked(&opaque.parameters.to_string()));
+        if !opaque.parameters.is_null() {
+            opaque.parameters = masked(&opaque.parameters, placeholders);
         }
     };
 

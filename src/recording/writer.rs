@@ -123,7 +123,7 @@ impl<W: Write> RecordingWriter<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn input(&mut self, at: Time, input: &Input, decided: Option<u32>) -> io::Result<()> {
-        self.line.input(at, input, decided, &mut self.objects, &self.masking);
+        self.line.input(at, input, decided, &mut self.objects, &mut self.masking);
         self.write_input(at)
     }
 
@@ -171,11 +171,11 @@ impl<W: Write> RecordingWriter<W> {
         self.begin_snapshot(at, gap, n_lines as u64, &scheduler.digest_parts(), is_operating)?;
 
         for command in commands {
-            self.line.snapshot_input("command", at, &Input::Command(command), &self.masking);
+            self.line.snapshot_input("command", at, &Input::Command(command), &mut self.masking);
             self.write_line()?;
         }
         for object in &objects {
-            self.line.snapshot_object(object, &self.masking);
+            self.line.snapshot_object(object, &mut self.masking);
             self.write_line()?;
         }
         for text in &texts {
@@ -187,7 +187,7 @@ impl<W: Write> RecordingWriter<W> {
             self.write_line()?;
         }
         for (at, input) in &inputs {
-            self.line.snapshot_input("input", *at, input, &self.masking);
+            self.line.snapshot_input("input", *at, input, &mut self.masking);
             self.write_line()?;
         }
         if has_plugin_data {

@@ -4,6 +4,10 @@ use schedscope_recording::recorder::RecorderOptions;
 use schedscope_recording::{Compression, Masking, Record};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{apply, node, sandbox};
+use schedscope_scheduler::effect::EffectId;
+use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse};
+use schedscope_scheduler::input::Input;
+use serde_json::json;
 
 use super::session::{record_from_now, recorded};
 use super::{checked, header, records};
@@ -162,4 +166,46 @@ fn certificates_keys_and_passwords_of_extenders_are_not_in_the_header() {
     let text = super::header_of(&config).configuration.to_string();
     assert!(!text.contains(SECRET) && !text.contains("aHVudGVyMi1zM2NyM3Q"), "{text}");
     assert!(text.contains("https://user:***@example.com/"));
+}
+
+#[test]
+fn a_recording_does_not_depend_on_its_hidden_values() {
+    let record = |manifest: &str| {
+        let options = RecorderOptions { snapshot_interval_min: 1, ..RecorderOptions::default() };
+        let (mut sandbox, recorder, memory) = recorded(manifest, options);
+        schedscope_sandbox::run::run_until_idle(&mut sandbox);
+        sandbox.finish_recording("done");
+        recorder.finish().unwrap();
+        String::from_utf8(memory.bytes()).unwrap()
+    };
+
+    assert_eq!(record(&manifest()), record(&manifest().replace(SECRET, "another")));
+}
+
+#[test]
+fn the_objects_in_the_response_of_an_extender_are_masked() {
+    let metadata = json!({"name": "n1", "Annotations": {"token": SECRET}});
+    let nodes = json!({"nodes": {"items": [{"metadata": metadata}]}}).to_string();
+    let extender = Extender::default();
+    let outcome = |response: &ExtenderResponse| match extender.filter_response(response, &[]) {
+        Ok(result) => Ok(result.nodes.iter().map(|node| node.name().clone()).collect::<Vec<_>>()),
+        Err(error) => Err(error.to_string()),
+    };
+
+    for body in [
+        nodes.clone(),
+        nodes.repeat(2),
+        nodes[..nodes.len() - 1].to_owned(),
+        json!({"Nodes": [{"metadata": metadata}]}).to_string(),
+        json!({"Pod": {"metadata": {}, "spec": {"volumes": [SECRET]}}}).to_string(),
+    ] {
+        let sent = ExtenderResponse::Http { status: 200, body };
+        let input = Input::ExtenderResponded { id: EffectId(1), answer: sent.clone() };
+        let bytes = super::recording_of(&[(header().start, input)], Compression::None, Masking::default());
+        assert!(!String::from_utf8_lossy(&bytes).contains(SECRET), "{sent:?}");
+
+        let Record::Input { input, .. } = records(&bytes).remove(0) else { panic!("no input") };
+        let Input::ExtenderResponded { answer, .. } = *input else { panic!("{input:?}") };
+        assert_eq!(outcome(&answer), outcome(&sent));
+    }
 }

@@ -59,11 +59,11 @@ fn preserving_all_annotations(inputs: &[(Time, Input)]) -> Masking {
         _ => Vec::new(),
     });
     Masking {
-        is_already_applied: false,
         preserved_annotations: objects
             .flat_map(|object| object.metadata().annotations.keys())
             .map(ToString::to_string)
             .collect(),
+        ..Masking::default()
     }
 }
 
@@ -85,7 +85,8 @@ fn inputs_for(objects: &[Object]) -> Vec<(Time, Input)> {
 
 /// Returns the inputs with their objects projected to the fields that the scheduler reads.
 fn masked(inputs: &[(Time, Input)], masking: &Masking) -> Vec<(Time, Input)> {
-    let mask = |object: &Object| masking.object(object).into_owned();
+    let mut masking = masking.clone();
+    let mut mask = |object: &Object| masking.object(object).into_owned();
     let inputs = inputs.iter().map(|(at, input)| {
         let input = match input {
             Input::Added(object) => Input::Added(mask(object)),

@@ -290,7 +290,7 @@ fn annotations(names: &mut Names, map: &mut Map<String, Value>) {
             if NAME_ANNOTATIONS.contains(&key.as_str()) {
                 *text = text.split(',').map(|name| names.name(name)).collect::<Vec<_>>().join(",");
             } else if !is_setting {
-                // A masked value contains a digest, from which the original could be guessed.
+                // In an older recording, a masked value is a digest from which the original can be computed.
                 *text = names.message(text);
             }
         }

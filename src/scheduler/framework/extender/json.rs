@@ -62,7 +62,11 @@ pub(super) fn decode<T: Body>(text: &str) -> Result<T, JsonError> {
     T::deserialize(Tolerant(&value)).map_err(|error| JsonError::Invalid(error.to_string()))
 }
 
-fn first_value(text: &str) -> Result<Value, JsonError> {
+/// Parses the only part of a response body that the scheduler reads.
+///
+/// # Errors
+/// Returns the error with which the call fails if the text does not start with a JSON value.
+pub fn first_value(text: &str) -> Result<Value, JsonError> {
     let start = text.trim_start_matches([' ', '\t', '\r', '\n']);
     if start.is_empty() {
         return Err(JsonError::Empty);

@@ -11,7 +11,7 @@ mod results;
 mod tests;
 mod wire;
 
-pub use json::{JsonError, is_complete};
+pub use json::{JsonError, first_value, is_complete};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

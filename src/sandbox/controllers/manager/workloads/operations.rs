@@ -59,7 +59,7 @@ fn next_revision(store: &WorkloadStore, old: &Managed, new: &Workload) -> Str {
     if let Some(set) = sets.iter().filter(is_same).max_by_key(|set| (set.replicas(), set.created())) {
         return set.revision.clone();
     }
-    // The hash does not cover the fields that only the template's digest does.
+    // The hash covers neither hidden values nor the fields that only the template's digest does.
     let mut revision = templates::revision(new).to_string();
     while *old.revision == revision || sets.iter().any(|set| *set.revision == revision) {
         revision.push('x');

@@ -5,8 +5,10 @@
 
 use schedscope_api::names::{ALPHABET, random_suffix};
 use schedscope_api::objects::{Container, ObjectMeta, OwnerReference, Pod, PodSpec, SecurityContext};
+use schedscope_api::template_digest::RESTARTED_AT;
 use schedscope_api::workloads::{PodTemplate, Workload, WorkloadKind};
-use schedscope_api::{Rng, Shared, Str};
+use schedscope_api::{Object, Rng, Shared, Str};
+use schedscope_recording::Masking;
 
 use super::store::{Injected, Managed};
 use crate::store::admission::default_pod;
@@ -22,11 +24,29 @@ pub(crate) fn generated_name(rng: &mut Rng, prefix: &str) -> Str {
 
 /// Returns the revision label value for a workload's template.
 pub(super) fn revision(workload: &Workload) -> Str {
-    let hash = hash(workload.template());
+    let hash = hash(&without_hidden_values(workload.template()));
     match workload.kind() {
         WorkloadKind::StatefulSet => Str::from(format!("{}-{hash}", workload.metadata.name)),
         _ => Str::from(hash),
     }
+}
+
+/// Returns a template with the values that a recording has. The hash is part of recorded names, so a hidden value
+/// could be guessed from it.
+fn without_hidden_values(template: &PodTemplate) -> PodTemplate {
+    let mut pod = Pod::default();
+    pod.metadata.annotations.clone_from(&template.metadata.annotations);
+    pod.spec.volumes.clone_from(&template.spec.volumes);
+
+    // Each restart is a revision of its own, and its time is no secret.
+    let mut masking =
+        Masking { preserved_annotations: [RESTARTED_AT.to_owned()].into(), ..Masking::default() };
+    let mut template = template.clone();
+    if let Object::Pod(masked) = &*masking.object(&pod.into()) {
+        template.metadata.annotations.clone_from(&masked.metadata.annotations);
+        template.spec.volumes.clone_from(&masked.spec.volumes);
+    }
+    template
 }
 
 fn hash(template: &PodTemplate) -> String {
