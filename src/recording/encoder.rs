@@ -5,16 +5,15 @@
 
 use std::io::{self, Write};
 
-use schedscope_api::{Object, Time};
+use schedscope_api::Time;
 use schedscope_scheduler::Scheduler;
-use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
 use crate::header::Header;
 use crate::mark::Mark;
 use crate::mask::Masking;
-use crate::redact::{RedactError, RedactionVerifier, RewindLog};
+use crate::redact::{RedactError, SessionRedaction};
 use crate::snapshot::Gap;
 use crate::writer::{Compression, RecordingWriter, SnapshotError};
 
@@ -32,24 +31,12 @@ pub enum EncodeError {
     Redact(#[from] RedactError),
 }
 
-/// A record of a redacted recording that is not written yet.
-#[derive(Debug)]
-enum Held {
-    Input(Time, Box<Input>),
-    Digest,
-}
-
 /// Writes one recording of a session.
 #[derive(Debug)]
 pub struct Encoder<W: Write> {
     writer: RecordingWriter<W>,
     /// Set if the recording is redacted. The digests and snapshots are then those of the verifier's scheduler.
-    verifier: Option<RedactionVerifier>,
-    /// Set if the recording is redacted and may be rewound.
-    rewind_log: Option<RewindLog>,
-    /// The records since the first device, while a redacted recording loads its cluster. The claims that follow
-    /// determine which attributes the devices keep. `None` after loading.
-    held: Option<Vec<Held>>,
+    redaction: Option<SessionRedaction>,
 }
 
 impl<W: Write> Encoder<W> {
@@ -65,17 +52,16 @@ impl<W: Write> Encoder<W> {
         masking: Masking,
         redact_with: Option<&Registry>,
     ) -> Result<Self, EncodeError> {
-        let redaction = redact_with.map(|registry| RedactionVerifier::for_session(header, registry));
-        let (verifier, redacted_header) = redaction.transpose()?.unzip();
+        let redaction = redact_with.map(|registry| SessionRedaction::new(header, registry));
+        let (redaction, redacted_header) = redaction.transpose()?.unzip();
         let header = redacted_header.as_ref().unwrap_or(header);
         let writer = RecordingWriter::new(sink, compression, header, masking)?;
-        Ok(Self { writer, held: verifier.as_ref().map(|_| Vec::new()), verifier, rewind_log: None })
+        Ok(Self { writer, redaction })
     }
 
     /// Prepares a new encoder for [`Self::rewind`]. A redacted recording then keeps all of its inputs in memory.
     pub(crate) fn with_rewinds(self) -> Self {
-        let rewind_log = self.verifier.as_ref().map(|verifier| RewindLog::new(verifier.replayer.clone()));
-        Self { rewind_log, ..self }
+        Self { redaction: self.redaction.map(SessionRedaction::with_rewinds), ..self }
     }
 
     /// Returns the number of inputs written.
@@ -88,53 +74,35 @@ impl<W: Write> Encoder<W> {
         self.writer.bytes()
     }
 
-    /// Writes an input. `decided` is the checksum of its effects. Only a redacted recording requires the `effects`.
+    /// Writes an input. `decided` is the checksum of its effects.
     ///
     /// # Errors
     /// Returns an error if redaction fails or changes the effects, or writing to the sink fails.
-    pub fn input(
-        &mut self,
-        at: Time,
-        input: &Input,
-        decided: Option<u32>,
-        effects: &[Effect],
-    ) -> Result<(), EncodeError> {
-        if !matches!(input, Input::Added(_) | Input::Timeout) || !effects.is_empty() {
-            self.end_loading()?;
-        }
-
-        let Some(verifier) = &mut self.verifier else { return Ok(self.writer.input(at, input, decided)?) };
-        if let Some(held) = &mut self.held
-            && (!held.is_empty() || matches!(input, Input::Added(Object::ResourceSlice(_))))
-        {
-            held.push(Held::Input(at, Box::new(input.clone())));
-            return Ok(verifier.announce(input)?);
-        }
-
-        if let Some(gap) = verifier.revise_devices(at, input)? {
-            self.writer.snapshot(at, verifier.scheduler(), Some(gap))?;
-            if let Some(log) = &mut self.rewind_log {
-                log.push_state(verifier.replayer.clone());
-            }
-        }
-
-        let (redacted, decided) = verifier.input(at, input, effects)?;
-        self.writer.input(at, &redacted, decided)?;
-        if let Some(log) = &mut self.rewind_log {
-            log.push_input(at, redacted);
+    pub fn input(&mut self, at: Time, input: &Input, decided: Option<u32>) -> Result<(), EncodeError> {
+        match &mut self.redaction {
+            Some(redaction) => redaction.input(&mut self.writer, at, input)?,
+            None => self.writer.input(at, input, decided)?,
         }
         Ok(())
     }
 
-    /// Writes the held records.
+    /// Continues after a gap, in place of an input whose decisions redaction has changed.
+    ///
+    /// # Errors
+    /// See [`Self::resume`].
+    pub fn skip_diverged_input(&mut self, at: Time) -> Result<(), EncodeError> {
+        let Some(redaction) = &self.redaction else { return Ok(()) };
+        self.resume(at, &redaction.original().clone(), Some(Gap::Lost(1)))
+    }
+
+    /// Returns whether names are replaced with pseudonyms.
+    pub const fn is_redacted(&self) -> bool {
+        self.redaction.is_some()
+    }
+
     fn end_loading(&mut self) -> io::Result<()> {
-        for record in self.held.take().unwrap_or_default() {
-            match record {
-                Held::Input(at, input) => self.input(at, &input, None, &[]).map_err(io::Error::other)?,
-                Held::Digest => self.digest(Vec::new)?,
-            }
-        }
-        Ok(())
+        let Some(redaction) = &mut self.redaction else { return Ok(()) };
+        redaction.end_loading(&mut self.writer).map_err(io::Error::other)
     }
 
     /// Writes the digest of the state that the inputs lead to. A redacted recording does not call `parts`.
@@ -142,12 +110,10 @@ impl<W: Write> Encoder<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn digest(&mut self, parts: impl FnOnce() -> Vec<(&'static str, u64)>) -> io::Result<()> {
-        if let Some(held) = self.held.as_mut().filter(|held| !held.is_empty()) {
-            held.push(Held::Digest);
-            return Ok(());
+        match &mut self.redaction {
+            Some(redaction) => redaction.digest(&mut self.writer),
+            None => self.writer.digest(&parts()),
         }
-        let parts = self.verifier.as_ref().map_or_else(parts, |verifier| verifier.scheduler().digest_parts());
-        self.writer.digest(&parts)
     }
 
     /// Writes a snapshot of the state that the inputs lead to. The recording is complete without it, so a state that
@@ -157,7 +123,7 @@ impl<W: Write> Encoder<W> {
     /// Returns an error if writing to the sink fails.
     pub fn snapshot(&mut self, at: Time, scheduler: &Scheduler) -> io::Result<()> {
         self.end_loading()?;
-        let scheduler = self.verifier.as_ref().map_or(scheduler, RedactionVerifier::scheduler);
+        let scheduler = self.redaction.as_ref().map_or(scheduler, |redaction| redaction.verifier.scheduler());
         match self.writer.snapshot(at, scheduler, None) {
             Ok(()) => Ok(()),
             Err(SnapshotError::Save(_)) => self.writer.digest(&scheduler.digest_parts()),
@@ -170,16 +136,11 @@ impl<W: Write> Encoder<W> {
     /// # Errors
     /// Returns an error if the state cannot be saved or redacted, or writing to the sink fails.
     pub fn resume(&mut self, at: Time, scheduler: &Scheduler, gap: Option<Gap>) -> Result<(), EncodeError> {
-        // A live session starts with a snapshot, and may load its cluster after that.
-        if self.held.as_ref().is_some_and(|held| !held.is_empty()) {
-            self.end_loading()?;
+        match &mut self.redaction {
+            Some(redaction) => redaction.resume(&mut self.writer, at, scheduler, gap)?,
+            None => self.writer.snapshot(at, scheduler, gap)?,
         }
-        let Some(verifier) = &mut self.verifier else { return Ok(self.writer.snapshot(at, scheduler, gap)?) };
-        verifier.restore(at, scheduler)?;
-        if let Some(log) = &mut self.rewind_log {
-            log.push_state(verifier.replayer.clone());
-        }
-        Ok(self.writer.snapshot(at, verifier.scheduler(), gap)?)
+        Ok(())
     }
 
     /// Writes a mark, or what redaction leaves of it.
@@ -189,17 +150,15 @@ impl<W: Write> Encoder<W> {
     pub fn mark(&mut self, mark: &Mark) -> io::Result<()> {
         self.end_loading()?;
 
-        let Some(verifier) = &mut self.verifier else { return self.writer.mark(mark) };
-        verifier.redact_mark(mark).map_or(Ok(()), |redacted| self.writer.mark(&redacted))
+        let Some(redaction) = &mut self.redaction else { return self.writer.mark(mark) };
+        redaction.verifier.redact_mark(mark).map_or(Ok(()), |redacted| self.writer.mark(&redacted))
     }
 
     /// Writes a rewind to the state after input number `input`. Requires [`Self::with_rewinds`].
     pub(crate) fn rewind(&mut self, input: u64) -> io::Result<()> {
         self.end_loading()?;
-        if let Some(verifier) = &mut self.verifier
-            && let Some(log) = &mut self.rewind_log
-        {
-            verifier.rewind(log.rewind(input));
+        if let Some(redaction) = &mut self.redaction {
+            redaction.rewind(input);
         }
         self.writer.rewind(input)
     }

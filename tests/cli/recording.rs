@@ -424,3 +424,59 @@ fn reports_call_the_cycles_of_an_observed_recording_predictions() {
         assert!(report.contains("its cycles are predictions"), "{command}: {done:?}");
     }
 }
+
+/// A node with two CPUs, and a pod that already has the message of kube-scheduler v1.34.
+fn rejected_pod(cpu: &str, preemption: &str) -> String {
+    format!(
+        "apiVersion: v1
+kind: Node
+metadata: {{name: n1}}
+status: {{allocatable: {{cpu: 2, pods: 10}}}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {{name: payroll}}
+spec: {{containers: [{{name: c, image: i, resources: {{requests: {{cpu: {cpu}}}}}}}]}}
+status:
+  conditions:
+  - type: PodScheduled
+    status: 'False'
+    reason: Unschedulable
+    message: '0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are \
+         available: 1 {preemption}.'
+"
+    )
+}
+
+#[test]
+fn a_redacted_run_has_every_input_although_a_pod_already_has_the_schedulers_message() {
+    let rival = "---\napiVersion: v1\nkind: Pod\nmetadata: {name: a}\n\
+                 spec: {containers: [{name: c, image: i, resources: {requests: {cpu: 2}}}]}";
+    let true_at_once = rejected_pod("3", "Preemption is not helpful for scheduling");
+    let true_after_a_cycle = rejected_pod("2", "No preemption victims found for incoming pod") + rival;
+
+    for (cluster, n_snapshots) in [(true_at_once, 0), (true_after_a_cycle, 1)] {
+        let dir = TestDir::with(&[("cluster.yaml", &cluster)]);
+        let record = |file: &str, arguments: &[&str]| {
+            let common = ["-f", "cluster.yaml", "--kubernetes-version=1.34", "--record", file];
+            let done = dir.run_with(
+                &[arguments, &common].concat(),
+                "cycle\ncycle\nback cycle\nnode label n1 a=b\ncycle\n",
+            );
+            assert!(done.code < 2, "{done:?}");
+
+            let checked = dir.run(&["replay", "--check", file]);
+            assert_eq!(checked.code, 0, "{checked:?}");
+            std::fs::read_to_string(dir.path().join(file)).unwrap()
+        };
+
+        let plain = record("plain.rec", &["run"]);
+        let redacted = record("redacted.rec", &["run", "--redact"]);
+        assert_eq!(redacted.matches("\"in\":").count(), plain.matches("\"in\":").count());
+        assert_eq!(redacted.matches("\"snapshot\":").count(), n_snapshots, "{redacted}");
+
+        let rewound = record("rewound.rec", &["--plain", "--redact"]);
+        assert!(rewound.contains("\"rewind\":"), "{rewound}");
+        assert!(!redacted.contains("payroll") && !rewound.contains("payroll"));
+    }
+}

@@ -13,7 +13,6 @@ use std::time::{Duration, Instant};
 
 use schedscope_api::Time;
 use schedscope_scheduler::Scheduler;
-use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::Input;
 
@@ -79,8 +78,8 @@ type DeferredDigest = Box<dyn FnOnce() -> Vec<(&'static str, u64)> + Send>;
 
 /// A message from the session to the writer thread. See [`Record`](crate::Record) for the fields.
 pub(super) enum Message {
-    /// An input. `effects` is empty unless the recording is redacted.
-    Input { at: Time, input: Input, decided: Option<u32>, effects: Vec<Effect> },
+    /// An input.
+    Input { at: Time, input: Input, decided: Option<u32> },
     /// The digest of the scheduler's state.
     Digest(DeferredDigest),
     /// A clone of the scheduler, whose state the inputs lead to.
@@ -119,7 +118,6 @@ pub(super) struct Channel {
     pub digest_interval_min: u64,
     /// Minimum number of inputs between two snapshots.
     pub snapshot_interval_min: u64,
-    pub is_redacting: bool,
 }
 
 impl Channel {

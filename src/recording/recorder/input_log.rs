@@ -125,11 +125,7 @@ impl InputSink for InputLog {
         self.logged_position = self.inputs;
 
         let Some(channel) = &self.channel else { return };
-        self.write(|| {
-            let decided = decisions_checksum(effects);
-            let effects = if channel.is_redacting { effects.to_vec() } else { Vec::new() };
-            Message::Input { at, input: input.clone(), decided, effects }
-        });
+        self.write(|| Message::Input { at, input: input.clone(), decided: decisions_checksum(effects) });
 
         self.inputs_since_digest += 1;
         self.inputs_since_snapshot += 1;

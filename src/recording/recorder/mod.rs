@@ -190,7 +190,6 @@ impl Recorder {
             shared: Arc::clone(&shared),
             digest_interval_min,
             snapshot_interval_min,
-            is_redacting: redact_with.is_some(),
         };
         Ok((Self { shared, thread, ended }, InputLog::writing_to(channel)))
     }
@@ -329,7 +328,7 @@ impl WriterThread {
     fn write(&mut self, message: Message) -> Result<(), EncodeError> {
         let encoder = &mut self.encoder;
         match message {
-            Message::Input { at, input, decided, effects } => encoder.input(at, &input, decided, &effects)?,
+            Message::Input { at, input, decided } => encoder.input(at, &input, decided)?,
             Message::Digest(parts) => encoder.digest(parts)?,
             Message::Snapshot { at, scheduler } => encoder.snapshot(at, &scheduler)?,
             Message::Resume { at, scheduler, gap } => encoder.resume(at, &scheduler, gap)?,

@@ -15,6 +15,7 @@ mod names;
 mod pseudonyms;
 mod redactor;
 mod rewind_log;
+mod session;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, Write};
@@ -29,8 +30,8 @@ use super::writer::{Compression, RecordingWriter};
 pub use dump::{DUMP_REDACTION_NOTICE, redact_dump};
 use names::Names;
 pub use redactor::RedactError;
-pub(crate) use redactor::RedactionVerifier;
-pub(crate) use rewind_log::RewindLog;
+use redactor::RedactionVerifier;
+pub(crate) use session::SessionRedaction;
 
 /// The information that redaction preserves, shown to users before they share a recording.
 pub const REDACTION_NOTICE: &[&str] = &[

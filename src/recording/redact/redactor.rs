@@ -522,6 +522,24 @@ impl RedactionVerifier {
         Ok(())
     }
 
+    /// Undoes an input whose effects differed. `original` is the state before it, which is redacted again.
+    pub(super) fn retry_from(&mut self, at: Time, original: &Scheduler) -> Result<(), RedactError> {
+        self.replayer.skip_to(self.replayer.inputs());
+        self.restore(at, original)
+    }
+
+    /// Finds the equivalents of the messages that the pods of `original` have, before those pods are redacted.
+    pub(super) fn learn_condition_messages(&mut self, original: &Scheduler) -> Result<(), RedactError> {
+        // A session whose plugins prevent a snapshot can still be recorded, as long as its decisions agree.
+        if let Ok(state) = original.save()
+            && !state.has_plugin_data
+        {
+            let redacted = self.redacted_scheduler(&state)?;
+            self.redactor.map_condition_messages(original, &redacted);
+        }
+        Ok(())
+    }
+
     fn redacted_scheduler(&mut self, state: &StateSnapshot) -> Result<Scheduler, RedactError> {
         let input = self.replayer.inputs();
         let redacted =

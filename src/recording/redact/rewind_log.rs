@@ -1,4 +1,4 @@
-//! Stores the redacted inputs of a running session, so that its verifier can follow a rewind.
+//! Stores the inputs of a running session, so that the schedulers of its redaction can follow a rewind.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use schedscope_scheduler::input::Input;
 use crate::branch::InputTree;
 use crate::replay::Replayer;
 
-/// All redacted inputs of a recording, with shared objects.
+/// All inputs of a recording, with shared objects.
 #[derive(Debug)]
 pub(crate) struct RewindLog {
     initial: Replayer,

@@ -10,7 +10,6 @@ use schedscope_recording::{
     Compression, EncodeError, Encoder, Gap, Header, Masking, Part, RedactError, join,
 };
 use schedscope_sandbox::job::JobHandle;
-use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
@@ -37,9 +36,6 @@ pub struct RecordingFormat {
 #[derive(Debug)]
 pub(super) struct SegmentWriter<W: Write> {
     pub encoder: Encoder<W>,
-    /// Repeats the live scheduler's work for a redacted recording, because the ring does not store the effects that
-    /// are compared.
-    original: Option<Scheduler>,
     /// Number of inputs before the last snapshot.
     snapshot_at: u64,
 }
@@ -57,7 +53,6 @@ impl<W: Write> SegmentWriter<W> {
         let redact_with = format.redact_with.as_ref();
         let mut writer = Self {
             encoder: Encoder::new(sink, compression, &header, format.masking.clone(), redact_with)?,
-            original: redact_with.is_some().then(|| start.checkpoint.scheduler()),
             snapshot_at: 0,
         };
 
@@ -75,7 +70,7 @@ impl<W: Write> SegmentWriter<W> {
             return self.resume(start);
         }
         let n_objects = start.checkpoint.n_objects() as u64;
-        if self.original.is_some() || self.encoder.inputs() - self.snapshot_at <= 2 * n_objects {
+        if self.encoder.is_redacted() || self.encoder.inputs() - self.snapshot_at <= 2 * n_objects {
             return Ok(self.digest(&start.checkpoint)?);
         }
         self.snapshot_at = self.encoder.inputs();
@@ -86,11 +81,7 @@ impl<W: Write> SegmentWriter<W> {
         let scheduler = start.checkpoint.scheduler();
         let gap = (start.n_lost > 0).then_some(Gap::Lost(start.n_lost));
         self.snapshot_at = self.encoder.inputs();
-        self.encoder.resume(start.checkpoint.at, &scheduler, gap)?;
-        if let Some(original) = &mut self.original {
-            *original = scheduler;
-        }
-        Ok(())
+        self.encoder.resume(start.checkpoint.at, &scheduler, gap)
     }
 
     pub fn entry(&mut self, entry: &LiveEntry) -> Result<(), EncodeError> {
@@ -103,14 +94,9 @@ impl<W: Write> SegmentWriter<W> {
     }
 
     fn input(&mut self, at: Time, input: &Input, decided: Option<u32>) -> Result<(), EncodeError> {
-        let Some(original) = &mut self.original else { return self.encoder.input(at, input, decided, &[]) };
-        original.handle(at, input.clone());
-        let effects: Vec<_> = std::iter::from_fn(|| original.poll_effect()).collect();
-        match self.encoder.input(at, input, decided, &effects) {
-            // The usual cause is a pod's condition from before the session, whose message had no equivalent yet.
-            Err(EncodeError::Redact(RedactError::Diverged { .. })) => {
-                self.encoder.resume(at, original, Some(Gap::Lost(1)))
-            }
+        match self.encoder.input(at, input, decided) {
+            // A live session cannot be repeated, so a gap is better than the end of its recording.
+            Err(EncodeError::Redact(RedactError::Diverged { .. })) => self.encoder.skip_diverged_input(at),
             result => result,
         }
     }
