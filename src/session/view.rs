@@ -82,6 +82,8 @@ pub struct SessionView {
     pub cycle_source: Option<CycleSource>,
     /// Set while the session is being recorded.
     pub recorder: Option<RecorderView>,
+    /// Whether saved and exported files must have pseudonyms. The view itself has the real names.
+    pub redacts_files: bool,
     /// The states of a live session's outputs to disk.
     pub outputs: Vec<OutputStatus>,
     /// Set if simulated controllers are running.
@@ -139,6 +141,7 @@ impl SessionView {
             explained: None,
             cycle_source: None,
             recorder: None,
+            redacts_files: false,
             outputs: Vec::new(),
             controllers: None,
             faults: FaultsView::default(),

@@ -12,4 +12,5 @@ mod floods;
 mod logs;
 mod observer;
 mod process;
+mod redacted_exports;
 mod timeouts;

@@ -931,6 +931,7 @@ impl Backend for LiveBackend {
             debug: self.stepping.breakpoints.view(self.stepping.stop.as_ref()),
             live: Some(Arc::new(LiveView::new(&self.engine, &self.target, self.operator_view(), absence))),
             recorder: self.recorder_view(),
+            redacts_files: self.flight.as_ref().is_some_and(|flight| flight.format().redact_with.is_some()),
             outputs: self
                 .flight
                 .iter()

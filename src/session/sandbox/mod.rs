@@ -653,6 +653,7 @@ impl Backend for SandboxBackend {
             replay: self.replay_view().map(Arc::new),
             explained: self.explained.clone(),
             recorder: self.recorder_view(),
+            redacts_files: self.recording.is_redacted(),
             controllers: target.sandbox().and_then(Sandbox::controllers_view).map(Arc::new),
             rules: target.scheduler().rules(),
             faults: target.sandbox().map(Sandbox::faults).unwrap_or_default(),

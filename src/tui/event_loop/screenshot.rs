@@ -14,14 +14,19 @@ use crate::shell::Shell;
 use crate::widgets::text::clean;
 
 #[derive(Debug, Error)]
-#[error("cannot export the screen to {}: {error}", path.display())]
-pub(super) struct SaveError {
-    path: PathBuf,
-    error: io::Error,
+pub(super) enum SaveError {
+    #[error("--redact: the screen has real names; export an .html, .md or .cast file")]
+    NotRedacted,
+    #[error("cannot export the screen to {}: {error}", path.display())]
+    Write { path: PathBuf, error: io::Error },
 }
 
 /// Writes the screen to a new file, by default the first unused `schedscope-N.svg`, and returns its path.
 pub(super) fn save(shell: &mut Shell, name: Option<&str>) -> Result<PathBuf, SaveError> {
+    if shell.view().redacts_files {
+        return Err(SaveError::NotRedacted);
+    }
+
     let screen = shell.screenshot();
     let columns = screen.area.width;
     let rows = screen.area.height;
@@ -31,7 +36,7 @@ pub(super) fn save(shell: &mut Shell, name: Option<&str>) -> Result<PathBuf, Sav
     let file = secret_file::options().create_new(true).open(&path);
     match file.and_then(|mut file| file.write_all(image.as_bytes())) {
         Ok(()) => Ok(path),
-        Err(error) => Err(SaveError { path, error }),
+        Err(error) => Err(SaveError::Write { path, error }),
     }
 }
 
