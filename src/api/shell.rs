@@ -129,12 +129,12 @@ impl ShellCommand {
         connection.0.iter().fold(self, |command, (name, value)| command.flag(name, value))
     }
 
-    /// Writes the output to a file.
+    /// Writes the output to a file, which only the user can read if it is new.
     pub(crate) fn write_to(self, file: &str) -> Self {
         Self { output: Output::Write(file.to_owned()), ..self }
     }
 
-    /// Appends the output to a file.
+    /// Appends the output to a file, which only the user can read if it is new.
     pub(crate) fn append_to(self, file: &str) -> Self {
         Self { output: Output::Append(file.to_owned()), ..self }
     }
@@ -206,8 +206,9 @@ impl ShellCommand {
 
         Ok(match &self.output {
             Output::Inherit => line,
-            Output::Write(file) => format!("{line} > {}", quote(file)?),
-            Output::Append(file) => format!("{line} >> {}", quote(file)?),
+            // A whole object can have secrets. The subshell leaves the user's own umask as it is.
+            Output::Write(file) => format!("(umask 077; {line} > {})", quote(file)?),
+            Output::Append(file) => format!("(umask 077; {line} >> {})", quote(file)?),
             Output::AcceptError(message) => {
                 format!("case $({line} 2>&1) in *{}*) ;; *) {line} ;; esac", quote(message)?)
             }

@@ -342,8 +342,7 @@ mod tests {
             (&lines[0]["resource"], &lines[0]["body"]),
             (&json!("pods/binding"), &json!({"node": "n1"}))
         );
-        let undo =
-            "kubectl get pod a -n shop -o json >> pod_shop_a.saved.json && kubectl delete pod a -n shop";
+        let undo = "(umask 077; kubectl get pod a -n shop -o json >> pod_shop_a.saved.json) && kubectl delete pod a -n shop";
         assert_eq!(lines[0]["undo"], undo);
         assert_eq!((&lines[1]["outcome"], &lines[1]["error"]), (&json!("failed"), &json!("gone")));
         assert_eq!(lines[2]["verb"], "disarm");

@@ -348,7 +348,7 @@ mod tests {
         let connection = ConnectionFlags(vec![("--context", "my cluster".to_owned())]);
         let mutation = Mutation::from_effect(&bind(), &ObjectStore::default(), &connection);
         assert_eq!(mutation.as_ref().map(|mutation| mutation.summary.as_str()), Some("bind shop/a to n1"));
-        let expected = "kubectl get pod a -n shop -o json --context='my cluster' >> pod_shop_a.saved.json && \
+        let expected = "(umask 077; kubectl get pod a -n shop -o json --context='my cluster' >> pod_shop_a.saved.json) && \
                         kubectl delete pod a -n shop --context='my cluster'";
         assert_eq!(command(mutation), Some(expected.to_owned()));
     }

@@ -269,7 +269,7 @@ impl Display for Consequence {
                 write!(
                     f,
                     "Deletes and recreates {object}, which cannot be changed in place.{detail} Saves a copy in \
-                     ./{file} first."
+                     ./{file} first. It can contain secrets, so only you can read it."
                 )
             }
             Self::DependsOnChance { n_working, total } => write!(
@@ -283,7 +283,8 @@ impl Display for Consequence {
             Self::SkipsRuns(n) => {
                 write!(
                     f,
-                    "Deletes {} of the CronJob that never started. Saves a copy of each in the current directory first.",
+                    "Deletes {} of the CronJob that never started. Saves a copy of each in the current directory first. \
+                     They can contain secrets, so only you can read them.",
                     counted(*n, "other Job")
                 )
             }

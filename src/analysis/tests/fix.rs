@@ -111,9 +111,9 @@ fn recreation(kind: &str, name: &str, patch: &str) -> String {
     let file = format!("{kind}_default_{name}");
     let check = format!("kubectl create --dry-run=server -f {file}.new.yaml");
     [
-        format!("kubectl get {kind} {name} -n default -o json >> {file}.saved.json"),
+        format!("(umask 077; kubectl get {kind} {name} -n default -o json >> {file}.saved.json)"),
         format!(
-            "kubectl patch {kind} {name} -n default -p '{patch}' --dry-run=client -o yaml > {file}.new.yaml"
+            "(umask 077; kubectl patch {kind} {name} -n default -p '{patch}' --dry-run=client -o yaml > {file}.new.yaml)"
         ),
         format!("case $({check} 2>&1) in *'(AlreadyExists)'*) ;; *) {check} ;; esac"),
         format!("kubectl replace --force -f {file}.new.yaml"),
@@ -195,7 +195,9 @@ fn a_bare_pod_gets_a_toleration_in_place_and_is_recreated_for_anything_else() {
     let fix = first_fix(&(pool_node("") + &pod("web", "1", "", &format!(", {TYPO}"))));
     let patch = format!(r#"{{"spec":{CORRECTED}}}"#);
     let expected = format!("{} && {}", is_pending("pod", "web"), recreation("pod", "web", &patch));
-    assert!(fix.consequences[0].to_string().ends_with("Saves a copy in ./pod_default_web.saved.json first."));
+    assert!(fix.consequences[0].to_string().ends_with(
+        "Saves a copy in ./pod_default_web.saved.json first. It can contain secrets, so only you can read it."
+    ));
     assert_eq!((commands(&fix), consequences(&fix)), (vec![expected], vec!["recreates"]));
 }
 
@@ -401,13 +403,14 @@ fn a_wrong_storage_class_is_corrected_in_the_claim_and_its_template() {
     let commands = commands(&fix);
     assert_eq!(commands.len(), 1, "the deletions must depend on the recreation: {commands:?}");
     let chain: Vec<&str> = commands[0].split(" && ").collect();
+    assert!(chain[0].ends_with("-o json >> statefulset_default_web.saved.json)"), "{chain:?}");
     assert_eq!(
         chain[3..],
         [
             "kubectl replace --force --cascade=orphan -f statefulset_default_web.new.yaml",
             is_pending("persistentvolumeclaim", "data-web-0").as_str(),
-            "kubectl get persistentvolumeclaim data-web-0 -n default -o json \
-             >> persistentvolumeclaim_default_data-web-0.saved.json",
+            "(umask 077; kubectl get persistentvolumeclaim data-web-0 -n default -o json \
+             >> persistentvolumeclaim_default_data-web-0.saved.json)",
             "kubectl delete persistentvolumeclaim data-web-0 -n default",
             "kubectl delete pod web-0 -n default",
         ]

@@ -81,8 +81,7 @@ fn drain_requires_the_flags_that_kubectl_requires() {
         (pod("bare", "1", "", ", nodeName: a"), " --force", &["bare lost"]),
     ] {
         let report = what_if(&[&nodes(&["4", "4"]), &pod], "drain a");
-        let save =
-            "kubectl get pod bare -n default -o json --ignore-not-found >> pod_default_bare.saved.json && ";
+        let save = "(umask 077; kubectl get pod bare -n default -o json --ignore-not-found >> pod_default_bare.saved.json) && ";
         let save = if expected == ["bare lost"] { save } else { "" };
         assert_eq!(command(&report), format!("{save}kubectl drain a{flags}"), "{pod}");
         assert_eq!(effects(&report), expected, "{pod}");

@@ -57,6 +57,9 @@ pub fn write(out: &mut Document, report: &WhatIfReport, connection: &ConnectionF
     if let Some(command) = report.drain.as_ref().and_then(DrainReport::command) {
         out.command("Simulated command", 0, &command, connection);
     }
+    if report.drain.as_ref().is_some_and(|drain| !drain.bare_pods.is_empty() && drain.command().is_some()) {
+        out.paragraph("The saved pods can contain secrets, so only you can read their files.");
+    }
 }
 
 /// Returns the tone in which a verdict is written.

@@ -170,7 +170,7 @@ pub struct DrainReport {
     /// The flags that kubectl requires.
     pub flags: BTreeSet<DrainFlag>,
     /// The pods without a controller that `--force` deletes.
-    bare_pods: Vec<NamespacedName>,
+    pub(super) bare_pods: Vec<NamespacedName>,
     /// Number of pods that the drain has to remove.
     pub n_evictions: usize,
     /// The pods that it cannot remove.

@@ -1,6 +1,7 @@
 //! A shell splits every command that `fix` prints into exactly the intended arguments.
 
 use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt as _;
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -121,8 +122,9 @@ impl Texts {
 
         // The text format prints the same lines, and no name can forge another one.
         let output = dir.run(&args).stdout;
-        let is_command =
-            |line: &&str| ["kubectl ", "printf ", "case ", "# "].iter().any(|start| line.starts_with(start));
+        let is_command = |line: &&str| {
+            ["kubectl ", "printf ", "case ", "(", "# "].iter().any(|start| line.starts_with(start))
+        };
         let printed: Vec<&str> = output.lines().map(str::trim_start).filter(is_command).collect();
         assert_eq!(printed.join("\n").replace(" &&\n", " && "), lines.join("\n"));
 
@@ -132,10 +134,10 @@ impl Texts {
 }
 
 /// Runs a line in `sh` with a kubectl that reports its arguments. Any other program, or a file other than
-/// a backup, fails the test.
+/// a private backup, fails the test.
 fn run_in_shell(line: &str) -> Vec<Vec<String>> {
     // The report goes to the descriptor 3, around pipes. Reading first keeps the reports of a pipeline in order.
-    let stub = r#"exec 3>&1; PATH=/nonexistent
+    let stub = r#"exec 3>&1; umask 022; PATH=/nonexistent
         kubectl() { IFS= read -r input; printf '%s\0' "$@" ${input:+"<"} ${input:+"$input"} >&3; echo >&3; }"#;
     let directory = tempfile::tempdir().unwrap();
     let mut shell = Command::new("sh");
@@ -143,7 +145,9 @@ fn run_in_shell(line: &str) -> Vec<Vec<String>> {
     let output = shell.output().unwrap();
     assert!(output.status.success() && output.stderr.is_empty(), "{line}: {output:?}");
     for file in std::fs::read_dir(directory.path()).unwrap() {
-        let name = file.unwrap().file_name();
+        let file = file.unwrap();
+        let name = file.file_name();
+        assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600, "{line}");
         assert!(is_backup_file(name.to_str().unwrap()), "{line} created {name:?}");
     }
     let reports = String::from_utf8(output.stdout).unwrap();
