@@ -518,3 +518,21 @@ fn pools_give_the_same_answers_live_and_in_dumps_and_a_printed_patch_applies() {
     terminal.send(":explain shop/checkout\r").wait_text("every plugin, each node");
     terminal.wait_text("Karpenter cannot add a node to NodePool general, because it reports");
 }
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_forged_owner_reference_adds_no_kind_to_a_dump() {
+    let cluster = shop();
+    let forged = json!({
+        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
+        "metadata": {"name": "cluster-admin", "uid": "invented"},
+    });
+    create_running(&cluster, "forger", owned_by(&forged, "forger"), pod_spec("1m"));
+
+    let directory = tempfile::tempdir().unwrap();
+    assert_eq!(run(directory.path(), &cluster.kubeconfig(), "dump -o d.json").code, 0);
+
+    let objects = parse(&std::fs::read_to_string(directory.path().join("d.json")).unwrap());
+    assert_eq!(of_kind(&objects, "ClusterRoleBinding").len(), 0);
+    assert_eq!(of_kind(&objects, "Fleet").len(), 1, "a real owner is kept");
+}

@@ -3,6 +3,7 @@
 //! Each object is reduced to the fields that a dump may contain as soon as its page arrives.
 
 mod discovery;
+mod owners;
 mod poller;
 mod reducer;
 mod requests;
@@ -18,7 +19,6 @@ use serde_json::Value;
 use tokio::sync::{Mutex, Semaphore};
 
 use schedscope_api::control_plane::{Component, LEASE_NAMESPACE};
-use schedscope_api::conversion::api_group;
 use schedscope_api::dump::{ClusterDump, ListOutcome, ObjectList, ResourceOutcome, ResourceType};
 use schedscope_api::inventory::emulated_version;
 use schedscope_api::reported::RELATED_KINDS;
@@ -27,6 +27,7 @@ use schedscope_api::{Kind, autoscaling, webhooks};
 use crate::clock;
 pub(crate) use discovery::served_version;
 use discovery::{Discovery, ServedResource};
+use owners::group_kind;
 pub use poller::ClusterPoller;
 use reducer::Reducer;
 use requests::Form;
@@ -253,17 +254,17 @@ impl Reader<'_> {
     /// Lists the custom resources that own pods or report on them, and then their owners.
     async fn read_custom(&self, discovery: &mut Discovery<'_>) -> Vec<Listing> {
         let owned = |(group, kind): (&str, &str)| (group.to_owned(), kind.to_owned());
-        let mut known: BTreeSet<_> =
-            built_in_resources().iter().map(|it| owned((api_group(&it.api_version), &it.kind))).collect();
+        let mut known: BTreeSet<_> = built_in_resources().iter().map(group_kind).collect();
         known.insert(owned(("coordination.k8s.io", "Lease")));
 
         let mut wanted: BTreeSet<_> = RELATED_KINDS.iter().copied().map(owned).collect();
         wanted.insert(owned(("config.openshift.io", "Scheduler")));
+        let mut kept = &known | &wanted;
 
         // A listed object may have a controller of yet another kind, so this repeats until no kind is new.
-        let mut listings = Vec::new();
+        let mut listings: Vec<Listing> = Vec::new();
         loop {
-            wanted.append(&mut self.reducer.lock().await.owners);
+            wanted.extend(self.reducer.lock().await.owners.of(&kept).map(|(kind, _)| kind.clone()));
             let mut reads = Vec::new();
             while let Some(kind) = wanted.pop_first() {
                 if listings.len() + reads.len() < MAX_CUSTOM_KINDS
@@ -274,10 +275,23 @@ impl Reader<'_> {
                 }
             }
 
-            if reads.is_empty() {
+            let mut has_changed = !reads.is_empty();
+            listings.extend(join_all(reads).await);
+
+            let owners = &self.reducer.lock().await.owners;
+            for Listing { result, items } in &listings {
+                let kind = group_kind(&result.resource);
+                let items = items.as_deref().unwrap_or_default();
+                // A list that is empty or has failed reveals no object, and explains why an owner is missing.
+                if !kept.contains(&kind) && (items.is_empty() || owners.confirm(&kind, items, &kept)) {
+                    has_changed |= kept.insert(kind);
+                }
+            }
+
+            if !has_changed {
+                listings.retain(|listing| kept.contains(&group_kind(&listing.result.resource)));
                 return listings;
             }
-            listings.extend(join_all(reads).await);
         }
     }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use schedscope_api::conversion::api_group;
 use schedscope_api::dump::{Additions, ResourceType, retain_allowed_fields};
 use schedscope_api::label::NameFormat;
 use schedscope_api::lifecycle::is_lifecycle_event;
@@ -13,6 +12,7 @@ use schedscope_api::template_digest::TemplateDigest;
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 
 use super::ReadOptions;
+use super::owners::OwnerReferences;
 use super::schedulers::SchedulerFinder;
 
 /// Limits the requests that the pods of a tenant can cause.
@@ -21,8 +21,7 @@ const MAX_SCHEDULER_NAMES: usize = 8;
 /// What the objects of one read have shown so far.
 pub(super) struct Reducer {
     options: ReadOptions,
-    /// The API groups and kinds of the controllers of pods and workloads.
-    pub owners: BTreeSet<(String, String)>,
+    pub owners: OwnerReferences,
     /// The UIDs of the Pending and terminating pods, whose routine Events are kept too.
     waiting_pods: BTreeSet<String>,
     pub schedulers: SchedulerFinder,
@@ -34,7 +33,7 @@ impl Reducer {
     pub fn new(options: ReadOptions) -> Self {
         Self {
             options,
-            owners: BTreeSet::new(),
+            owners: OwnerReferences::default(),
             waiting_pods: BTreeSet::new(),
             schedulers: SchedulerFinder::default(),
             scheduler_names: BTreeSet::new(),
@@ -56,7 +55,7 @@ impl Reducer {
         }
         let has_pod_template = object["spec"]["template"]["spec"]["containers"].is_array();
         if is_pod || has_pod_template {
-            self.collect_owners(&object);
+            self.owners.add(resource, &object);
         }
 
         let additions = Additions {
@@ -81,19 +80,6 @@ impl Reducer {
             pod["status"]["phase"] == "Pending" || pod["metadata"]["deletionTimestamp"].is_string();
         if is_waiting && let Some(uid) = pod["metadata"]["uid"].as_str() {
             self.waiting_pods.insert(uid.to_owned());
-        }
-    }
-
-    fn collect_owners(&mut self, object: &Value) {
-        let owners = object["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-        for owner in owners.filter(|owner| owner["controller"] == true) {
-            let Some(group) = owner["apiVersion"].as_str().map(api_group) else { continue };
-            // The core group has no controllers that are not listed already, and it has Secrets.
-            if !group.is_empty()
-                && let Some(kind) = owner["kind"].as_str()
-            {
-                self.owners.insert((group.to_owned(), kind.to_owned()));
-            }
         }
     }
 }
