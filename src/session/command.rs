@@ -1,5 +1,6 @@
 //! The commands of a session.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -224,12 +225,30 @@ pub enum AnalysisCommand {
     },
     /// Applies the fix with this zero-based index from the latest analysis.
     TryFix(usize),
-    /// Starts a what-if query, in the syntax of [`schedscope_sandbox::edit::parse`], or an audit for `audit`.
-    WhatIf(String),
+    /// Starts a what-if query or an audit.
+    WhatIf(WhatIfRequest),
     /// Applies the edits of the what-if query in a new branch.
     ApplyWhatIf,
     /// Discards the what-if query, and returns to the audit from which it was started, if any.
     DiscardWhatIf,
+}
+
+/// The arguments of `:whatif`, with the files that they name.
+///
+/// A session opens no file for it, because an attached console and a lesson must not read any.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WhatIfRequest {
+    /// Changes in the syntax of [`schedscope_sandbox::edit::parse`], or `audit` and its flags.
+    pub text: String,
+    /// The contents of the [files](crate::what_if_files), by their names in `text`.
+    pub files: BTreeMap<String, String>,
+}
+
+impl WhatIfRequest {
+    /// Creates a request without files.
+    pub fn new(text: impl Into<String>) -> Self {
+        Self { text: text.into(), files: BTreeMap::new() }
+    }
 }
 
 /// A command that only live sessions support.

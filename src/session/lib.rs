@@ -54,7 +54,7 @@ pub use backend::{Backend, Notices, Refresh};
 pub use causes::Diagnoser;
 pub use command::{
     Advance, AnalysisCommand, BackTo, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RunCommand,
-    SessionCommand, SessionPreset, Speed,
+    SessionCommand, SessionPreset, Speed, WhatIfRequest,
 };
 pub use cores::on_all_cores;
 pub use editor::{EditorCommand, Responder, Response};
@@ -67,6 +67,7 @@ pub use recording::RecordingControl;
 pub use reply::{Reply, RetryResult, marks_text};
 pub use sandbox::SandboxBackend;
 pub use sandbox::explained::{Explained, HistorySubject, explain_in_replay};
+pub use sandbox::what_if::what_if_files;
 pub use scan::{Scan, SpawnError};
 pub use schedscope_reconstruction::RECONSTRUCTED_CYCLE;
 pub use spawn::{spawn_replay, spawn_replay_at, spawn_sandbox, spawn_served};

@@ -305,8 +305,8 @@ impl Console {
     fn apply_effect(&mut self, effect: ShellEffect) -> Result<(), TuiError> {
         match effect {
             ShellEffect::Session(command) => self.send(command),
-            ShellEffect::LoadFile(kind, path) => match files::read_edit(kind, path) {
-                Ok(edit) => self.send(edit.into()),
+            ShellEffect::LoadFile(kind, path) => match files::read_command(kind, path) {
+                Ok(command) => self.send(command),
                 Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
             ShellEffect::Edit(target) => self.edit = Some(target),

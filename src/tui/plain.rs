@@ -338,8 +338,8 @@ impl Plain {
     async fn apply_effect(&mut self, effect: ShellEffect) -> Result<Option<ExitReason>, TuiError> {
         match effect {
             ShellEffect::Session(command) => return self.send(command).await,
-            ShellEffect::LoadFile(kind, path) => match files::read_edit(kind, path) {
-                Ok(edit) => return self.send(edit.into()).await,
+            ShellEffect::LoadFile(kind, path) => match files::read_command(kind, path) {
+                Ok(command) => return self.send(command).await,
                 Err(error) => print(&error.to_string())?,
             },
             ShellEffect::Edit(target) => return self.edit(target).await,

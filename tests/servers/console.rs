@@ -79,15 +79,27 @@ fn input_that_arrives_together_with_the_handshake_is_processed() {
 
 #[test]
 fn attached_console_cannot_open_an_editor_on_the_server() {
+    assert_reply(&Scheduler::start(1024), ":edit config", "an attached console cannot open an editor");
+}
+
+#[test]
+fn attached_console_can_neither_read_a_file_on_the_server_nor_export_there() {
     let scheduler = Scheduler::start(1024);
-    let keys = ":edit config".chars().map(KeyCode::Char).chain([KeyCode::Enter]);
+    for command in [":whatif apply a.yaml", ":whatif audit --accept a.txt", ":export a.svg"] {
+        assert_reply(&scheduler, command, "files cannot be read or written");
+    }
+}
+
+/// Enters a command in a new console, and waits for `reply`.
+fn assert_reply(scheduler: &Scheduler, command: &str, reply: &str) {
+    let keys = command.chars().map(KeyCode::Char).chain([KeyCode::Enter]);
     let input: String =
         keys.map(|key| serde_json::to_string(&Event::Key(key.into())).unwrap() + "\n").collect();
     let mut console = attach(&scheduler.console_socket(), &input);
     // A frame has only the cells that have changed, so only a terminal shows the whole message.
     let [rows, columns] = [24, 80].map(|n| NonZeroU16::new(n).unwrap());
     let mut terminal = vt100::Parser::new(rows, columns, 0);
-    while !terminal.screen().contents().contains("an attached console cannot open an editor") {
+    while !terminal.screen().contents().contains(reply) {
         match read_frame(&mut console) {
             Ok((_, text)) => terminal.process(text.as_bytes()),
             Err(error) => panic!("{error}; the screen:\n{}", terminal.screen().contents()),

@@ -6,7 +6,7 @@ mod navigation;
 mod past_decision;
 mod playback;
 mod retry;
-mod what_if;
+pub(crate) mod what_if;
 
 use std::sync::Arc;
 use std::sync::mpsc::TryRecvError;
@@ -487,9 +487,9 @@ impl SandboxBackend {
             AnalysisCommand::ApplyWhatIf => {
                 return self.what_if.apply(&mut self.debugger, &mut self.playback);
             }
-            AnalysisCommand::WhatIf(text) => {
+            AnalysisCommand::WhatIf(request) => {
                 let target = self.target().as_reported();
-                let reply = self.what_if.start(target, &text)?;
+                let reply = self.what_if.start(target, &request)?;
                 self.playback.pause();
                 return Ok(reply);
             }

@@ -1,5 +1,6 @@
 //! What-if queries, which run on a copy in a background thread and can be applied as a new branch.
 
+use std::cell::RefCell;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
@@ -8,11 +9,12 @@ use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::edit::DrainMode;
-use schedscope_sandbox::edit::parse::{ReadFileError, parse_command};
+use schedscope_sandbox::edit::parse::{ReadFile, parse_command};
+use schedscope_sandbox::edit::{DrainMode, command_words};
 use schedscope_sandbox::job::JobHandle;
 
 use super::playback::Playback;
+use crate::command::WhatIfRequest;
 use crate::cores::on_all_cores;
 use crate::error::CommandError;
 use crate::reply::Reply;
@@ -30,10 +32,12 @@ pub(super) struct WhatIf {
 }
 
 impl WhatIf {
-    /// Parses `text` as a list of edits and starts a query for them.
-    pub fn start(&mut self, target: Target, text: &str) -> Result<Reply, CommandError> {
-        let arguments = schedscope_sandbox::edit::command_words(text);
-        let (query, reply) = Query::parse(&arguments)?;
+    /// Parses a request as a list of edits and starts a query for them.
+    pub fn start(&mut self, target: Target, request: &WhatIfRequest) -> Result<Reply, CommandError> {
+        let arguments = command_words(&request.text);
+        let (query, reply) = Query::parse(&arguments, &|name| {
+            request.files.get(name).cloned().ok_or_else(|| format!("{name}: the file was not read").into())
+        })?;
 
         let job = JobHandle::default();
         let thread = std::thread::Builder::new().name("what-if".to_owned()).spawn({
@@ -106,13 +110,13 @@ enum Query {
 
 impl Query {
     /// Returns the query for the arguments of `:whatif`, and the reply with which it starts.
-    fn parse(arguments: &[&str]) -> Result<(Self, Reply), CommandError> {
+    fn parse(arguments: &[&str], read_file: ReadFile<'_>) -> Result<(Self, Reply), CommandError> {
         if let [WhatIfView::AUDIT, flags @ ..] = arguments {
-            let query = AuditQuery { scope: parse_scope(flags)?, ..AuditQuery::new(on_all_cores) };
+            let query = AuditQuery { scope: parse_scope(flags, read_file)?, ..AuditQuery::new(on_all_cores) };
             return Ok((Self::Audit(query), Reply::Done));
         }
 
-        let changes = parse_command(arguments, None, DrainMode::Force, &read_file)?;
+        let changes = parse_command(arguments, None, DrainMode::Force, read_file)?;
         if changes.edits.is_empty() {
             return Err(CommandError::EmptyWhatIf);
         }
@@ -128,7 +132,7 @@ impl Query {
     }
 }
 
-fn parse_scope(flags: &[&str]) -> Result<AuditScope, CommandError> {
+fn parse_scope(flags: &[&str], read_file: ReadFile<'_>) -> Result<AuditScope, CommandError> {
     let mut scope = AuditScope::ALL;
     let mut words = flags.iter().copied();
     while let Some(word) = words.next() {
@@ -145,6 +149,14 @@ fn parse_scope(flags: &[&str]) -> Result<AuditScope, CommandError> {
     Ok(scope)
 }
 
-fn read_file(name: &str) -> Result<String, ReadFileError> {
-    schedscope_files::read_regular_text(name.as_ref()).map_err(|error| format!("{name}: {error}").into())
+/// Returns the files that the arguments of `:whatif` name, which its [`WhatIfRequest`] must have.
+pub fn what_if_files(text: &str) -> Vec<String> {
+    let names = RefCell::new(Vec::new());
+
+    // The session reports an error when it parses the request.
+    let _ = Query::parse(&command_words(text), &|name| {
+        names.borrow_mut().push(name.to_owned());
+        Ok(String::new())
+    });
+    names.into_inner()
 }

@@ -16,7 +16,9 @@ use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{START, api_of, frameworks, node, pod, sandbox};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
-use schedscope_session::{AnalysisCommand, Backend, NavigateCommand, SandboxBackend, WhatIfStatus};
+use schedscope_session::{
+    AnalysisCommand, Backend, NavigateCommand, SandboxBackend, WhatIfRequest, WhatIfStatus,
+};
 
 use crate::helpers::{digest, step_cycles};
 
@@ -193,7 +195,7 @@ fn what_if_leaves_the_session_unchanged_and_can_be_applied_as_a_branch() {
     let mut session = SandboxBackend::new(generated(3));
     step_cycles(&mut session, 5);
     let before = (session.position(), digest(&session));
-    session.command(AnalysisCommand::WhatIf("drain general-a-0001".to_owned()));
+    session.command(AnalysisCommand::WhatIf(WhatIfRequest::new("drain general-a-0001")));
     let WhatIfStatus::Finished(report) = result(&mut session) else { panic!("{:?}", session.what_if()) };
     assert_ne!(report.count(PodOutcome::Moved), 0);
     assert_eq!((session.position(), digest(&session)), before);
@@ -210,7 +212,7 @@ fn what_if_leaves_the_session_unchanged_and_can_be_applied_as_a_branch() {
     }
     session.command(NavigateCommand::ToBranch(0));
     assert_eq!(digest(&session), before.1);
-    session.command(AnalysisCommand::WhatIf("explode".to_owned()));
+    session.command(AnalysisCommand::WhatIf(WhatIfRequest::new("explode")));
     assert!(session.notice().is_some_and(|notice| notice.text.starts_with("unknown change \"explode\"")));
 }
 
@@ -227,9 +229,11 @@ fn result(session: &mut SandboxBackend) -> WhatIfStatus {
 fn closing_the_what_if_for_a_finding_returns_to_the_audit() {
     let mut session =
         SandboxBackend::new(sandbox(&[node("a", "4"), node("b", "4"), web("web-0", "a")].concat()));
-    session.command(AnalysisCommand::WhatIf("audit".to_owned()));
+    session.command(AnalysisCommand::WhatIf(WhatIfRequest::new("audit")));
     let WhatIfStatus::Audited(audit) = result(&mut session) else { panic!("{:?}", session.what_if()) };
-    session.command(AnalysisCommand::WhatIf(audit.findings[0].example().disruptions[0].change()));
+    session.command(AnalysisCommand::WhatIf(WhatIfRequest::new(
+        audit.findings[0].example().disruptions[0].change(),
+    )));
     assert!(matches!(result(&mut session), WhatIfStatus::Finished(it) if it.verdict() == audit.verdict()));
     session.command(AnalysisCommand::DiscardWhatIf);
     assert_eq!(result(&mut session), WhatIfStatus::Audited(audit));

@@ -6,7 +6,7 @@ use schedscope_api::NamespacedName;
 use schedscope_api::summary::counted;
 use schedscope_sandbox::edit::parse::{EditParseError, ParsedChanges, parse_command, starts_with_node};
 use schedscope_sandbox::edit::{DrainMode, Edit};
-use schedscope_session::{AnalysisCommand, SessionCommand, WhatIfView};
+use schedscope_session::{AnalysisCommand, SessionCommand, WhatIfRequest, WhatIfView, what_if_files};
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, session, unique_or_default};
@@ -52,11 +52,19 @@ impl Completed {
     }
 
     fn what_if(&self) -> ParseResult {
-        session(AnalysisCommand::WhatIf(self.words.join(" ")))
+        start_what_if(&self.words)
     }
 }
 
-/// Expands a path in the home directory, which the session that reads the file does not know.
+fn start_what_if(words: &[String]) -> ParseResult {
+    let text = words.join(" ");
+    if !what_if_files(&text).is_empty() {
+        return Ok(ParsedCommand::LoadFile(FileKind::WhatIf, text));
+    }
+    session(AnalysisCommand::WhatIf(WhatIfRequest::new(text)))
+}
+
+/// Expands a path in the home directory, as a shell does for `schedscope whatif`.
 fn with_home(word: &str) -> String {
     if !word.trim_start_matches(['"', '\'']).starts_with("~/") {
         return word.to_owned();
@@ -99,7 +107,7 @@ pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
         [] => Err(CommandLineError::MissingChange),
         [WhatIfView::AUDIT, ..] => {
             let words: Vec<String> = call.args.iter().map(|word| with_home(word)).collect();
-            session(AnalysisCommand::WhatIf(words.join(" ")))
+            start_what_if(&words)
         }
         [verb, args @ ..] => Completed::new(call, verb, args)?.what_if(),
     }

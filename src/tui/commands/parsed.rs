@@ -80,6 +80,8 @@ pub enum FileKind {
     Manifest,
     /// A `KubeSchedulerConfiguration`.
     Config,
+    /// The files of `:whatif`. Its arguments take the place of the path.
+    WhatIf,
 }
 
 /// A lesson command.

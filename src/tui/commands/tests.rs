@@ -226,3 +226,12 @@ fn a_condition_on_an_unknown_node_is_rejected_with_a_suggestion() {
     assert!(parse_line("break node == b-2", None).unwrap_err().contains("did you mean"));
     assert!(parse_line("break node == a-1 || node ~ new-*", None).is_ok());
 }
+
+/// The check of a lesson executes session commands, and reads no file.
+#[test]
+fn a_what_if_with_a_file_is_no_session_command() {
+    for arguments in ["apply /a.yaml", "audit --accept /a.txt"] {
+        let expected = ParsedCommand::LoadFile(FileKind::WhatIf, arguments.to_owned());
+        assert_eq!(parse_line(&format!("whatif {arguments}"), None), Ok(expected));
+    }
+}

@@ -7,6 +7,7 @@ use thiserror::Error;
 
 use schedscope_files::read_regular_text;
 use schedscope_sandbox::edit::Edit;
+use schedscope_session::{AnalysisCommand, SessionCommand, WhatIfRequest, what_if_files};
 
 use crate::commands::FileKind;
 
@@ -17,15 +18,26 @@ pub(crate) struct ReadError {
     error: io::Error,
 }
 
-/// Reads a file and returns the edit that applies it. Fails for anything but a regular file, because reading
+/// Reads a file and returns the command that uses it. Fails for anything but a regular file, because reading
 /// it might never finish.
-pub(crate) fn read_edit(kind: FileKind, source: String) -> Result<Edit, ReadError> {
-    let path = typed_path(&source);
-    let text = read_regular_text(&path).map_err(|error| ReadError { path, error })?;
+pub(crate) fn read_command(kind: FileKind, source: String) -> Result<SessionCommand, ReadError> {
     Ok(match kind {
-        FileKind::Manifest => Edit::Apply { source, text },
-        FileKind::Config => Edit::Configure { source, text },
+        FileKind::Manifest => Edit::Apply { text: read(&source)?, source }.into(),
+        FileKind::Config => Edit::Configure { text: read(&source)?, source }.into(),
+        FileKind::WhatIf => {
+            let mut request = WhatIfRequest::new(source);
+            for name in what_if_files(&request.text) {
+                let text = read(&name)?;
+                request.files.insert(name, text);
+            }
+            AnalysisCommand::WhatIf(request).into()
+        }
     })
+}
+
+fn read(name: &str) -> Result<String, ReadError> {
+    let path = typed_path(name);
+    read_regular_text(&path).map_err(|error| ReadError { path, error })
 }
 
 /// Returns the path that the user has typed. A leading `~/` is the home directory, and quotes around the path or around

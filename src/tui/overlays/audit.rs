@@ -6,7 +6,7 @@ use ratatui::text::Line;
 
 use schedscope_analysis::audit::{AuditReport, Exposure, document, text as sentences};
 use schedscope_analysis::whatif::Harm;
-use schedscope_session::{AnalysisCommand, SessionCommand, SessionView};
+use schedscope_session::{AnalysisCommand, SessionCommand, SessionView, WhatIfRequest};
 
 use super::what_if::{CONTEXTS, MIN_MAP_ROWS, WIDTH, map_height, put_map, verdict_role};
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, put_hints, put_table, put_wrapped, result_dialog};
@@ -104,7 +104,7 @@ impl Overlay for AuditOverlay {
             }
             (Action::ShowReport, _) => OverlayOutcome::ShowContents,
             (Action::Accept, Some(Row(_, exposure))) => OverlayOutcome::SendCommand(SessionCommand::Analyze(
-                AnalysisCommand::WhatIf(exposure.disruptions[0].change()),
+                AnalysisCommand::WhatIf(WhatIfRequest::new(exposure.disruptions[0].change())),
             )),
             _ if self.table.handle(action, &rows) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,

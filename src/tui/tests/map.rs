@@ -8,7 +8,7 @@ use schedscope_api::manifest::{Source, load};
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{
     AnalysisCommand, BackTo, Backend as _, NavigateCommand, RunCommand, SandboxBackend, SessionView,
-    WhatIfStatus,
+    WhatIfRequest, WhatIfStatus,
 };
 use schedscope_tui::action::Action::{self, NextMode, Open, ScrollRight, SelectNext, UnfoldAll};
 use schedscope_tui::panes::map::{Grouping, MapOrTable};
@@ -212,7 +212,7 @@ fn with_inventory(manifest: &str) -> SandboxBackend {
 
 #[expect(clippy::disallowed_methods, reason = "the wait has a deadline")]
 fn after_what_if_in(mut backend: SandboxBackend, query: &str) -> Shell {
-    backend.command(AnalysisCommand::WhatIf(query.to_owned()));
+    backend.command(AnalysisCommand::WhatIf(WhatIfRequest::new(query)));
     // Real time: only a deadline for the thread that runs the what-if.
     let deadline = Instant::now() + Duration::from_secs(60);
     while backend.what_if().is_some_and(|it| matches!(it.status, WhatIfStatus::Running(_))) {
@@ -236,7 +236,7 @@ fn audit_shows_the_nodes_by_their_worst_result_and_enter_opens_the_what_if() {
     for (width, height) in (0..60).step_by(7).flat_map(|width| (0..14).map(move |height| (width, height))) {
         screen(&mut shell, (width, height));
     }
-    let what_if = AnalysisCommand::WhatIf("down general-0000".to_owned());
+    let what_if = AnalysisCommand::WhatIf(WhatIfRequest::new("down general-0000"));
     assert_eq!(press(&mut shell, "enter"), [ShellEffect::Session(what_if.into())]);
 }
 
