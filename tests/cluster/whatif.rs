@@ -1,5 +1,6 @@
 //! Tests `whatif` and `compare` on a snapshot of a live cluster. Neither writes to the cluster.
 
+use std::collections::BTreeSet;
 use std::process::Output;
 
 use serde_json::{Value, json};
@@ -52,7 +53,7 @@ fn create_owned(cluster: &ControlPlane, name: &str, node: &str) {
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
-fn whatif_and_compare_read_a_live_cluster_without_writing() {
+fn analyses_identify_themselves_and_read_a_live_cluster_without_writing() {
     let cluster = ControlPlane::start(Options { has_audit: true, tokens: TOKENS, ..Options::default() });
     cluster.create_node("a", "z1");
     cluster.create_node("b", "z2");
@@ -93,8 +94,17 @@ fn whatif_and_compare_read_a_live_cluster_without_writing() {
     let empty = |at: usize| report["configurations"][at]["emptyNodes"].as_u64().unwrap();
     assert!(empty(1) >= empty(0), "{report}");
     let is_write = |line: &Value| !["get", "list", "watch"].contains(&line["verb"].as_str().unwrap());
+    for question in
+        [&["pending"][..], &["explain", "web-1-x"], &["fix", "web-1-x"], &["capacity", "web-1-x"], &["audit"]]
+    {
+        let (output, _) = run_json(&cluster, question);
+        assert_ne!(output.status.code(), Some(2), "{output:?}");
+    }
+
     let audit = cluster.audit();
     let own = audit.iter().filter(|line| line["user"]["username"] == "asker");
+    let agents: BTreeSet<_> = own.clone().map(|line| line["userAgent"].as_str()).collect();
+    assert_eq!(agents, [Some(concat!("schedscope/", env!("CARGO_PKG_VERSION")))].into());
     assert_eq!(own.filter(|line| is_write(line)).count(), 0);
     assert_eq!(cluster.pods().len(), 3);
 }

@@ -23,6 +23,7 @@ use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, Extender
 
 use super::http_errors::{awaiting_headers, reading_body};
 use super::tls::{TlsError, tls_config};
+use crate::transport::CLIENT_NAME;
 
 const BUFFER_BYTES: usize = 16 * 1024;
 
@@ -101,7 +102,7 @@ impl Client {
             .http_status_as_error(false)
             .max_idle_connections(0)
             .redirect_auth_headers(RedirectAuthHeaders::SameHost)
-            .user_agent(concat!("schedscope/", env!("CARGO_PKG_VERSION")));
+            .user_agent(CLIENT_NAME);
         if !server_name.is_empty() || url.as_ref().and_then(Uri::host).is_some_and(is_loopback_host) {
             config = config.proxy(None);
         }

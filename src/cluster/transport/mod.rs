@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Request;
-use http::header::ACCEPT_ENCODING;
+use http::header::{ACCEPT_ENCODING, HeaderValue, USER_AGENT};
 use http_body_util::Either;
 use kube::client::{Body, ConfigExt as _};
 use kube::{Client, Config};
@@ -26,6 +26,9 @@ use self::connection::HealthCheck;
 pub(crate) use self::connection::TransportError;
 use self::dialer::Dialer;
 use self::pool::Pool;
+
+/// The `User-Agent` of every request. The API server writes it to its audit log, and derives the field manager from it.
+pub(crate) const CLIENT_NAME: &str = concat!("schedscope/", env!("CARGO_PKG_VERSION"));
 
 /// Detects a dead connection within 45 s, as client-go does.
 const HEALTH_CHECK: HealthCheck =
@@ -46,6 +49,7 @@ fn client_with(config: &Config, health_check: HealthCheck) -> Result<Client, Box
         let pool = Arc::clone(&pool);
         async move {
             let (mut parts, body) = request.into_parts();
+            parts.headers.insert(USER_AGENT, HeaderValue::from_static(CLIENT_NAME));
             if is_compression_disabled {
                 parts.headers.remove(ACCEPT_ENCODING);
             }
