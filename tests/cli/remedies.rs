@@ -289,6 +289,7 @@ fn a_bound_claim_is_recreated_only_if_no_pod_can_have_used_it_and_its_volume_is_
     assert_eq!(report["fixes"][0]["risk"], "medium");
     let command = report["fixes"][0]["commands"][0].as_str().unwrap();
     assert!(command.split_once("kubectl delete").unwrap().0.contains("Retain"), "{command}");
+    assert!(command.split_once("kubectl delete").unwrap().0.contains(".saved.json"), "{command}");
     for kind in ["PersistentVolumeClaim", "PersistentVolume"] {
         let older = edited(&dump(CASE), kind, |it| {
             it["metadata"]["creationTimestamp"] = json!("2026-12-01T00:00:00Z")

@@ -168,6 +168,7 @@ fn observer_has_valid_arguments_and_keeps_its_history_within_its_volume() {
     let gibibytes = |size: &str| size.strip_suffix("Gi").unwrap().parse::<u32>().unwrap();
     let volume = claim["spec"]["resources"]["requests"]["storage"].as_str().unwrap();
     assert!(gibibytes(&value("--history-disk=")) < gibibytes(volume));
+    assert_eq!(value("--history-duration="), "24h");
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod client;
 mod console;
 mod extenders;
 mod floods;
+mod guarantees;
 mod logs;
 mod observer;
 mod process;

@@ -25,7 +25,7 @@ fn start(flags: &[&str]) -> Scheduler {
     Scheduler::start_with(1024, &[&["--authorization-always-allow-paths=/metrics,/readyz"], flags].concat())
 }
 
-fn get(served: &Scheduler, path: &str) -> String {
+pub fn get(served: &Scheduler, path: &str) -> String {
     let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
     let mut response = String::new();
     served.client.tls(Version::Http1, request.as_bytes()).read_to_string(&mut response).unwrap();

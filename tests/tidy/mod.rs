@@ -448,6 +448,24 @@ fn the_list_of_slow_tests_names_existing_tests() {
     }
 }
 
+/// After a rename, a promise would otherwise seem to be tested.
+#[test]
+fn the_promises_about_security_name_existing_tests() {
+    let page = fs::read_to_string(root().join("docs/SECURITY.md")).unwrap();
+    let code = test_code();
+    let names: Vec<&str> = page.split('`').skip(1).step_by(2).filter(|span| span.contains("::")).collect();
+    assert!(!names.is_empty());
+
+    for name in names {
+        let is_module = root().join("tests").join(name.replace("::", "/")).with_extension("rs").is_file();
+        let definition = format!("fn {}(", name.rsplit("::").next().unwrap());
+        assert!(
+            is_module || code.iter().any(|(_, _, text)| text.contains(&definition)),
+            "no test is named {name}"
+        );
+    }
+}
+
 // Clippy denies `unwrap`, `expect`, `panic!` and `todo!` more reliably than a text search could.
 #[test]
 fn sources_contain_no_unfinished_work_markers() {

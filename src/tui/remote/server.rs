@@ -604,6 +604,8 @@ impl<'a> Console<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use schedscope_sandbox::testkit::sandboxes::sandbox;
+    use schedscope_session::spawn_sandbox;
     use std::os::unix::net::UnixListener;
 
     #[test]
@@ -620,6 +622,28 @@ mod tests {
         drop(listener);
         remove_stale_socket(&socket).unwrap();
         assert!(!socket.exists());
+    }
+
+    #[tokio::test]
+    async fn only_a_process_of_the_same_user_gets_a_response() {
+        let directory = tempfile::tempdir().unwrap();
+        let client_uid = fs::metadata(directory.path()).unwrap().uid();
+        let session = spawn_sandbox(sandbox(""), "test".into(), None, None).unwrap();
+        let session = Arc::new(Mutex::new(session));
+
+        for server_uid in [client_uid, client_uid + 1] {
+            let path = directory.path().join(server_uid.to_string());
+            let listener = tokio::net::UnixListener::bind(&path).unwrap();
+            tokio::spawn(accept(listener, server_uid, Arc::clone(&session), None));
+
+            let mut client = UnixStream::connect(&path).await.unwrap();
+            let exchange = async {
+                client.write_all(b"{}\n").await?;
+                client.read_u8().await
+            };
+            let response = timeout(Duration::from_secs(60), exchange).await.unwrap();
+            assert_eq!(response.is_ok(), server_uid == client_uid, "{response:?}");
+        }
     }
 
     #[tokio::test]

@@ -124,4 +124,10 @@ fn an_allowed_extender_cannot_use_a_key_outside_the_directory() {
     dir.write("received/scenario.yaml", format!("cluster: {{sample: true}}\nconfig: {config}"));
     let done = dir.run(&["run", "--scenario", "received/scenario.yaml", "--allow-extenders"]);
     assert_rejected(&done, &["extenders[0].tlsConfig.keyFile", OUTSIDE]);
+
+    let config_map =
+        format!("apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: c}}\ndata: {{config: '{config}'}}");
+    dir.write("received/map.yaml", config_map);
+    let done = dir.run(&["run", "--config", "received/map.yaml", "--allow-extenders"]);
+    assert_rejected(&done, &["extenders[0].tlsConfig.keyFile", OUTSIDE]);
 }

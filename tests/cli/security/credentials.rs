@@ -237,3 +237,54 @@ fn a_private_key_that_spans_lines_is_not_quoted() {
     let dir = TestDir::with(&[("config.yaml", &format!("{head} AAAA\n  weight: heavy\n"))]);
     assert_rejected(&dir.run(&["config", "view", "config.yaml"]), &["|   weight: heavy"]);
 }
+
+#[test]
+fn no_command_is_built_from_a_message() {
+    let cluster = format!(
+        "{NODE}---
+apiVersion: v1
+kind: Pod
+metadata: {{name: web, namespace: default, uid: u1, resourceVersion: '1', creationTimestamp: '2026-01-01T00:00:00Z'}}
+spec: {{nodeName: n1, containers: [{{name: c, image: i}}]}}
+status:
+  phase: Pending
+  containerStatuses:
+  - {{name: c, state: {{waiting: {{reason: CreateContainerConfigError, message: 'secret \"{SECRET}\" not found'}}}}}}
+"
+    );
+    let output =
+        TestDir::with(&[("cluster.yaml", &cluster)]).run(&["fix", "web", "-f=cluster.yaml", "-v"]).stdout;
+
+    let commands: Vec<&str> = output.lines().filter(|line| line.contains("kubectl ")).collect();
+    assert!(output.contains(SECRET) && !commands.is_empty(), "{output}");
+    assert!(!commands.concat().contains(SECRET), "{output}");
+}
+
+#[test]
+fn the_names_of_simulated_pods_do_not_depend_on_hidden_values() {
+    let record = |secret: &str| {
+        let cluster = format!(
+            "{NODE}---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: web}}
+spec:
+  selector: {{matchLabels: {{app: web}}}}
+  template:
+    metadata: {{labels: {{app: web}}, annotations: {{token: {secret}}}}}
+    spec:
+      containers: [{{name: c, image: i, env: [{{name: PASSWORD, value: {secret}}}]}}]
+      volumes:
+      - {{name: a, csi: {{driver: d, volumeAttributes: {{password: {secret}}}}}}}
+      - {{name: b, gitRepo: {{repository: 'https://user:{secret}@git.example.com/a.git'}}}}
+"
+        );
+        let dir = TestDir::with(&[("cluster.yaml", &cluster)]);
+        dir.run(&["run", "-f=cluster.yaml", "--record=a.rec"]);
+        std::fs::read_to_string(dir.path().join("a.rec")).unwrap()
+    };
+
+    let recording = record(SECRET);
+    assert!(recording.contains("pod-template-hash"), "{recording}");
+    assert_eq!(recording, record("another"));
+}

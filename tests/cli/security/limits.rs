@@ -2,6 +2,7 @@
 
 use super::assert_rejected;
 use crate::cli::{FITS, NODE, TestDir};
+use crate::support::extender::ExtenderServer;
 
 const OBJECTS: &str = "exceeds the limit of 200000 simulated objects; raise the limit with --max-objects";
 const SIZE: &str = "exceeds the limit of 1 MiB; raise the limit with --max-input-size";
@@ -276,4 +277,15 @@ fn rest_of_a_yaml_document_that_is_too_large_is_not_parsed() {
     );
     let dir = TestDir::with(&[("pod.yaml", &pod)]);
     assert_rejected(&dir.run(&["run", "-f", "pod.yaml"]), &["more than 6 MiB of text"]);
+}
+
+#[test]
+fn a_huge_response_of_an_extender_fails_its_call() {
+    let extender = ExtenderServer::start(|_, _| Some("x".repeat(2 << 20).into()));
+    let config = extender.configuration().to_string();
+    let dir = TestDir::with(&[("cluster.yaml", &format!("{NODE}---\n{FITS}")), ("config.json", &config)]);
+
+    let report =
+        dir.json(&["-f=cluster.yaml", "--config=config.json", "--allow-extenders", "--max-input-size=1"]);
+    assert!(report.to_string().contains(SIZE), "{report}");
 }

@@ -69,14 +69,14 @@ fn tenant_cannot_displace_the_configuration_of_the_control_plane() {
 #[test]
 fn flags_of_a_tenants_pod_in_a_dump_do_not_affect_an_upgrade() {
     let flags = json!({"feature-gates": "GenericWorkload=true", "emulated-version": "1.33"});
-    for (namespace, is_used) in [("tenant", false), ("kube-system", true)] {
+    for (namespace, is_used) in [("tenant", false), ("schedscope", false), ("kube-system", true)] {
         let metadata = json!({"apiVersion": "schedscope.dev/v1", "kind": "ClusterDump", "serverVersion": "v1.36.3",
                               "schedulers": [{"pod": format!("{namespace}/scheduler"), "flags": flags}]});
         let dir = TestDir::with(&[("dump.json", &format!("{metadata}\n{}", cluster("default-scheduler")))]);
         let done = dir.run(&["whatif", "version", "1.37", "-f", "dump.json", "-o", "json"]);
         assert_eq!(done.stdout.contains("setting-unused"), is_used, "{done:?}");
         assert_eq!(done.stdout.contains("GenericWorkload"), is_used, "{done:?}");
-        assert_eq!(done.stdout.contains("Pod tenant/scheduler"), !is_used, "{done:?}");
+        assert_eq!(done.stdout.contains(&format!("Pod {namespace}/scheduler")), !is_used, "{done:?}");
     }
 }
 
@@ -199,6 +199,9 @@ fn file_without_a_manifest_extension_configures_only_if_it_is_named() {
     dir.write("saved.txt", cluster("default-scheduler") + &forged);
     let named = dir.run(&["whatif", "drain", "a", "-f", "saved.txt", "-o", "json"]);
     assert_eq!(report(&named)["verdict"], "safe");
+
+    let with_the_nodes = drain(&[("saved.txt", &(cluster("default-scheduler") + &forged))]);
+    assert_eq!(report(&with_the_nodes)["verdict"], "degraded");
 }
 
 #[test]
@@ -265,6 +268,7 @@ fn tenant_cannot_move_the_time_of_a_dump_far_ahead() {
     let next_day = "2026-03-02T10:00:00Z";
     let event = |namespace: &str, time: &str| json!({"apiVersion": "v1", "kind": "Event", "metadata": {"namespace": namespace, "name": "a"}, "lastTimestamp": time});
     assert_eq!(captured_at(&event("tenant", next_day)), next_day);
-    let with_heartbeat = [event("kube-system", soon), event("tenant", next_day)];
+    assert_eq!(captured_at(&event("tenant", "2026-04-01T10:00:00Z")), CREATED);
+    let with_heartbeat = [event("kube-system", soon), event("tenant", "2026-03-01T10:16:00Z")];
     assert_eq!(captured_at(&json!({"apiVersion": "v1", "kind": "List", "items": with_heartbeat})), soon);
 }
