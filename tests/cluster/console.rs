@@ -130,7 +130,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     cluster.create_pod("two", "ours", "10m");
     one_cycle(&mut terminal);
     wait_for("one pod is bound", || bound(&cluster) == 1);
-    terminal.wait_text("to revert: kubectl");
+    terminal.wait_text("to revert: (umask 077; kubectl get pod");
     sentinel_node(&cluster, &terminal, 2);
     assert!(terminal.text().contains("pending 1"), "{}", terminal.text());
     assert_eq!(bound(&cluster), 1, "one cycle binds one pod");
