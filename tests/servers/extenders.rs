@@ -398,3 +398,15 @@ fn a_rejection_in_the_cluster_is_attributed_to_the_omitted_extender() {
         "{output}"
     );
 }
+
+#[test]
+fn an_omitted_extender_has_no_check_mark_in_its_cycle() {
+    let bench = Bench::start();
+    let [cluster, config] =
+        ["cluster.json", "config.json"].map(|name| bench.dir.path().join(name).display().to_string());
+    let mut console = PtyCommand::new(&["-f", &cluster, "--config", &config]).size(160, 60).start();
+    console.wait_console();
+
+    console.send("2nn").wait_text("bound to").wait_text("✓ NodeName");
+    assert!(!console.text().contains("✓ Extender"), "{}", console.text());
+}

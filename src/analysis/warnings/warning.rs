@@ -244,7 +244,7 @@ impl Warning {
             WarningSubject::OmittedPlugins(plugins) => {
                 format!("{} omitted", counted(plugins.len(), "plugin"))
             }
-            WarningSubject::ExtenderRejects(_) => "an extender rejects the nodes that fit".to_owned(),
+            WarningSubject::ExtenderRejects(_) => "no node passes the extenders".to_owned(),
             WarningSubject::OmittedExtenders(extenders) => {
                 format!("{} omitted", counted(extenders.len(), "extender"))
             }

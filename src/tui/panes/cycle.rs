@@ -23,10 +23,11 @@ use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::framework::Code;
+use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::preemption::Candidate;
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::pod_group_trace::GroupTrace;
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, FilterTrace, Phase, ScoreTrace};
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, ExtenderTrace, FilterTrace, Phase, ScoreTrace};
 use schedscope_session::RunState;
 
 use super::find::Find;
@@ -912,6 +913,9 @@ impl TreeDrawer<'_> {
                 if filter.skipped.contains(plugin) {
                     return self.plugin(Phase::Filter, plugin, Code::Skip, "", "skip");
                 }
+                if *plugin == EXTENDER_NAME && filter.extenders.iter().all(ExtenderTrace::is_omitted) {
+                    return self.plugin(Phase::Filter, plugin, Code::Skip, "", "not called");
+                }
                 let Some(rejected) = rejections.iter().find(|it| it.plugin == *plugin) else {
                     return self.plugin(Phase::Filter, plugin, Code::Success, "", "");
                 };
@@ -933,6 +937,9 @@ impl TreeDrawer<'_> {
         let rows = score.scores.plugins.iter().zip(&self.tally.spreads).filter_map(|(scores, note)| {
             let times = format!("{}{}", self.cx.glyphs.times, scores.weight);
             let count = format!("{times:>4}");
+            if score.extender(scores.plugin).is_some_and(ExtenderTrace::is_omitted) {
+                return self.plugin(Phase::Score, scores.plugin, Code::Skip, &count, "not called");
+            }
             self.plugin(Phase::Score, scores.plugin, Code::Success, &count, note)
         });
         let skips = skipped.filter_map(|plugin| self.plugin(Phase::Score, plugin, Code::Skip, "", "skip"));
