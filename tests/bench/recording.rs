@@ -1,13 +1,16 @@
 //! Measures how long the binary takes to answer from an observed recording of a day.
 //!
-//!     cargo bench --bench recording -- [--hours=24] [--keep=FILE.rec.zst]
+//!     cargo bench --bench recording -- [--hours=24] [--keep=FILE.rec.zst] [--seeks=200]
 //!
 //! The recording has 500 nodes and 10,000 pods, of which 20 are replaced each second. Each replacement is bound to
 //! the node that has just become the least loaded. It has only watch events: the predicted cycles are left out, so
-//! that writing it takes minutes. Prints the shortest of three runs of each command.
+//! that writing it takes minutes. Prints the shortest of three runs of each command, and the latency of seeks.
+//! Without `--bench`, as under `cargo test`, the recording has only half a minute.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
 #![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]
+
+mod seeks;
 
 use std::fs::File;
 use std::io::BufWriter;
@@ -109,15 +112,26 @@ fn measure(args: &[&str]) {
 
 fn main() {
     let flag = |name: &str| std::env::args().find_map(|arg| arg.strip_prefix(name).map(str::to_owned));
-    let hours: u64 = flag("--hours=").map_or(24, |hours| hours.parse().unwrap());
+    let (seconds, n_seeks) = if flag("--bench").is_some() { (24 * 3_600, 200) } else { (30, 2) };
+    let seconds = flag("--hours=").map_or(seconds, |hours| 3_600 * hours.parse::<u64>().unwrap());
+    let n_seeks = flag("--seeks=").map_or(n_seeks, |n| n.parse().unwrap());
     let directory = tempfile::tempdir().unwrap();
     let path = flag("--keep=").map_or_else(|| directory.path().join("day.rec.zst"), PathBuf::from);
-    let (n_replaced, started) = (hours * 3_600 * PODS_PER_SECOND, Instant::now());
+
+    let n_replaced = seconds * PODS_PER_SECOND;
+    let started = Instant::now();
     record(&path, n_replaced);
-    println!("recorded {hours} h in {:.0?}: {} MiB", started.elapsed(), path.metadata().unwrap().len() >> 20);
+    println!(
+        "recorded {seconds} s in {:.0?}: {} MiB",
+        started.elapsed(),
+        path.metadata().unwrap().len() >> 20
+    );
+
     let file = path.to_str().unwrap();
     for n in [100, n_replaced / 2, n_replaced - 100] {
         measure(&["explain", &format!("job-{}", PODS + n), "--rec", file]);
         measure(&["pending", "--rec", &format!("{file}@{}", time_of(n).to_rfc3339())]);
     }
+
+    seeks::measure(&path, n_seeks).unwrap();
 }

@@ -1,16 +1,13 @@
 //! Measures seek latency in a recording.
 //!
-//!     cargo run --release --example seeks -- a.rec.zst [SEEKS]
-//!
 //! Seeks to five positions just after opening, which starts from snapshots. Then scans the recording as the console
 //! does, and seeks to random positions. Prints the timings, the number of
 //! checkpoints, their estimated size and the memory usage of the process.
 
-#![allow(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
-
 use std::error::Error;
 use std::fs::File;
 use std::io::BufReader;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use schedscope_api::Rng;
@@ -29,12 +26,9 @@ fn memory(field: &str) -> u64 {
     line.and_then(|rest| rest.split_whitespace().next()?.parse().ok()).unwrap_or(0)
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
-    let mut arguments = std::env::args().skip(1);
-    let file = arguments.next().ok_or("usage: seeks RECORDING [SEEKS]")?;
-    let n: usize = arguments.next().map_or(Ok(200), |n| n.parse())?;
+pub fn measure(file: &Path, n: usize) -> Result<(), Box<dyn Error>> {
     let started = Instant::now();
-    let recorded = RecordedSession::read(BufReader::new(File::open(&file)?))?;
+    let recorded = RecordedSession::read(BufReader::new(File::open(file)?))?;
     println!("read: {} inputs in {:?}", recorded.n_inputs, started.elapsed());
     let registry = in_tree_registry();
     let mut debugger = Debugger::of_recording(&recorded, &registry, HistoryLimits::default())?;
