@@ -152,6 +152,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn unreferenced_strings_are_swept() {
         let mut interner = Interner::default();
         for i in 0..40_000 {

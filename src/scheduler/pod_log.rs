@@ -455,6 +455,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn total_verdict_size_stays_within_the_limit_on_5000_nodes() {
         let nodes = names(5_000);
         let mut logs = PodLogs::default();

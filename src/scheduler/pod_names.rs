@@ -236,6 +236,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(16))]
 
         #[test]
+        #[ignore = "slow"]
         fn index_matches_a_btree_map_and_clones_are_independent(
             changes in prop::collection::vec(("[a/-]{0,2}", "[a-c世/]{0,4}", any::<Option<bool>>()), 2_000..4_000),
         ) {

@@ -41,6 +41,7 @@ fn the_exit_code_is_that_of_the_worst_check() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_command_of_each_finding_shows_its_workload_with_the_same_verdict() {
     let backlog: String = (0..40).map(|n| pod(&format!("batch-{n}"), "100m", "", "")).collect();
     let dir = cluster("ReplicaSet", &backlog);
@@ -97,6 +98,7 @@ fn with_service(app: &str, cluster: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_are_ranked_by_what_depends_on_the_workload_and_the_first_line_names_the_worst() {
     let cluster = dump("audit-ranks-dns-last");
     let audit = report("audit", &cluster);
@@ -110,6 +112,7 @@ fn findings_are_ranked_by_what_depends_on_the_workload_and_the_first_line_names_
 }
 
 #[test]
+#[ignore = "slow"]
 fn workloads_count_together_only_if_they_can_stand_in_for_each_other() {
     let both = dump("members-under-one-budget");
     let only_service = without("PodDisruptionBudget", &both);
@@ -143,6 +146,7 @@ fn workloads_count_together_only_if_they_can_stand_in_for_each_other() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_preemption_of_a_placeholder_is_no_harm_but_that_of_real_work_is() {
     let cluster = dump("placeholder-preemption-is-no-harm");
     assert_eq!(strings(&report("whatif drain n1", &cluster)["pods"], "outcome"), ["yields", "moved"]);
@@ -178,6 +182,7 @@ fn only_the_selected_namespaces_count() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accepted_findings_do_not_fail_an_audit_and_entries_that_match_nothing_are_reported() {
     let dir = TestDir::with(&[("cluster.yaml", &dump("audit-ranks-dns-last"))]);
     let lab = "- {namespace: lab, reason: tools}\n";

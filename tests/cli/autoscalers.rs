@@ -346,6 +346,7 @@ fn autoscaler_without_a_ready_pod_adds_no_node_unless_the_pod_is_a_tenants() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_formats_of_the_status_give_the_same_answers() {
     for status in [yaml_status, text_status] {
         let answers = |text: String| Cluster::eks(1, 1, "").status(&text).answers();
@@ -426,6 +427,7 @@ fn fix_says_to_wait_unless_the_pod_has_waited_too_long() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fix_removes_each_obstacle_of_a_pool() {
     let zones = json!({"requirements": [{"key": ZONE, "operator": "In", "values": ["a"]}]});
     let taints = json!({"taints": [{"key": "team", "effect": "NoSchedule"}]});
@@ -502,6 +504,7 @@ fn drained_node_counts_against_the_limit_and_a_removed_one_does_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_nodes_let_a_drain_pass_a_budget_and_a_rollout_finish() {
     let cluster = Cluster::karpenter().two_full_nodes();
     let budget = json!({"spec": {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}});
@@ -604,6 +607,7 @@ fn node_that_an_autoscaler_keeps_has_its_reason() {
 
 /// `tests/karpenter/compare.py --store` writes the cases, with the verdicts and Events of Karpenter's provisioner.
 #[test]
+#[ignore = "slow"]
 fn answers_agree_with_a_sample_of_karpenters() {
     let stored = flate2::read::GzDecoder::new(&include_bytes!("../karpenter/sample.jsonl.gz")[..]);
     let (mut n_answers, mut n_unknown) = (0, 0);

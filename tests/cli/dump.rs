@@ -82,6 +82,7 @@ fn ignored_kinds_are_reported_once_and_only_with_verbose() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_dump_format_gives_the_same_result() {
     let items = items();
     let list = |kind: &str, items: Vec<Value>| json!({"apiVersion": "v1", "kind": kind, "metadata": {"resourceVersion": ""}, "items": items});

@@ -51,6 +51,7 @@ fn recording_exports_as_asciicast_markdown_and_svg() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn extension_of_the_output_selects_the_format() {
     let dir = recorded();
     for (name, start) in
@@ -96,6 +97,7 @@ fn animation_shows_one_cycle_at_a_time_and_the_first_without_css() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn animation_of_too_many_cycles_is_refused() {
     use schedscope_sandbox::testkit::sandboxes::{node, pod};
     let pods: String = (0..301).map(|n| pod(&format!("web-{n}"), "8", "", "")).collect();
@@ -146,6 +148,7 @@ fn truncated_recording_is_exported_up_to_the_truncation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recordings_and_asciicasts_are_the_same_in_every_time_zone_and_locale() {
     assert_reproducible(Command::schedscope);
 }

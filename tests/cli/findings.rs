@@ -63,6 +63,7 @@ fn scale_up(changes: &[(&str, &str)]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_scale_up_is_coming_then_late_and_then_a_fault() {
     let answer = |began: &str, n_lost: u32| {
         let lost = format!("longUnregistered={n_lost}");

@@ -284,6 +284,7 @@ fn a_binding_that_no_state_yields_is_not_reproduced() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_victim_names_its_preemptor_whichever_equal_pod_it_was_and_whichever_write_came_first() {
     for (victim, node, is_nominated_first) in
         [("a", "n0", true), ("b", "n0", false), ("c", "n1", false), ("d", "n1", true)]
@@ -651,6 +652,7 @@ fn the_segments_around_a_decision_share_the_limit_on_the_input_size() {
 
 /// The recording is from a run of `cluster::reconstruction`, in which kube-scheduler v1.34 preempted 53 pods. It has no Events.
 #[test]
+#[ignore = "slow"]
 fn every_preemption_of_a_real_scheduler_is_reproduced_or_overlaps_another() {
     let bytes: &[u8] = include_bytes!("../recordings/observed-1.34.rec.zst");
     let (index, registry) = (RecordingIndex::of_bytes("stored", bytes.into()).unwrap(), in_tree_registry());

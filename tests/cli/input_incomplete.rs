@@ -123,6 +123,7 @@ fn pod_of_another_scheduler_is_inconclusive_in_every_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn handwritten_clusters_and_the_sample_have_no_warnings() {
     let running = FITS.replace("web", "old").replace("spec: {", "spec: {nodeName: n1, ");
     let dir = TestDir::with(&[("dump.yaml", &format!("{NODE}---\n{running}---\n{FITS}"))]);

@@ -171,6 +171,7 @@ fn what_if_adds_a_workload_without_disturbing_the_dump() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_if_waits_neither_for_pods_on_a_node_that_is_down_nor_for_jobs_to_expire() {
     for node in ["a-1", "b-1"] {
         let done = run(&TestDir::new(), &format!("whatif down {node} --sample workloads --controllers"));

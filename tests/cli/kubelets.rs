@@ -22,6 +22,7 @@ fn assert_answer(command: &str, cluster: &str, code: i32, text: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pod_that_its_kubelet_stopped_is_explained_from_every_source() {
     let file = file("finished-pod-not-found");
     let dir = TestDir::new();

@@ -164,6 +164,7 @@ fn a_recording_keeps_its_release_unless_the_flag_selects_another() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_sample_and_scenarios_run_with_every_release() {
     let dir = TestDir::new();
     dir.write("s.yaml", "cluster: {sample: true}\nlasts: 1s\n");

@@ -113,6 +113,7 @@ fn fix_states_that_it_answers_for_a_sibling_of_a_pod_that_fits() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pending_explain_and_fix_agree_on_every_stuck_pod() {
     let cases = ["advice", "verdicts"].into_iter().flat_map(|group| data().join(group).read_dir().unwrap());
     let files = cases.map(|entry| entry.unwrap().path().join("cluster.yaml")).filter(|file| file.exists());

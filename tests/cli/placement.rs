@@ -293,6 +293,7 @@ fn a_pod_that_the_flush_has_retried_is_reported_with_its_wait() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_starved_pod_is_pending_although_it_fits() {
     let scenario =
         std::fs::read_to_string("tests/data/placement/starved-in-the-queue/scenario.yaml").unwrap();

@@ -249,6 +249,7 @@ fn built_in_recordings_are_accepted_wherever_a_recording_is() {
 const WITH_SNAPSHOTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/recordings/format-4.rec.zst");
 
 #[test]
+#[ignore = "slow"]
 fn every_command_reads_a_recording_with_snapshots_and_a_gap() {
     let dir = TestDir::new();
     for (args, expected) in [

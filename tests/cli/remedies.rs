@@ -249,6 +249,7 @@ fn a_fix_has_no_needless_part_and_the_downtime_of_a_critical_pod_is_a_high_risk(
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_node_that_cannot_attach_the_volume_is_no_fix_and_an_evicted_workload_states_its_downtime() {
     let cluster = dump("fix-moves-pod-from-its-volume");
     let report = fixes("ci/build-1-compile-pod", &cluster);

@@ -6,7 +6,7 @@ use super::same_answer::{questions_about, stored_clusters};
 use super::{FITS, NODE, TestDir};
 use crate::support::answer::{Answer, console};
 use crate::support::pty::PtyCommand;
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// The keys of JSON reports whose values are codes.
 const CODE_KEYS: [&str; 10] =
@@ -34,7 +34,10 @@ fn words(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-fn the_console_has_every_sentence_of_the_command_line(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn the_console_has_every_sentence_of_the_command_line() {
+    let sweep = Sweep::one_in(12);
     for (question, file) in stored_questions(sweep) {
         let printed = TestDir::new().run(&arguments(&question, &file)).stdout;
         let shown = words(&console(&["-f", &file], &[&question]));
@@ -48,9 +51,11 @@ fn the_console_has_every_sentence_of_the_command_line(sweep: Sweep) {
         }
     }
 }
-sweep!(the_console_has_every_sentence_of_the_command_line, one_in = 12);
 
-fn nine_of_ten_answers_fit_a_small_screen(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn nine_of_ten_answers_fit_a_small_screen() {
+    let sweep = Sweep::one_in(12);
     let questions = stored_questions(sweep);
     let is_too_long = |(question, file): &&(String, String)| {
         // The path of a stored file is longer than that of a usual dump.
@@ -64,9 +69,11 @@ fn nine_of_ten_answers_fit_a_small_screen(sweep: Sweep) {
     let too_long: Vec<_> = questions.iter().filter(is_too_long).collect();
     assert!(too_long.len() <= questions.len().div_ceil(10), "{too_long:#?}");
 }
-sweep!(nine_of_ten_answers_fit_a_small_screen, one_in = 12);
 
-fn codes_are_in_kebab_case(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn codes_are_in_kebab_case() {
+    let sweep = Sweep::one_in(12);
     fn check(key: &str, value: &Value) {
         match value {
             Value::Object(fields) => fields.iter().for_each(|(key, value)| check(key, value)),
@@ -82,7 +89,6 @@ fn codes_are_in_kebab_case(sweep: Sweep) {
         check("", &Answer::of(&question, &["-f", &file]).report);
     }
 }
-sweep!(codes_are_in_kebab_case, one_in = 12);
 
 #[test]
 fn fix_has_the_commands_of_the_best_fix_once_and_one_line_for_each_other() {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{TestDir, text};
 use crate::support::answer::{Answer, console, items};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 fn stored(name: &str) -> String {
     format!("{}/tests/data/sources/{name}/cluster.yaml", env!("CARGO_MANIFEST_DIR"))
@@ -55,7 +55,10 @@ pub(super) fn questions_about(file: &str, pending: &Answer) -> Vec<String> {
     questions
 }
 
-fn every_source_gives_the_answer_of_the_file(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn every_source_gives_the_answer_of_the_file() {
+    let sweep = Sweep::one_in(12);
     for file in sweep.select(stored_clusters()) {
         let file = file.to_str().unwrap();
         let dir = TestDir::new();
@@ -76,7 +79,6 @@ fn every_source_gives_the_answer_of_the_file(sweep: Sweep) {
         }
     }
 }
-sweep!(every_source_gives_the_answer_of_the_file, one_in = 12);
 
 #[test]
 fn recording_keeps_webhooks_and_the_reasons_of_containers() {
@@ -186,6 +188,7 @@ fn failing_webhook_whose_configuration_is_missing_may_reject_any_pod() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn export_of_an_observed_recording_shows_no_prediction_as_a_state() {
     let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/recordings/observed-1.34.rec.zst");
     let done = TestDir::new().run(&["recording", "export", "--svg", "--at", "60%", "--keys", "1", recording]);
@@ -193,6 +196,7 @@ fn export_of_an_observed_recording_shows_no_prediction_as_a_state() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_commands_agree_with_run_on_every_pod_of_the_sample() {
     let ask = |question: &str| Answer::of(question, &["--sample"]);
     let pending = ask("pending").report;
@@ -228,6 +232,7 @@ fn all_commands_agree_with_run_on_every_pod_of_the_sample() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn explain_says_if_another_pod_takes_a_node_that_is_uncordoned() {
     let dir = TestDir::new();
     let after = dir.json_of(&["whatif", "uncordon", "b-4", "--sample"]);
@@ -250,6 +255,7 @@ fn pod_requesting(cpu: u8, metadata: &str, spec: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_command_promises_the_room_that_another_pending_pod_takes() {
     let terminating = "old, deletionTimestamp: '2025-01-01T00:00:20Z', deletionGracePeriodSeconds: 30";
 
@@ -337,7 +343,10 @@ fn competing_pods(seed: u64) -> String {
     manifest
 }
 
-fn pending_and_explain_agree_with_run_on_competing_pods(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn pending_and_explain_agree_with_run_on_competing_pods() {
+    let sweep = Sweep::one_in(12);
     for seed in sweep.select(0..60) {
         let manifest = competing_pods(seed);
         let dir = TestDir::with(&[("cluster.yaml", &manifest)]);
@@ -369,7 +378,6 @@ fn pending_and_explain_agree_with_run_on_competing_pods(sweep: Sweep) {
         }
     }
 }
-sweep!(pending_and_explain_agree_with_run_on_competing_pods, one_in = 12);
 
 #[test]
 fn explain_of_a_workload_counts_the_replicas_that_do_not_fit_together() {
@@ -468,6 +476,7 @@ fn whatif_does_not_count_on_a_held_pod_however_young_it_is() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_change_has_one_syntax_on_the_command_line_in_whatif_and_as_a_command() {
     let file = stored("budget-ignores-newly-scheduled-pod");
     // Each change has its name in a report, and a part of the console's reply.

@@ -79,6 +79,7 @@ fn sample_flag_takes_a_name_but_not_a_pod() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_report_names_its_source_version_and_configuration() {
     let dir = dir();
     for command in ANALYSES.into_iter().chain(["run"]) {

@@ -207,6 +207,7 @@ fn compare_lists_ten_pods_unless_verbose() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn configurations_are_compared_over_a_cluster_a_recording_and_a_scenario() {
     let dir = dir();
     dir.write(

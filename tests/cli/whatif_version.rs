@@ -73,6 +73,7 @@ fn node(name: &str, cpu: &str, spec: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_moved_pod_and_its_consequence_are_attributed_for_a_dump_and_a_recording() {
     let dir = TestDir::with(&[("c.yaml", UPGRADE)]);
     dir.run(&["run", "-f", "c.yaml", "--record", "a.rec"]);

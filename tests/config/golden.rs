@@ -26,12 +26,23 @@ fn configurations_are_accepted_and_rejected_as_by_kube_scheduler() {
         assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
         return;
     }
-    for (name, count) in [("generated.tar.zst", 100), ("odd.tar.zst", 292), ("mixed.tar.zst", 200)] {
-        let tally = compare_all(&packed(name), Release::default());
-        println!("{name}: {} accepted, {} rejected", tally.accepted, tally.rejected);
-        assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
-        assert!(tally.accepted + tally.rejected >= count, "{name}: {}", tally.accepted + tally.rejected);
-    }
+
+    assert_archive_matches("generated.tar.zst", 100);
+}
+
+#[test]
+#[ignore = "slow"]
+fn unusual_configurations_are_accepted_and_rejected_as_by_kube_scheduler() {
+    assert_archive_matches("odd.tar.zst", 292);
+    assert_archive_matches("mixed.tar.zst", 200);
+}
+
+#[expect(clippy::print_stdout, reason = "prints statistics for --nocapture")]
+fn assert_archive_matches(name: &str, count: usize) {
+    let tally = compare_all(&packed(name), Release::default());
+    println!("{name}: {} accepted, {} rejected", tally.accepted, tally.rejected);
+    assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
+    assert!(tally.accepted + tally.rejected >= count, "{name}: {}", tally.accepted + tally.rejected);
 }
 
 #[derive(Default)]

@@ -8,7 +8,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::golden::compare_all;
 use super::{Files, packed};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// Returns the files in the directory of a release.
 fn files_of(archive: &Files, release: Release) -> Files {
@@ -19,7 +19,10 @@ fn files_of(archive: &Files, release: Release) -> Files {
     archive.iter().filter_map(file).collect()
 }
 
-fn configurations_are_accepted_and_rejected_as_by_each_release(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn configurations_are_accepted_and_rejected_as_by_each_release() {
+    let sweep = Sweep::one_in(4);
     let archive = packed("releases.tar.zst");
     for release in sweep.select(Release::compared()) {
         let tally = compare_all(&files_of(&archive, release), release);
@@ -27,7 +30,6 @@ fn configurations_are_accepted_and_rejected_as_by_each_release(sweep: Sweep) {
         assert!(tally.accepted >= 20 && tally.rejected >= 20, "{release} has too few cases");
     }
 }
-sweep!(configurations_are_accepted_and_rejected_as_by_each_release, one_in = 4);
 
 #[test]
 fn feature_gates_match_each_release() {

@@ -1,6 +1,6 @@
 //! Loads golden data from the packed archives or from a directory with the same layout.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::Read;
 use std::path::Path;
@@ -48,4 +48,19 @@ pub fn read_directory(directory: &Path) -> Texts {
         texts.insert(path.file_name().expect("a name").to_string_lossy().into_owned(), files);
     }
     texts
+}
+
+/// Returns the family of a case named `FAMILY-NNN`. The reproductions of bug reports, which start with a number, are `cases`.
+pub fn family_of(name: &str) -> &str {
+    if name.starts_with(|first: char| first.is_ascii_digit()) {
+        return "cases";
+    }
+    name.rsplit_once('-').map_or(name, |(family, _)| family)
+}
+
+/// Returns the sample of the default suite.
+pub fn first_of_each_family(mut cases: Texts) -> Texts {
+    let mut families = BTreeSet::new();
+    cases.retain(|name, _| families.insert(family_of(name).to_owned()));
+    cases
 }

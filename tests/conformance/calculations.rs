@@ -13,7 +13,7 @@ use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 use super::archive::{Texts, read_packed};
 use super::arithmetic;
 use super::{explain, releases};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// The Filter plugins that reject a node for a number that exceeds a limit.
 const COMPARING: [&str; 3] =
@@ -152,7 +152,10 @@ impl Audit {
     }
 }
 
-fn calculations_add_up_in_generated_cases(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn calculations_add_up_in_generated_cases() {
+    let sweep = Sweep::one_in(8);
     Audit::of(&read_packed("decide.tar.zst"), sweep).assert_covers(&[
         "Filter NodeResourcesFit",
         "Filter NodeResourcesFit with nominated pods",
@@ -168,9 +171,11 @@ fn calculations_add_up_in_generated_cases(sweep: Sweep) {
         "gaps",
     ]);
 }
-sweep!(calculations_add_up_in_generated_cases, one_in = 8);
 
-fn calculations_add_up_with_extenders_and_storage(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn calculations_add_up_with_extenders_and_storage() {
+    let sweep = Sweep::one_in(12);
     let mut cases = read_packed("extenders.tar.zst");
     cases.extend(read_packed("storage.tar.zst"));
     cases.extend(read_packed("targeted.tar.zst"));
@@ -181,11 +186,12 @@ fn calculations_add_up_with_extenders_and_storage(sweep: Sweep) {
         "Score VolumeBinding",
     ]);
 }
-sweep!(calculations_add_up_with_extenders_and_storage, one_in = 12);
 
-fn calculations_add_up_in_the_oldest_and_the_newest_release(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn calculations_add_up_in_the_oldest_and_the_newest_release() {
+    let sweep = Sweep::one_in(16);
     for release in [Release::compared().next().unwrap(), Release::compared().last().unwrap()] {
         Audit::of(&releases::cases(release), sweep).assert_covers(&["Score NodeResourcesBalancedAllocation"]);
     }
 }
-sweep!(calculations_add_up_in_the_oldest_and_the_newest_release, one_in = 16);

@@ -10,7 +10,7 @@ use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::{NodeVerdict, Phase};
 
 use super::explain::{case, cases};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 fn run_cycle(scheduler: &mut Scheduler) {
     scheduler.handle(scheduler.now(), Input::Command(Command::ScheduleOne));
@@ -108,7 +108,10 @@ fn check_reprieves(log: &CallLog, name: &str) -> usize {
     called.len()
 }
 
-fn calls_agree_with_the_trace_in_every_golden_case(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn calls_agree_with_the_trace_in_every_golden_case() {
+    let sweep = Sweep::one_in(12);
     let (mut n_reprieves, mut n_passes, mut n_sampled) = (0, 0, 0);
     // The extenders of these cases are answered by the runner, not by the scheduler.
     for (name, files) in sweep.select(cases()).filter(|(_, files)| !files.contains_key("extenders.yaml")) {
@@ -136,4 +139,3 @@ fn calls_agree_with_the_trace_in_every_golden_case(sweep: Sweep) {
     assert!(n_reprieves > 0 && n_passes > 0, "{n_reprieves} {n_passes}");
     assert!(!sweep.is_full() || n_sampled > 0, "no log omits a node");
 }
-sweep!(calls_agree_with_the_trace_in_every_golden_case, one_in = 12);

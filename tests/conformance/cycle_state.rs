@@ -7,7 +7,7 @@ use schedscope_conformance::Decision;
 use schedscope_scheduler::framework::{StateContext, StateDescription};
 
 use super::explain::{case, cases};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// The `StateKey`s of the plugins of kube-scheduler v1.36.
 const UPSTREAM_KEYS: [&str; 16] = [
@@ -36,7 +36,10 @@ fn nodes_with_results(description: &StateDescription) -> impl Iterator<Item = &s
     items.take_while(|row| row.depth > 0 && !row.value.is_empty()).map(|row| row.label.as_str())
 }
 
-fn every_in_tree_entry_is_described_under_the_key_of_kube_scheduler(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn every_in_tree_entry_is_described_under_the_key_of_kube_scheduler() {
+    let sweep = Sweep::one_in(12);
     let (mut keys, mut n_results) = (BTreeSet::new(), 0);
     for (name, files) in sweep.select(cases()) {
         let decisions = files.get("decisions.jsonl").filter(|_| !files.contains_key("extenders.yaml"));
@@ -72,4 +75,3 @@ fn every_in_tree_entry_is_described_under_the_key_of_kube_scheduler(sweep: Sweep
     }
     assert!(n_results > 0, "no description lists a node");
 }
-sweep!(every_in_tree_entry_is_described_under_the_key_of_kube_scheduler, one_in = 12);

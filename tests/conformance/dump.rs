@@ -8,7 +8,7 @@ use schedscope_recording::redact_dump;
 
 use super::archive;
 use crate::support::process::Command;
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// A pod, its state and its node.
 type Placement = (usize, String, Option<usize>);
@@ -52,7 +52,10 @@ fn decisions(items: &[String], gates: &str) -> (Vec<Placement>, Vec<usize>) {
     (pods, victims)
 }
 
-fn reduced_and_redacted_clusters_get_the_same_decisions(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn reduced_and_redacted_clusters_get_the_same_decisions() {
+    let sweep = Sweep::one_in(10);
     let mut cases = archive::read_packed("decide.tar.zst");
     cases.extend(archive::read_packed("storage.tar.zst"));
     let (mut mismatches, mut n_pods) = (Vec::new(), 0);
@@ -84,4 +87,3 @@ fn reduced_and_redacted_clusters_get_the_same_decisions(sweep: Sweep) {
     assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
     assert!(n_pods > sweep.scale(1000), "{n_pods}");
 }
-sweep!(reduced_and_redacted_clusters_get_the_same_decisions, one_in = 10);

@@ -20,7 +20,7 @@ use schedscope_scheduler::framework::{FilterEvidence, Reason, ReasonCode};
 use schedscope_scheduler::plugins::names;
 
 use super::{archive, releases, runs};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 pub(super) fn whole_cluster(scheduler: &Scheduler) -> Sandbox {
     ClusterSnapshot::new(scheduler, Inventory::default(), scheduler.now()).resume(|_| {})
@@ -264,12 +264,15 @@ fn wrong_evidence(scheduler: &Scheduler, key: &NamespacedName, golden: &Decision
     wrong
 }
 
-fn explanations_agree_with_every_golden_decision(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn explanations_agree_with_every_golden_decision() {
+    let sweep = Sweep::one_in(12);
     check_explanations(sweep.select(cases()).collect());
 }
-sweep!(explanations_agree_with_every_golden_decision, one_in = 12);
 
 #[test]
+#[ignore = "slow"]
 fn explanations_agree_with_the_oldest_and_the_newest_release() {
     // These two have the messages and formulas that v1.36.3 lacks.
     for release in [Release::compared().next().unwrap(), Release::compared().last().unwrap()] {

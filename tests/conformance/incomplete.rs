@@ -16,7 +16,7 @@ use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::CycleOutcome;
 
 use super::explain::{case, cases, whole_cluster};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// The kinds whose removal can reverse a verdict although the answer has only a note: they set limits that are
 /// rarely reached, or count toward them.
@@ -71,7 +71,10 @@ fn severity(warnings: &Warnings, kind: Kind) -> Option<Severity> {
     warnings.iter().filter(|warning| warning.kinds().contains(&kind.as_str())).map(|it| it.severity).min()
 }
 
-fn answer_without_a_kind_is_unchanged_or_names_the_kind(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn answer_without_a_kind_is_unchanged_or_names_the_kind() {
+    let sweep = Sweep::one_in(12);
     let mut failures = Vec::new();
     let mut changed = BTreeSet::new();
     let (mut n_unchanged, mut n_false_alarms) = (0, 0);
@@ -138,4 +141,3 @@ fn answer_without_a_kind_is_unchanged_or_names_the_kind(sweep: Sweep) {
         "{n_false_alarms} of {n_unchanged} unchanged answers are inconclusive"
     );
 }
-sweep!(answer_without_a_kind_is_unchanged_or_names_the_kind, one_in = 12);

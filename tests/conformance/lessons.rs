@@ -89,6 +89,7 @@ fn lines_of<'a>(text: &'a str, pod: &'a str) -> impl Iterator<Item = &'a str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_inspector_has_the_calls_and_keys_of_kube_scheduler_in_every_lesson() {
     let stored = read_packed("lessons.tar.zst");
     let mut differences = Vec::new();

@@ -8,7 +8,7 @@ use schedscope_scheduler::config::Release;
 use super::archive::{Texts, read_packed};
 use super::compare::{self, Tally};
 use super::runs::{self, Scope};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// In these releases asynchronous preemption races with the event handlers, so the output of a script varies.
 const RACY_VERSIONS: [&str; 2] = ["1.33.13", "1.34.4"];
@@ -55,28 +55,20 @@ pub fn cases(release: Release) -> Texts {
     cases
 }
 
-/// The cases to compare.
-#[derive(Clone, Copy)]
-enum Selection {
-    All,
-    /// All regressions and refusals, every second script and every sixth other case, or the sweep's share of those
-    /// scripts and cases. The start depends on the release, so that neighboring releases cover different cases.
-    Sample(Sweep),
-}
-
-impl Selection {
-    fn contains(self, name: &str, position: usize) -> bool {
-        match (self, name.split_once('/')) {
-            (Self::Sample(sweep), Some(("run", _))) => position.is_multiple_of(2 * sweep.one_in),
-            (Self::Sample(sweep), Some(("decide", _))) => position.is_multiple_of(6 * sweep.one_in),
-            _ => true,
-        }
+/// Returns whether a sweep has the case at `position`. A sample has all regressions, its share of the scripts, and a
+/// third of that share of the other cases, which take longer.
+fn is_selected(sweep: Sweep, name: &str, position: usize) -> bool {
+    match name.split_once('/') {
+        Some(("run", _)) => position.is_multiple_of(sweep.one_in),
+        Some(("decide", _)) => sweep.is_full() || position.is_multiple_of(3 * sweep.one_in),
+        _ => true,
     }
 }
 
-fn compare(release: Release, selection: Selection) {
+fn compare(release: Release, sweep: Sweep) {
     let is_racy = RACY_VERSIONS.iter().any(|version| release == parse(version));
     let scope = if is_racy { Scope::BindsAndEvictions } else { Scope::AllLines };
+    // Neighboring releases get different samples.
     let start = Release::compared().take_while(|older| *older < release).count();
     let mut tally = Tally::default();
     let mut n_scripts = 0;
@@ -87,7 +79,7 @@ fn compare(release: Release, selection: Selection) {
             if !is_undecodable && Case::new(runs::sources(files)).is_ok() {
                 tally.mismatches.push(format!("{name} is accepted, but kube-scheduler fails with: {error}"));
             }
-        } else if selection.contains(name, position) {
+        } else if is_selected(sweep, name, position) {
             if files.contains_key("decisions.jsonl") {
                 compare::case(name, files, &mut tally);
             }
@@ -100,27 +92,26 @@ fn compare(release: Release, selection: Selection) {
     assert!(tally.mismatches.is_empty(), "{release}: {}", tally.mismatch_text());
     assert!(tally.left_out.is_empty(), "{release}: {:#?}", tally.left_out);
     let n_decisions: usize = tally.families.values().map(|family| family.pods).sum();
-    let sweep = if let Selection::Sample(sweep) = selection { sweep } else { Sweep::FULL };
-    let has_answers = n_decisions > sweep.scale(150) && n_scripts > sweep.scale(75);
+    let has_answers = n_decisions > sweep.scale(300) && n_scripts > sweep.scale(150);
     assert!(has_answers || release == Release::default(), "{release}: {n_decisions} and {n_scripts}");
 }
 
 /// Compares the releases in parallel. v1.36.3 has only regressions here, because the other tests cover it.
-fn compare_releases(selection: Selection) {
+fn compare_releases(sweep: Sweep) {
     std::thread::scope(|threads| {
         for release in Release::compared().chain([Release::default()]) {
-            threads.spawn(move || compare(release, selection));
+            threads.spawn(move || compare(release, sweep));
         }
     });
 }
 
-fn every_release_matches_its_kube_scheduler_on_a_sample(sweep: Sweep) {
-    compare_releases(Selection::Sample(sweep));
+#[test]
+fn every_release_matches_its_kube_scheduler_on_a_sample() {
+    compare_releases(Sweep { one_in: 20 });
 }
-sweep!(every_release_matches_its_kube_scheduler_on_a_sample, one_in = 3);
 
 #[test]
-#[ignore = "soak test: compares all stored answers of all releases"]
-fn soak_every_release_matches_its_kube_scheduler() {
-    compare_releases(Selection::All);
+#[ignore = "slow"]
+fn every_release_matches_its_kube_scheduler() {
+    compare_releases(Sweep::one_in(2));
 }

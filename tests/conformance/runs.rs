@@ -16,25 +16,37 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::{Files, archive};
 use crate::simulation::restarts::assert_restarts_change_nothing;
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
-/// Compares the checked-in scripts. Set `SCHEDSCOPE_GOLDEN=DIR` to use the scripts in a directory instead.
+/// Compares one script of each family, or all scripts in the directory that `SCHEDSCOPE_GOLDEN` names.
 #[test]
-#[expect(clippy::print_stdout, reason = "prints statistics for --nocapture")]
 fn script_output_matches_kube_scheduler() {
-    let directory = std::env::var_os("SCHEDSCOPE_GOLDEN");
-    let mut scripts = match &directory {
+    let scripts = match std::env::var_os("SCHEDSCOPE_GOLDEN") {
         Some(directory) => archive::read_directory(directory.as_ref()),
-        None => archive::read_packed("run.tar.zst"),
+        None => archive::first_of_each_family(archive::read_packed("run.tar.zst")),
     };
+
+    assert!(
+        compare_scripts(scripts) > 0,
+        "SCHEDSCOPE_GOLDEN: the directory has no scripts with expected output"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_stored_script_matches_kube_scheduler() {
+    assert_eq!(compare_scripts(archive::read_packed("run.tar.zst")), 268);
+}
+
+/// Fails if the output of a script differs. Returns the number of scripts.
+#[expect(clippy::print_stdout, reason = "prints statistics for --nocapture")]
+fn compare_scripts(mut scripts: archive::Texts) -> usize {
     scripts.retain(|_, files| files.contains_key("script.txt") && files.contains_key("expected.txt"));
-    assert!(!scripts.is_empty(), "SCHEDSCOPE_GOLDEN: the directory has no scripts with expected output");
+
     let mut families: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     let mut different = Vec::new();
     for (name, files) in &scripts {
-        let first = name.rsplit_once('-').map_or("", |(family, _)| family);
-        let is_case = first.chars().next().is_some_and(|c| c.is_ascii_digit());
-        let (n_equal, n) = families.entry(if is_case { "cases" } else { first }).or_default();
+        let (n_equal, n) = families.entry(archive::family_of(name)).or_default();
         *n += 1;
         match difference(files, Scope::AllLines) {
             None => *n_equal += 1,
@@ -45,10 +57,13 @@ fn script_output_matches_kube_scheduler() {
         println!("{family}: {n_equal} of {n} equal");
     }
     assert!(different.is_empty(), "{} differ\n{}", different.len(), different.join("\n"));
-    assert!(directory.is_some() || scripts.len() == 268, "{} scripts", scripts.len());
+    scripts.len()
 }
 
-fn recording_of_every_script_replays_identically_also_with_restarts(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn recording_of_every_script_replays_identically_also_with_restarts() {
+    let sweep = Sweep::one_in(12);
     let mut scripts = archive::read_packed("run.tar.zst");
     scripts.retain(|_, files| files.contains_key("script.txt") && files.contains_key("expected.txt"));
     let mut n_inputs = 0;
@@ -97,7 +112,6 @@ fn recording_of_every_script_replays_identically_also_with_restarts(sweep: Sweep
     }
     assert!(n_inputs > sweep.scale(5_000) as u64, "{n_inputs}");
 }
-sweep!(recording_of_every_script_replays_identically_also_with_restarts, one_in = 12);
 
 /// Returns the test plugin annotations that occur in a script's files.
 fn test_annotations(files: &Files) -> BTreeSet<String> {

@@ -15,6 +15,7 @@ use page::{Example, Page};
 use shell::{Fixtures, Shell};
 
 const DIRECTORIES: [&str; 4] = ["docs", "docs/guides", "docs/reference", "docs/development"];
+const README: &str = "README.md";
 const GALLERY: &str = "docs/gallery.md";
 const IMAGES: &str = "docs/gallery";
 /// Maximum size of an image.
@@ -40,7 +41,7 @@ fn page_names() -> Vec<String> {
     let files = DIRECTORIES.iter().flat_map(|directory| files_in(&root().join(directory)));
     let pages = files.filter(|path| path.extension() == Some("md".as_ref()));
     let names = pages.map(|path| path.strip_prefix(root()).unwrap().display().to_string());
-    std::iter::once("README.md".to_owned()).chain(names).collect()
+    std::iter::once(README.to_owned()).chain(names).collect()
 }
 
 fn pages() -> Vec<Page> {
@@ -104,14 +105,22 @@ fn check(pages: Vec<Page>) {
 }
 
 #[test]
+fn readme_commands_run_and_print_what_is_documented() {
+    let readme = read_page(README);
+    assert!(readme.examples.iter().any(|example| !example.output.is_empty()));
+    check(vec![readme]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn guide_commands_run_and_print_what_is_documented() {
     let mut pages = pages();
-    assert!(pages[0].examples.iter().any(|example| !example.output.is_empty()));
-    pages.retain(|page| page.name != GALLERY);
+    pages.retain(|page| page.name != README && page.name != GALLERY);
     check(pages);
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_has_examples_in_its_help_that_run() {
     let mut command = schedscope::cli::command();
     command.build();
@@ -164,7 +173,7 @@ fn gallery_images_are_up_to_date() {
 
 #[test]
 fn readme_opens_with_an_animation_whose_first_frame_shows_a_scored_cycle() {
-    let readme = fs::read_to_string(root().join("README.md")).unwrap();
+    let readme = fs::read_to_string(root().join(README)).unwrap();
     let (_, image) = readme.split("\n## ").next().unwrap().split_once("](").unwrap();
     let svg = fs::read_to_string(root().join(image.split_once(')').unwrap().0)).unwrap();
     assert!(svg::frames(&svg).len() >= 5 && !svg.contains("<script"));

@@ -89,6 +89,7 @@ fn flushed_records_of_an_unfinished_recording_can_be_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_flipped_bit_is_detected_and_located() {
     let intact = small_recording(Compression::None);
     let ends = line_ends(&intact);
@@ -110,6 +111,7 @@ fn every_flipped_bit_is_detected_and_located() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_flipped_bit_in_a_compressed_recording_is_detected() {
     let intact = small_recording(Compression::Zstd);
     let mut n_located = 0;
@@ -199,6 +201,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn any_modification_is_detected_without_a_panic(
         compressed: bool,
         from in 0.0..1.0_f64,

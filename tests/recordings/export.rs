@@ -1,5 +1,7 @@
 //! Tests that asciicast, SVG and Markdown exports of recordings are valid and reproducible.
 
+use std::sync::LazyLock;
+
 use proptest::prelude::*;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -41,6 +43,11 @@ pub fn render_options() -> RenderOptions {
 
 /// Records the sample cluster, with a marker and a note after three cycles.
 fn sample_recording() -> Vec<u8> {
+    static BYTES: LazyLock<Vec<u8>> = LazyLock::new(record_sample);
+    BYTES.clone()
+}
+
+fn record_sample() -> Vec<u8> {
     let (mut sandbox, recorder, memory) = recorded(&sample::source().text, RecorderOptions::default());
     for _ in 0..3 {
         sandbox.step_cycle();
@@ -84,6 +91,7 @@ pub fn terminal() -> vt100::Parser {
 }
 
 #[test]
+#[ignore = "slow"]
 fn asciicast_v2_and_v3_have_the_same_frames_and_timing() {
     let recording = sample_recording();
     let (header, events) = parsed(&asciicast(&recording, CastVersion::V3, Range::default()).unwrap());
@@ -151,6 +159,7 @@ fn asciicast_playback_shows_the_console() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn asciicast_export_is_deterministic() {
     let recording = sample_recording();
     let one = asciicast(&recording, CastVersion::V3, Range::default()).unwrap();
@@ -158,6 +167,7 @@ fn asciicast_export_is_deterministic() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_position_is_after_the_same_cycle_in_an_export_and_in_the_debugger() {
     let (recording, registry) = (sample_recording(), in_tree_registry());
     let session = RecordedSession::read(&recording[..]).unwrap();
@@ -223,6 +233,7 @@ fn export_range_is_respected_and_invalid_positions_are_errors() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recording_with_rewinds_can_be_exported() {
     for seed in 0..3 {
         let mut session = Session::new(seed, Compression::Zstd);
@@ -371,6 +382,7 @@ fn any_cell() -> impl Strategy<Value = (&'static str, Style)> {
 
 proptest! {
     #[test]
+    #[ignore = "slow"]
     fn ansi_difference_transforms_one_screen_into_the_next(
         screens in proptest::collection::vec(
             proptest::collection::vec((0..COLUMNS - 1, 0..ROWS, any_cell()), 0..60), 1..5)

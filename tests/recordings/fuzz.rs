@@ -13,7 +13,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 use super::session::Session;
 use super::{checked, read};
 use crate::support::process::{Command, program};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// Returns a recording with many kinds of inputs.
 fn varied_recording() -> &'static str {
@@ -154,7 +154,10 @@ fn mutate(bodies: &mut Vec<Vec<u8>>, mutation: &Mutation) {
     }
 }
 
-fn corrupted_recording_with_valid_checksums_is_rejected_or_replayed(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn corrupted_recording_with_valid_checksums_is_rejected_or_replayed() {
+    let sweep = Sweep::one_in(5);
     proptest!(sweep.proptest(300), |(
         mutations in proptest::collection::vec(any_mutation(), 1..4)
     )| {
@@ -167,7 +170,6 @@ fn corrupted_recording_with_valid_checksums_is_rejected_or_replayed(sweep: Sweep
         prop_assert!(outcome.is_err() || report.end.is_some());
     });
 }
-sweep!(corrupted_recording_with_valid_checksums_is_rejected_or_replayed, one_in = 5);
 
 /// The lines of the golden recording whose snapshots have waiting pods, a backoff and an assumed volume.
 fn snapshot_recording() -> Vec<Vec<u8>> {
@@ -207,7 +209,9 @@ fn use_everywhere(bytes: &[u8]) {
     let _ = redact(&mut || Ok(bytes), &mut || Ok(std::io::sink()), Compression::None, &registry);
 }
 
-fn snapshot_with_corrupted_lines_is_rejected_or_replayed(sweep: Sweep) {
+#[test]
+fn snapshot_with_corrupted_lines_is_rejected_or_replayed() {
+    let sweep = Sweep::one_in(4);
     proptest!(sweep.proptest(48), |(
         mutations in proptest::collection::vec(any_mutation(), 1..4)
     )| {
@@ -220,10 +224,12 @@ fn snapshot_with_corrupted_lines_is_rejected_or_replayed(sweep: Sweep) {
         use_everywhere(&with_checksums(&[bodies, rest].concat()));
     });
 }
-sweep!(snapshot_with_corrupted_lines_is_rejected_or_replayed, one_in = 4);
 
 /// Without comparable digests, a changed state is used instead of being rejected.
-fn snapshot_with_corrupted_numbers_is_rejected_or_replayed(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn snapshot_with_corrupted_numbers_is_rejected_or_replayed() {
+    let sweep = Sweep::one_in(4);
     proptest!(sweep.proptest(48), |(
         changes in proptest::collection::vec((any::<prop::sample::Index>(), prop::sample::select(NUMBERS)), 1..4)
     )| {
@@ -239,9 +245,9 @@ fn snapshot_with_corrupted_numbers_is_rejected_or_replayed(sweep: Sweep) {
         use_everywhere(&with_checksums(&bodies));
     });
 }
-sweep!(snapshot_with_corrupted_numbers_is_rejected_or_replayed, one_in = 4);
 
 #[test]
+#[ignore = "slow"]
 fn check_of_a_truncated_recording_runs_to_the_truncation_and_reports_it() {
     let intact = varied_recording().as_bytes();
     let ends: Vec<usize> = (0..intact.len()).filter(|at| intact[*at] == b'\n').collect();
@@ -270,6 +276,7 @@ fn check_of_a_truncated_recording_runs_to_the_truncation_and_reports_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn flipped_bit_in_any_header_byte_is_located() {
     let intact = varied_recording().as_bytes();
     let end = intact.iter().position(|byte| *byte == b'\n').unwrap();
@@ -310,6 +317,7 @@ fn baseline_kib() -> u64 {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn decompression_bomb_is_rejected_within_the_memory_limit() {
     let header = varied_recording().lines().next().unwrap();
     // One endless line, and countless empty lines. Each compresses to a few hundred KiB.

@@ -145,6 +145,7 @@ fn damage_in_one_segment_is_reported_and_leaves_the_others_readable() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damaged_or_truncated_file_never_loses_events_silently() {
     let intact = three_hours(START, Compression::Zstd);
     let events = |bytes: &[u8]| {

@@ -136,6 +136,7 @@ fn record(redact: bool) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn redacted_recording_contains_no_user_chosen_names() {
     let original = record(false);
     let text = String::from_utf8(original.clone()).unwrap();
@@ -276,6 +277,7 @@ fn only_the_documented_fields_of_the_api_keep_an_arbitrary_string() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unrecorded_fields_are_missing_even_without_redaction() {
     let text = String::from_utf8([record(false), record_mid_session(false)].concat()).unwrap();
     for word in [

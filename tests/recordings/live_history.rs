@@ -323,6 +323,7 @@ fn scattered_positions() -> impl Iterator<Item = u8> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_position_of_a_long_session_can_be_reached_and_checkpoints_are_kept() {
     let mut cluster = long_session();
     for percent in scattered_positions() {

@@ -56,6 +56,7 @@ fn assert_returns_to(recording: &[u8], shown: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replay_returns_to_the_screen_on_which_a_note_was_made() {
     for keys in [
         "s s s s s tab tab j l enter",
@@ -80,6 +81,7 @@ fn replay_returns_to_the_screen_on_which_a_note_was_made() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn note_that_is_added_to_a_replay_keeps_its_screen() {
     let recording = authored("n n");
     for keys in ["n j x", "n :pods_shop j j", "n :pods_shop j j d", "s s s 3"] {
@@ -134,6 +136,7 @@ fn replay_is_saved_with_all_branches_and_the_notes_that_were_added() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn saved_replay_has_the_inputs_and_marks_of_the_original() {
     let inputs = |bytes: &[u8]| -> Vec<Record> {
         records(bytes).into_iter().filter(|record| matches!(record, Record::Input { .. })).collect()
@@ -207,6 +210,7 @@ fn export_omits_the_notes_of_another_branch_unless_a_marker_selects_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_export_lists_the_changes_in_and_before_its_range() {
     let recording = authored("n :cordon_c-4 :weight_NodeResourcesFit_5 n :cordon_nowhere n");
     let animation =

@@ -94,6 +94,7 @@ pub fn export_from(console: &mut Console, name: &str, flags: &str) -> String {
 proptest! {
     #![proptest_config(ProptestConfig { max_shrink_iters: 20, ..ProptestConfig::with_cases(4) })]
     #[test]
+    #[ignore = "slow"]
     fn any_keys_lead_to_the_same_cycle_and_phase_as_in_the_console(
         commands in vec(select(&["n", "n", "s", "s s s", "b", ":advance_3s", ":cordon_c-2", ":mark_m"][..]), 4..14),
         keys in vec(select(&KEYS[..]), 40),
@@ -210,6 +211,7 @@ fn session_that_redacts_exports_a_redacted_page() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn console_exports_its_whole_branch_in_the_format_of_the_extension() {
     Console::record(&sample::source().text, |console| {
         console.press("n :cordon_c-4 :mark_the_end n :goto_1");
@@ -248,6 +250,7 @@ fn canceled_export_leaves_no_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_recording_is_refused_with_a_range_that_fits() {
     let pods: String = (0..260).map(|n| pod(&format!("web-{n}"), "8", "", "")).collect();
     let recording = record_until_idle(&(node("a", "4") + &pods), |_| {});
@@ -259,8 +262,8 @@ fn long_recording_is_refused_with_a_range_that_fits() {
 }
 
 #[test]
-#[ignore = "draws 2,500 frames"]
-fn full_sweep_of_a_hundred_cycles_of_the_sample_is_smaller_than_2_mb() {
+#[ignore = "slow: draws 2,500 frames"]
+fn page_of_a_hundred_cycles_of_the_sample_is_smaller_than_2_mb() {
     // Pods of different sizes share fewer rows than replicas do.
     let pods: String = (1..=100).map(|n| pod(&format!("job-{n}"), &format!("{}m", 3 * n), "", "")).collect();
     let recording = record_until_idle(&(pods + &sample::source().text), |_| {});

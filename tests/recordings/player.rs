@@ -24,7 +24,7 @@ use schedscope_session::{
 
 use super::session::{Session, recorded};
 use super::{checked, header, records, rewritten};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 use crate::support::wait::{wait_for, within_deadline};
 
 fn scan_results(bytes: &[u8]) -> Vec<ScanResult> {
@@ -184,7 +184,10 @@ fn pending_seek_completes_when_the_scan_reaches_a_match() {
     assert_eq!(backend.position().index, start + 1);
 }
 
-fn every_position_has_the_same_state_from_both_directions(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn every_position_has_the_same_state_from_both_directions() {
+    let sweep = Sweep::one_in(23);
     for seed in [3, 4] {
         let mut backend = open_replay(&random_session(seed, 1_200), seed == 4);
         let end = backend.position().end;
@@ -205,7 +208,6 @@ fn every_position_has_the_same_state_from_both_directions(sweep: Sweep) {
         assert_eq!(backend.replay_view().unwrap().divergence, None);
     }
 }
-sweep!(every_position_has_the_same_state_from_both_directions, one_in = 23);
 
 #[test]
 fn stepping_by_phase_ends_in_the_same_state_as_seeking_to_the_end() {

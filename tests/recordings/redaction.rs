@@ -9,7 +9,7 @@ use schedscope_scheduler::view::Counts;
 use super::session::{Session, record_from_now, recorded};
 use super::{MemoryWriter, checked, header, records};
 use crate::conformance::archive::read_packed;
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 pub fn redacted(bytes: &[u8]) -> (Vec<u8>, RedactReport) {
     let result = std::cell::RefCell::new(MemoryWriter::default());
@@ -32,7 +32,10 @@ fn counts(bytes: &[u8]) -> Counts {
     replayer.scheduler().counts()
 }
 
-fn redacted_session_has_the_same_decisions_and_no_names(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn redacted_session_has_the_same_decisions_and_no_names() {
+    let sweep = Sweep::one_in(4);
     for seed in sweep.select(20..24) {
         let mut session = Session::new(seed, Compression::None);
         session.run(1_000);
@@ -59,7 +62,6 @@ fn redacted_session_has_the_same_decisions_and_no_names(sweep: Sweep) {
         assert!(text.contains("topology.kubernetes.io/zone") && text.contains("NoSchedule"));
     }
 }
-sweep!(redacted_session_has_the_same_decisions_and_no_names, one_in = 4);
 
 #[test]
 fn redacting_while_recording_equals_redacting_afterward() {
@@ -82,6 +84,7 @@ fn redacting_while_recording_equals_redacting_afterward() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn golden_clusters_are_redacted_without_a_change_of_any_decision() {
     let mut n_cases = 0;
     for (case, files) in read_packed("decide.tar.zst").into_iter().step_by(9) {

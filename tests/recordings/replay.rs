@@ -29,6 +29,7 @@ fn assert_replays(bytes: &[u8]) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_sessions_replay_identically() {
     for (seed, compression) in [(1, Compression::None), (2, Compression::Zstd)] {
         assert!(assert_replays(&session(seed, 2_500, compression)) >= 2_500);
@@ -36,6 +37,7 @@ fn random_sessions_replay_identically() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn session_with_faults_replays_identically_and_lists_each_as_a_change() {
     let faults = ["bind fail count=3", "api slow 2s count=20", "evict hang", "watch delay 3s", "clear"];
     let mut session = Session::new(3, Compression::None);
@@ -63,6 +65,7 @@ fn session_with_faults_replays_identically_and_lists_each_as_a_change() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(12))]
     #[test]
+    #[ignore = "slow"]
     fn short_random_sessions_replay_identically(seed: u64) {
         assert_replays(&session(seed, 300, Compression::None));
     }

@@ -20,7 +20,7 @@ use schedscope_scheduler::trace::{EvaluatedState, PriorBinding};
 
 use super::{header_of, recording_of, records};
 use crate::conformance::archive::read_packed;
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 fn inputs_of(bytes: &[u8]) -> Vec<(Time, Input)> {
     let inputs = records(bytes).into_iter().filter_map(|record| match record {
@@ -99,7 +99,10 @@ fn masked(inputs: &[(Time, Input)], masking: &Masking) -> Vec<(Time, Input)> {
     inputs.collect()
 }
 
-fn every_object_of_the_golden_clusters_round_trips(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn every_object_of_the_golden_clusters_round_trips() {
+    let sweep = Sweep::one_in(8);
     let mut n_objects = 0;
     for archive in ["decide.tar.zst", "extenders.tar.zst"] {
         for (case, files) in sweep.select(read_packed(archive)) {
@@ -118,7 +121,6 @@ fn every_object_of_the_golden_clusters_round_trips(sweep: Sweep) {
     }
     assert!(n_objects > sweep.scale(2_000), "{n_objects} objects");
 }
-sweep!(every_object_of_the_golden_clusters_round_trips, one_in = 8);
 
 #[test]
 fn every_kind_of_input_round_trips() {
@@ -262,6 +264,7 @@ fn any_pod(rng: &mut Rng) -> Pod {
 
 proptest! {
     #[test]
+    #[ignore = "slow"]
     fn arbitrary_pods_round_trip(seed: u64, nanos: u64) {
         let mut rng = Rng::new(seed);
         let pods: Vec<Object> = (0..5).map(|_| Object::from(any_pod(&mut rng))).collect();
@@ -272,6 +275,7 @@ proptest! {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_configuration_round_trips_through_the_header() {
     let mut n_configurations = 0;
     for (_, files) in read_packed("config.tar.zst").into_iter().chain(read_packed("decide.tar.zst")) {

@@ -87,6 +87,7 @@ fn final_digest(bytes: &[u8]) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_segment_replays_alone() {
     let starts = snapshots(&records(long_recording()));
     assert!(starts.len() >= 4, "{starts:?}");
@@ -98,6 +99,7 @@ fn every_segment_replays_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_detects_a_snapshot_of_another_state_and_one_that_restores_to_another() {
     let missing_inputs = rewritten(long_recording(), |records| {
         let starts = snapshots(records);
@@ -118,6 +120,7 @@ fn check_detects_a_snapshot_of_another_state_and_one_that_restores_to_another() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn gap_is_reported_and_shown_on_the_timeline() {
     let (bytes, gap) = with_gap();
     let (report, outcome) = checked(&bytes);
@@ -134,6 +137,7 @@ fn gap_is_reported_and_shown_on_the_timeline() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recording_with_a_gap_is_compared_rerun_and_redacted() {
     let ((bytes, gap), registry) = (with_gap(), in_tree_registry());
     let comparison = compare(&mut || Ok(&*bytes), &mut || Ok(long_recording()), &registry).unwrap();
@@ -159,6 +163,7 @@ fn recording_with_a_gap_is_compared_rerun_and_redacted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fork_of_a_recording_with_a_gap_is_saved_with_the_gap() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("fork.rec");
@@ -188,6 +193,7 @@ fn fork_schedules_a_pod_whose_binding_started_before_the_snapshot() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn joined_segments_equal_the_recording_wherever_the_last_is_truncated() {
     let joined = |parts: &[&[u8]]| {
         let mut bytes = Vec::new();
@@ -219,6 +225,7 @@ fn joined_segments_equal_the_recording_wherever_the_last_is_truncated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seek_starts_from_the_nearest_snapshot() {
     let mut linear = open(long_recording());
     let end = linear.position().end;
@@ -251,6 +258,7 @@ fn seek_starts_from_the_nearest_snapshot() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rewinding_and_searching_work_before_the_scan_has_reached_the_position() {
     let mut debugger = open(long_recording());
     debugger.go_to_end();
@@ -263,6 +271,7 @@ fn rewinding_and_searching_work_before_the_scan_has_reached_the_position() {
 
 /// The expected nodes are those of the Bind effects in a replay from the start.
 #[test]
+#[ignore = "slow"]
 fn decision_of_every_bound_pod_is_found_with_its_node() {
     let bytes = long_recording();
     let header = RecordingReader::new(bytes).unwrap().header().clone();

@@ -12,7 +12,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::default_configuration;
 use super::session::{Session, record_until_idle};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 const PACKING: &str = "
 apiVersion: kubescheduler.config.k8s.io/v1
@@ -71,7 +71,10 @@ fn same_configuration_gives_the_same_result() {
     assert!(report.end.is_some());
 }
 
-fn random_sessions_give_the_same_result_with_the_same_configuration(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn random_sessions_give_the_same_result_with_the_same_configuration() {
+    let sweep = Sweep::one_in(6);
     for seed in sweep.select(0..6) {
         let mut session = Session::new(seed, schedscope_recording::Compression::None);
         session.run(1_500);
@@ -82,7 +85,6 @@ fn random_sessions_give_the_same_result_with_the_same_configuration(sweep: Sweep
         assert_eq!(comparison.waits[0], comparison.waits[1], "seed {seed}");
     }
 }
-sweep!(random_sessions_give_the_same_result_with_the_same_configuration, one_in = 6);
 
 #[test]
 fn different_configuration_moves_pods_and_reports_why() {

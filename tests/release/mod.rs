@@ -71,6 +71,7 @@ fn workflow_builds_every_target_with_the_configured_version_of_dist() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn smoke_test_of_the_workflow_passes() {
     let workflow = read(".github/workflows/release.yml");
     let commands: Vec<&str> =

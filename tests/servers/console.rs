@@ -51,6 +51,7 @@ fn read_frame(stream: &mut impl Read) -> io::Result<(FrameKind, String)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn silent_connections_do_not_count_towards_the_32_consoles() {
     let _exclusive = prepare_flood();
     let scheduler = Scheduler::start(1024);

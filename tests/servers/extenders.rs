@@ -233,6 +233,7 @@ fn output_of(process: &Process) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_subcommand_calls_an_extender_unless_allowed_and_none_calls_it_to_bind() {
     let bench = Bench::start();
     let mut breaches = Vec::new();

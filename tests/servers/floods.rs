@@ -10,7 +10,7 @@ use super::client::Version::{Http1, Http2};
 use super::client::{Client, PARTIAL_CLIENT_HELLO, Request, h2, read_to_close, read_until};
 use super::process::{FLOOD, PODS, Sandbox, Scheduler, prepare_flood};
 use crate::support::process::Process;
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 use crate::support::wait::wait_for;
 
 /// The default `timeoutSeconds` of a Kubernetes probe.
@@ -97,7 +97,10 @@ fn flood_with_each_kind(
     }
 }
 
-fn the_sandbox_api_stays_healthy_and_keeps_its_watches_during_floods(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn the_sandbox_api_stays_healthy_and_keeps_its_watches_during_floods() {
+    let sweep = Sweep::one_in(7);
     let _exclusive = prepare_flood();
     let sandbox = Sandbox::start(OPEN_FILES);
     let watches = [Http1, Http2].map(|version| sandbox.watch_pods(version));
@@ -107,16 +110,18 @@ fn the_sandbox_api_stays_healthy_and_keeps_its_watches_during_floods(sweep: Swee
         read_until(&mut watch, b"after-the-floods");
     }
 }
-sweep!(the_sandbox_api_stays_healthy_and_keeps_its_watches_during_floods, one_in = 7);
 
-fn serve_stays_healthy_during_floods(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn serve_stays_healthy_during_floods() {
+    let sweep = Sweep::one_in(7);
     let _exclusive = prepare_flood();
     let scheduler = Scheduler::start(OPEN_FILES);
     flood_with_each_kind(&scheduler.process, &scheduler.client, None, "/livez", "/livez", sweep);
 }
-sweep!(serve_stays_healthy_during_floods, one_in = 7);
 
 #[test]
+#[ignore = "slow"]
 fn pending_reviews_block_neither_probes_nor_scheduling_with_few_file_descriptors() {
     let _exclusive = prepare_flood();
     let scheduler = Scheduler::start(256);

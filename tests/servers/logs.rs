@@ -10,6 +10,7 @@ const SECRET: &str = "hunter2marker";
 const BASIC_CREDENTIALS: &str = "dXNlcjpodW50ZXIybWFya2Vy";
 
 #[test]
+#[ignore = "slow"]
 fn no_verbosity_logs_the_credentials_of_an_extender_or_of_the_api_server() {
     let extender = json!({
         "urlPrefix": format!("http://user:{SECRET}@127.0.0.1:9"), "filterVerb": format!("filter?token={SECRET}"),

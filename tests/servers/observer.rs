@@ -130,6 +130,7 @@ fn observer_reports_pending_pods_by_cause_and_agreement_but_no_cycles() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn namespaces_beyond_the_limit_are_combined_and_the_largest_keeps_its_name() {
     let scheduler = start(&["--disabled-metrics=schedscope_pending_pod_oldest_age_seconds"]);
     let namespaces = (0..102).map(|i| format!("n{i:03}"));

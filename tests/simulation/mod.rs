@@ -32,7 +32,7 @@ use plan::Plan;
 
 use schedscope_conformance::{CaseSources, run};
 
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 use crate::support::timing::time;
 
 /// Number of steps in a plan.
@@ -65,6 +65,7 @@ fn play(seeds: impl IntoIterator<Item = u64>) -> Stats {
 }
 
 #[test]
+#[ignore = "slow"]
 fn short_simulation_upholds_the_invariants() {
     let stats = play(1..=4);
     assert!(stats.simulated.as_secs() > 50 * 3600, "{stats:?}");
@@ -92,7 +93,9 @@ fn soak_many_seeds() {
 }
 
 /// The script runner accepts the script printed for a plan.
-fn plan_is_printed_as_a_runnable_script(sweep: Sweep) {
+#[test]
+fn plan_is_printed_as_a_runnable_script() {
+    let sweep = Sweep::one_in(6);
     for seed in sweep.select(201..=206) {
         let plan = Plan::new(seed, 60);
         let files = script::files(&plan);
@@ -104,10 +107,10 @@ fn plan_is_printed_as_a_runnable_script(sweep: Sweep) {
         assert!(n_bound > 0, "seed {seed}");
     }
 }
-sweep!(plan_is_printed_as_a_runnable_script, one_in = 6);
 
 /// Feeding the same inputs to a second scheduler gives the same digest at every step.
 #[test]
+#[ignore = "slow"]
 fn replay_gives_the_same_digests() {
     for seed in 101..=106 {
         let plan = Plan::new(seed, 60);

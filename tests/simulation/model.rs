@@ -387,6 +387,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn every_pod_is_in_exactly_one_state_and_settles(
         settings in settings(),
         commands in prop::collection::vec(command(), 1..120),
@@ -406,6 +407,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn replay_and_clone_give_the_same_digests(
         settings in settings(),
         commands in prop::collection::vec(command(), 1..80),

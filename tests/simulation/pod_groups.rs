@@ -41,6 +41,7 @@ fn gang(members: &[(&str, usize)]) -> Plan {
 }
 
 #[test]
+#[ignore = "slow"]
 fn final_check_finds_a_gang_that_is_retried_although_it_fits() {
     let plan = gang(&[("a", 2_000), ("b", 2_000)]);
     let mut cluster = SimulatedCluster::new(&plan);
@@ -57,6 +58,7 @@ fn final_check_finds_a_gang_that_is_retried_although_it_fits() {
 
 /// kube-scheduler behaves the same in the regression case `group-order-decides-1.36.3`.
 #[test]
+#[ignore = "slow"]
 fn final_check_accepts_a_gang_that_fits_only_in_another_order() {
     let [a, b, x, y] = [("a", 1_000), ("b", 1_000), ("x", 2_500), ("z", 2_500)];
     for (members, n_binds) in [([x, y, a, b], 0), ([a, b, x, y], 2)] {

@@ -11,7 +11,7 @@ use schedscope_scheduler::Scheduler;
 use super::checks::Violation;
 use super::cluster::SimulatedCluster;
 use super::plan::{Op, Plan, StepAction, Verb};
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 use crate::support::wait::within_deadline;
 
 /// Checks that no UID has two binding cycles.
@@ -44,7 +44,10 @@ fn plan_with_reapplied_pods(seed: u64) -> Plan {
     plan
 }
 
-fn every_binding_cycle_ends_although_uids_repeat(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn every_binding_cycle_ends_although_uids_repeat() {
+    let sweep = Sweep::one_in(12);
     let one_for_each_name: fn(&str) -> String = |name| format!("uid-{name}");
     let shared_by_two_names: fn(&str) -> String = |name| format!("uid-{}", name.chars().last().unwrap());
 
@@ -66,4 +69,3 @@ fn every_binding_cycle_ends_although_uids_repeat(sweep: Sweep) {
         }
     }
 }
-sweep!(every_binding_cycle_ends_although_uids_repeat, one_in = 12);

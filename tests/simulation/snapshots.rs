@@ -12,7 +12,7 @@ use schedscope_scheduler::state::StateSnapshot;
 use super::cluster::{SimulatedCluster, scheduler};
 use super::plan::{Plan, one_in, pick};
 use super::restarts::assert_restarts_change_nothing;
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// Maximum number of inputs per seed. Later ones are mostly retries of the same pods.
 const MAX_INPUTS: usize = 500;
@@ -52,11 +52,13 @@ fn restart_after_every_input(seeds: impl Iterator<Item = u64>) {
     assert!(n_in_cycle > 10 && n_binding > 100, "{n_in_cycle} in a cycle, {n_binding} with a binding cycle");
 }
 
-fn a_restored_scheduler_has_the_same_digest_and_effects(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn a_restored_scheduler_has_the_same_digest_and_effects() {
+    let sweep = Sweep::one_in(2);
     // The sample needs the even seeds, because only they take snapshots inside a cycle.
     restart_after_every_input(sweep.select((301..=306).rev()));
 }
-sweep!(a_restored_scheduler_has_the_same_digest_and_effects, one_in = 2);
 
 #[test]
 #[ignore = "soak test: takes minutes"]
@@ -65,6 +67,7 @@ fn soak_restored_schedulers_have_the_same_digests_and_effects() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_snapshot_has_the_current_configuration_and_weights() {
     let (plan, mut inputs) = simulate(301);
     let configuration = json!({
@@ -154,6 +157,7 @@ fn fuzz(seeds: RangeInclusive<u64>, n_mutants: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_corrupt_snapshot_causes_no_panic() {
     fuzz(401..=402, 500);
 }

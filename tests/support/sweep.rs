@@ -1,4 +1,4 @@
-//! Long tests over many cases, of which the default suite runs a sample and `.ci/run` runs all.
+//! Long tests over many cases, which run a sample unless `SCHEDSCOPE_FULL_SWEEPS` is set.
 
 /// The share of its cases that a test runs.
 #[derive(Clone, Copy, Debug)]
@@ -8,6 +8,11 @@ pub struct Sweep {
 
 impl Sweep {
     pub const FULL: Self = Self { one_in: 1 };
+
+    /// Returns a sample of one case in `n`, or all cases if `SCHEDSCOPE_FULL_SWEEPS` is set.
+    pub fn one_in(n: usize) -> Self {
+        if std::env::var_os("SCHEDSCOPE_FULL_SWEEPS").is_some() { Self::FULL } else { Self { one_in: n } }
+    }
 
     /// Whether every case runs. Only then must the cases reach every rare situation.
     pub const fn is_full(self) -> bool {
@@ -29,25 +34,3 @@ impl Sweep {
         proptest::test_runner::Config::with_cases(self.scale(cases).try_into().unwrap())
     }
 }
-
-/// Declares the test `NAME::sampled_sweep` and the ignored test `NAME::full_sweep` for a function `NAME(Sweep)`.
-macro_rules! sweep {
-    ($name:ident, one_in = $one_in:literal) => {
-        mod $name {
-            use $crate::support::sweep::Sweep;
-
-            #[test]
-            fn sampled_sweep() {
-                super::$name(Sweep { one_in: $one_in });
-            }
-
-            #[test]
-            #[ignore = "slow: the default suite runs a sample"]
-            fn full_sweep() {
-                super::$name(Sweep::FULL);
-            }
-        }
-    };
-}
-
-pub(crate) use sweep;

@@ -85,6 +85,7 @@ const TERMS: [(&str, Option<&str>, u32); 11] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn every_terminal_type_gets_only_supported_colors_and_sequences() {
     for (term, colorterm, most) in TERMS {
         let mut builder = PtyCommand::new(&[]).env("TERM", term);

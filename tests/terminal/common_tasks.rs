@@ -83,6 +83,7 @@ fn seek_to_a_preemption_and_step_through_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_of_five_thousand_nodes_is_found_by_a_part_of_its_name() {
     let directory = tempfile::tempdir().unwrap();
     let mut terminal = console(directory.path(), 5_000, (120, 36));

@@ -87,6 +87,7 @@ fn signal_with_an_open_overlay_restores_the_terminal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn signal_during_startup_restores_the_terminal() {
     // The terminal is restored whichever stage of startup the signal interrupts.
     let stages: [fn(&Terminal); 3] = [

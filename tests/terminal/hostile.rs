@@ -106,6 +106,7 @@ fn check(terminal: &Terminal) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn console_sanitizes_hostile_manifests() {
     let directory = tempfile::tempdir().unwrap();
     let path = file(directory.path(), "evil\u{1b}]2;pwned\u{7}\u{202e}.yaml", &manifest());

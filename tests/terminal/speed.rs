@@ -23,6 +23,7 @@ fn manifest() -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keys_are_handled_while_the_scheduler_runs_at_full_speed() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("cluster.yaml");

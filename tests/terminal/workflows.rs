@@ -38,6 +38,7 @@ fn generated(directory: &Path, n_nodes: usize) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_operator_finds_why_a_pod_is_pending_and_what_would_fix_it() {
     let directory = tempfile::tempdir().unwrap();
     let cluster = generated(directory.path(), 5_000);

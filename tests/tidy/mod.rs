@@ -432,22 +432,6 @@ fn nextest_overrides_name_existing_tests() {
     }
 }
 
-/// After a rename, a slow test would otherwise become part of the quick check.
-#[test]
-fn the_list_of_slow_tests_names_existing_tests() {
-    let (list, code) = (fs::read_to_string(root().join(".ci/slow-tests")).unwrap(), test_code());
-    for line in list.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let exists = if let Some(module) = line.strip_suffix("::") {
-            let path = root().join("tests").join(module.replace("::", "/"));
-            path.is_dir() || path.with_extension("rs").is_file()
-        } else {
-            let definition = format!("fn {}(", line.trim_start_matches(':'));
-            code.iter().any(|(_, _, text)| text.contains(&definition))
-        };
-        assert!(exists, ".ci/slow-tests: no test matches {line}");
-    }
-}
-
 /// After a rename, a promise would otherwise seem to be tested.
 #[test]
 fn the_promises_about_security_name_existing_tests() {

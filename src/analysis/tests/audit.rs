@@ -123,6 +123,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 
     #[test]
+    #[ignore = "slow"]
     fn each_finding_equals_the_what_if_that_it_names(cluster in clusters(), is_exhaustive: bool) {
         let query = AuditQuery { is_exhaustive, ..ON_ONE_THREAD };
         let report = query.run(&sandbox(&cluster), &JobHandle::default()).unwrap();
@@ -146,6 +147,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn the_drain_of_the_removable_nodes_has_the_stated_verdict(cluster in clusters()) {
         let plan = audit(&[&cluster]).removal.unwrap();
         prop_assert_eq!(plan.order.len() + plan.pins.len(), 4);
@@ -155,6 +157,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn the_checks_that_pass_still_pass_without_the_removable_nodes(cluster in clusters()) {
         let before = audit(&[&cluster]);
         let order = before.removal.unwrap().order;
@@ -176,6 +179,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn the_report_does_not_depend_on_the_number_of_threads(cluster in clusters()) {
         let query = AuditQuery::new(|work| std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(work)))));
         prop_assert_eq!(query.run(&sandbox(&cluster), &JobHandle::default()).unwrap(), audit(&[&cluster]));

@@ -559,6 +559,7 @@ proptest! {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_object_that_no_api_server_stores_is_skipped_and_the_next_one_is_loaded() {
     let pod = |name: &str, spec: &str| {
         format!(r#"{{"apiVersion":"v1","kind":"Pod","metadata":{{"name":"{name}"}},"spec":{{{spec}}}}}"#)

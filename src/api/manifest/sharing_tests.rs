@@ -71,6 +71,7 @@ fn each_pod_is_decoded_as_if_it_were_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn decoding_in_chunks_gives_the_same_objects_and_errors() {
     let outcome = |mut loader: Loader, text: &str| {
         let source = Source { name: "pods.json".to_owned(), text: text.to_owned() };

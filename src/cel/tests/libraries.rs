@@ -83,6 +83,7 @@ fn edge_cases_match_upstream() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_number_of_differing_messages_is_known() {
     assert_eq!(count_message_differences(RESULTS), BTreeMap::from([("ip", 8), ("semver", 12)]));
     assert_eq!(

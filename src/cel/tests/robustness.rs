@@ -192,6 +192,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn arbitrary_expression_does_not_panic(expression in expression()) {
         evaluate_source(&format!("{expression} == {expression}"));
         evaluate_source(&format!("{expression} == 1 || {expression} == 2"));

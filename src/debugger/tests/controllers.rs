@@ -139,6 +139,7 @@ fn run(cases: u32, test: impl Fn(Vec<Step>) -> Result<(), TestCaseError>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_deployment_never_surges_beyond_its_limit_and_ends_at_its_size() {
     run(24, |steps| {
         let mut history = new_history(1);

@@ -170,6 +170,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[ignore = "slow"]
         fn pseudonyms_preserve_the_order_of_words(list in prop::collection::vec("[a-z0-9_]{0,4}", 0..300)) {
             let mut words = Words::default();
             for word in &list {

@@ -265,6 +265,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn pod_names_are_unique() {
         let options = GenerateOptions { nodes: 250, pods: 1_000, ..GenerateOptions::default() };
         assert_eq!(loaded(&options).objects().pods.len(), 1_000);

@@ -307,6 +307,7 @@ spec:
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn yaml_of_every_object_round_trips() {
     let ambiguous = AMBIGUOUS.to_owned() + &workload("StatefulSet", ", replicas: 0", "");
     let dump = include_str!("../../../tests/cli/dumps/shop.yaml");

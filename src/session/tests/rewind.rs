@@ -181,6 +181,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
+    #[ignore = "slow"]
     fn every_position_has_the_same_state_however_it_is_reached(commands in proptest::collection::vec(command(), 1..60)) {
         let mut session = session();
         let mut seen = std::collections::BTreeMap::new();

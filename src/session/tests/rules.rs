@@ -61,6 +61,7 @@ fn failed_evaluation_or_score_out_of_range_ends_the_cycle_with_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compiling_patterns_and_comparing_objects_count_against_the_cost_limit() {
     let exceeds_limit = |n: usize, body: &str| {
         let sandbox = scheduled_with(&format!("filter Mine lists.range({n}).all(a, {body})"), "");

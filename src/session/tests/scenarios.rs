@@ -278,6 +278,7 @@ fn toml_and_yaml_scenarios_are_equivalent() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bundled_scenarios_meet_their_expectations() {
     for bundled in BUNDLED {
         let file = try_read(&format!("{}.toml", bundled.name), bundled.text)

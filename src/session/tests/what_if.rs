@@ -77,6 +77,7 @@ fn what_if_without_changes_reports_no_differences() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drain_equals_cordon_plus_deleting_and_recreating_each_pod() {
     for seed in 1..4 {
         let mut cluster = generated(seed);

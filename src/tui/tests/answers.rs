@@ -83,6 +83,7 @@ fn assert_shows(screen: &str, present: &[&str], absent: &[&str]) {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
     #[test]
+    #[ignore = "slow"]
     fn the_pod_in_an_answer_is_the_pod_in_the_title_of_the_focused_pane(
         keys in proptest::collection::vec(
             proptest::sample::select(["n", "s", "b", "1", "1 :show_nodes", ":show_queues", ":show_cycle", ":show_matrix", ":show_nodes", ":show_details", "j", "G", "m", "x", "enter", "esc"].as_slice()),

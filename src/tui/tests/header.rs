@@ -43,6 +43,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
+    #[ignore = "slow"]
     fn header_shows_the_mode_and_both_ends_of_the_name(
         width in prop_oneof![40_u16..80, 80_u16..240],
         middle in "[a-z0-9:/_-]{0,120}",
@@ -77,6 +78,7 @@ fn the_whole_name_takes_precedence_over_optional_segments() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_name_never_gets_shorter_in_a_wider_terminal() {
     for (view, _) in modes(&"Z".repeat(100)) {
         let mut shell = dark_shell(view);

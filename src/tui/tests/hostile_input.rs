@@ -102,6 +102,7 @@ fn draw(shell: &mut Shell, size: (u16, u16), label: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_key_sequence_in_every_pane_draws_safely_at_common_sizes() {
     let views = views();
     let view = views.last().unwrap();
@@ -151,6 +152,7 @@ fn every_pane_and_overlay_is_drawn_at_every_small_size() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_theme_draws_every_pane() {
     let views = views();
     for name in BUILT_IN {
@@ -235,6 +237,7 @@ fn details_of_every_subject_are_sanitized() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
     #[test]
+    #[ignore = "slow"]
     fn at_any_size_nothing_hostile_is_drawn(
         sizes in proptest::collection::vec((0u16..=250, 0u16..=80), 1..4),
         sequences in proptest::collection::vec(0..KEY_SEQUENCES.len(), 1..4),
@@ -301,6 +304,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn pane_stays_inside_its_area(width in 0u16..=250, height in 0u16..=80, index in 0usize..7) {
         thread_local!(static VIEWS: Arc<Vec<View>> = Arc::new(views()));
         let view = VIEWS.with(|views| views[index % views.len()].clone());

@@ -178,6 +178,7 @@ fn a_search_in_yaml_hides_nothing_visits_each_match_and_ends_with_the_page() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
     #[test]
+    #[ignore = "slow"]
     fn a_key_acts_on_a_pod_of_the_highlighted_row_or_on_none(
         keys in proptest::collection::vec(
             select(["1", ":show_queues", ":pods", ":deploy", ":sts", ":pdb", ":ns", ":events", "j", "G"].as_slice()),

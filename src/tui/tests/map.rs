@@ -252,6 +252,7 @@ fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn five_thousand_nodes_fit_a_small_screen_and_a_single_cordon_stays_visible() {
     let manifest = pool("general", 4_000, "4", "")
         + &pool("spot", 999, "4", "")

@@ -157,6 +157,7 @@ fn benchmark_finder_by_number_of_pods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_finder_selects_one_of_a_hundred_thousand_pods() {
     let mut shell = large_shell(100_000);
     press(&mut shell, ":find");

@@ -600,6 +600,7 @@ proptest! {
 
     /// No pane panics or draws outside its area, for any size, stage and actions.
     #[test]
+    #[ignore = "slow"]
     fn panes_stay_inside_at_every_size(
         width in 0_u16..90,
         height in 0_u16..30,
@@ -680,6 +681,7 @@ fn large_screen(index: usize, view: &View) -> Screen {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_pane_draws_a_large_cluster_the_same_way_twice() {
     let view = large_view(5_000);
     for (index, pane) in set::all().iter().enumerate() {

@@ -297,6 +297,7 @@ fn fixture(file: &Path) -> Sandbox {
 }
 
 #[test]
+#[ignore = "slow"]
 fn table_and_details_agree_with_pending_and_explain_on_every_fixture() {
     /// No cause is wrapped at this size.
     const LARGE: (u16, u16) = (600, 80);

@@ -100,6 +100,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
+    #[ignore = "slow"]
     fn background_jobs_give_the_same_screen_as_synchronous_drawing(steps in proptest::collection::vec(0..KEYS.len() + 4, 1..14)) {
         let mut shells = [console(true), console(false)];
         for step in steps {

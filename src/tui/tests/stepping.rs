@@ -240,6 +240,7 @@ pub fn highlighted_words(shell: &mut Shell) -> Vec<String> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
+    #[ignore = "slow"]
     fn a_key_that_deletes_names_its_target_which_is_the_highlighted_row(
         keys in proptest::collection::vec(
             proptest::sample::select(["n", ":show_queues", ":show_cycle", ":show_matrix", ":show_queues", ":show_nodes", ":show_details", ":show_timeline", "j", "k", "g", "G", "m", "esc"].as_slice()),

@@ -165,6 +165,7 @@ fn luminance(color: Color) -> Option<f64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn text_has_enough_contrast_in_every_theme() {
     let is_text = |symbol: &str| symbol.chars().any(char::is_alphanumeric);
     for theme in themes().into_iter().filter(|theme| theme.name() != MONO) {
@@ -218,6 +219,7 @@ fn every_theme_file_is_built_in_and_tested() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn progress_is_visible_in_every_theme_at_every_size() {
     for theme in themes() {
         let name = theme.name().to_owned();

@@ -32,6 +32,7 @@ fn with_incident() -> Recording {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_extracted_moment_gives_the_answers_of_its_history_in_every_format() {
     let directory = with_incident().0;
     let moment = "--rec=a.rec.zst@03:11:30";

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::cli::{TestDir, text};
 use crate::support::process::Command;
-use crate::support::sweep::{Sweep, sweep};
+use crate::support::sweep::Sweep;
 
 /// The fields of the clusters below that a tenant or a dump controls. `<node>` stands for the value of the
 /// field `node`.
@@ -168,6 +168,7 @@ fn intended() -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_clusters_produce_every_command() {
     assert_eq!(all_commands(&Texts::new(|_| String::new())), intended());
 }
@@ -225,7 +226,10 @@ fn hostile_text() -> impl Strategy<Value = String> {
     ]
 }
 
-fn arbitrary_text_never_changes_the_arguments(sweep: Sweep) {
+#[test]
+#[ignore = "slow"]
+fn arbitrary_text_never_changes_the_arguments() {
+    let sweep = Sweep::one_in(6);
     proptest!(sweep.proptest(96), |(hostile in proptest::array::uniform11(hostile_text()), cluster in 0..7_usize)| {
         let texts = Texts::new(|field| hostile[FIELDS.iter().position(|known| *known == field).unwrap()].clone());
         // The name of the pod is an argument of the program.
@@ -234,7 +238,6 @@ fn arbitrary_text_never_changes_the_arguments(sweep: Sweep) {
         prop_assert!(commands.is_subset(&intended()), "{:#?}", commands);
     });
 }
-sweep!(arbitrary_text_never_changes_the_arguments, one_in = 6);
 
 #[test]
 fn markdown_in_a_name_is_escaped_in_a_report() {

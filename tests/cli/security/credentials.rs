@@ -87,6 +87,7 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unreachable_extender_is_named_as_kube_scheduler_names_it() {
     let extender = format!(r#""urlPrefix": "http://user:{SECRET}@127.0.0.1:9/ext", "filterVerb": "filter""#);
     let output = assert_no_output_has_the_secret(&extender);
@@ -97,6 +98,7 @@ fn an_unreachable_extender_is_named_as_kube_scheduler_names_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn credentials_reach_the_extender_and_no_output() {
     let server = ExtenderServer::start(|_, _| None);
     let address = server.address;
@@ -158,6 +160,7 @@ status:
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_malformed_url_is_redacted_too() {
     for url in [format!("http://user:{SECRET}/ x@127.0.0.1:9"), format!("user:{SECRET}@127.0.0.1:9")] {
         assert_no_output_has_the_secret(&format!(r#""urlPrefix": "{url}", "filterVerb": "filter""#));

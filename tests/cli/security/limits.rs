@@ -176,6 +176,7 @@ fn small_text_that_decodes_to_large_values_reaches_the_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_configuration_with_endless_profiles_is_rejected() {
     let header = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration";
     let dir = TestDir::with(&[("config.yaml", &format!("{header}\nprofiles: [{}]", "{}, ".repeat(60_000)))]);

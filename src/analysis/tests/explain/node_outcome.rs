@@ -41,6 +41,7 @@ fn behind(trace: &CycleTrace, node: &str) -> Option<Behind> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn suggested_change_makes_the_node_win_and_a_smaller_one_does_not() {
     let mut rng = Rng::new(9);
     let (mut n_scores, mut n_weights) = (0, 0);

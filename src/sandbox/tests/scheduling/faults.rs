@@ -216,6 +216,7 @@ fn restart_of_the_scheduler_cancels_its_hung_calls() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn runs_end_under_any_faults_and_the_scheduler_recovers_once_they_are_cleared() {
     for seed in 0..150 {
         let mut rng = Rng::new(seed);

@@ -183,6 +183,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 192, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn an_incremental_snapshot_equals_a_rebuilt_one(ops in prop::collection::vec(op(), 1..100)) {
         let mut model = Model::default();
         for op in &ops {
@@ -193,6 +194,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn clone_is_independent_of_the_original(
         before in prop::collection::vec(op(), 1..40),
         after in prop::collection::vec(op(), 1..40),

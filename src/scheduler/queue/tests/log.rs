@@ -132,6 +132,7 @@ fn level_off_logs_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_log_is_bounded_and_keeps_the_newest() {
     let mut harness = Harness::new();
     for i in 0..20_000 {

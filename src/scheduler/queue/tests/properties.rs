@@ -270,6 +270,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 192, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn every_pod_is_in_exactly_one_queue_or_in_flight(options in options(), ops in prop::collection::vec(op(), 1..80)) {
         let mut model = Model::new(options);
         for op in &ops {
@@ -284,6 +285,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn every_ungated_pod_is_eventually_popped(options in options(), ops in prop::collection::vec(op(), 1..60)) {
         let mut model = Model::new(options);
         for op in &ops {
@@ -309,6 +311,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn clone_is_independent_and_digest_is_deterministic(
         options in options(),
         before in prop::collection::vec(op(), 1..40),

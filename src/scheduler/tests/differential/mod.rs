@@ -166,6 +166,7 @@ fn run(seed: u64, n_nodes: usize, n_steps: usize, coverage: &mut Coverage) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn batch_evaluation_equals_per_node_evaluation() {
     let mut coverage = Coverage::default();
     for (seed, (n_nodes, n_steps)) in

@@ -79,11 +79,13 @@ fn start(arguments: &str, question: &str) -> Console {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_keys_of_each_mechanism_show_it_and_at_least_50_are_taught() {
     play_checklist(120, 48);
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_keys_of_each_mechanism_show_it_at_80x24() {
     play_checklist(80, 24);
 }

@@ -132,6 +132,7 @@ fn lesson_shows_its_cluster_beside_the_question() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_lesson_opens_with_the_map_or_the_inspector() {
     for lesson in super::course() {
         let screen = Console::open(&lesson.id).screen(120, 36);
@@ -200,6 +201,7 @@ fn evidence_is_covered_at_every_size_until_the_keys_after_an_incorrect_answer_ar
 
 /// A row that has a different text at another width would not be covered there.
 #[test]
+#[ignore = "slow"]
 fn all_evidence_is_also_found_on_larger_screens() {
     let mut missing = Vec::new();
     for lesson in super::course().iter().filter(|lesson| !lesson.questions[0].evidence.is_empty()) {
@@ -271,6 +273,7 @@ fn lesson_screens() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_question_fits_at_80x24_and_the_course_can_be_completed() {
     let mut console = Console::open("queues");
     for lesson in super::course() {
@@ -416,6 +419,7 @@ fn text_that_does_not_fit_is_paged_and_the_menu_stays() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drawing_does_not_panic_at_any_size() {
     let mut console = Console::open("reading");
     for key in ["enter", "tab"] {

@@ -30,6 +30,7 @@ fn read(text: &str) -> Lesson {
 }
 
 #[test]
+#[ignore = "slow"]
 fn engine_computes_the_expected_answers_for_every_lesson() {
     let registry = in_tree_registry();
     let mut problems = Vec::new();
@@ -74,6 +75,7 @@ fn lessons_are_short_and_explain_every_answer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn titles_are_distinct_and_objects_are_not_named_like_adjectives() {
     let lessons = course();
     let titles: BTreeSet<&str> = lessons.iter().map(|lesson| lesson.title.as_str()).collect();

@@ -51,6 +51,7 @@ fn open(id: &str, question: usize) -> Course {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_incorrect_answer_of_every_lesson_has_a_reason_or_keys_and_a_later_explanation() {
     for lesson in course() {
         let played = play(&lesson, &in_tree_registry()).unwrap();
@@ -122,6 +123,7 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
 
 /// Custom lessons can use any function on any object, so this evaluates them all in the built-in clusters.
 #[test]
+#[ignore = "slow"]
 fn every_function_explains_every_value_that_it_returns() {
     let mut unused: Vec<&str> = FUNCTIONS.iter().map(|function| function.name).collect();
     for lesson in course() {

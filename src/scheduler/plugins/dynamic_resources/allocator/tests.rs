@@ -342,6 +342,7 @@ fn the_result_selects_the_nodes_that_can_access_all_devices() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn many_claims_do_not_overflow_the_stack() {
     let mut cluster = Cluster::new("DRAConsumableCapacity=false");
     cluster.slice("p", "{name: d0}");
@@ -478,6 +479,7 @@ fn claims_of_one_pod_do_not_share_devices() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unsatisfiable_search_stops_at_the_step_limit() {
     let mut cluster = Cluster::new("");
     let list: Vec<String> =

@@ -447,6 +447,7 @@ mod tests {
         /// After any sequence of operations, releasing all allocations and deleting the claim leaves the
         /// tracker empty.
         #[test]
+        #[ignore = "slow"]
         fn assume_and_restore_leave_no_residual_state(operations in operations()) {
             let mut fixture = Tracker::default();
             let key = claim(0, None).metadata.key();

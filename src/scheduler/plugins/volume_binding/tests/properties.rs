@@ -192,6 +192,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
+    #[ignore = "slow"]
     fn no_volume_is_held_for_two_claims_and_nothing_stays_assumed(operations in prop::collection::vec(operation(), 1..60)) {
         let mut model = Model::new();
         for operation in &operations {
@@ -207,6 +208,7 @@ proptest! {
 
     /// The index of volumes by class equals a scan of all volumes.
     #[test]
+    #[ignore = "slow"]
     fn class_index_matches_the_object_store(operations in prop::collection::vec(operation(), 1..40)) {
         let mut model = Model::new();
         for operation in &operations {
