@@ -51,6 +51,8 @@ pub struct CycleState {
     pub pod_group_cycle: Option<u64>,
     /// Whether PostFilter is skipped, for a dry run that only checks whether the pod fits.
     pub skip_all_post_filter_plugins: bool,
+    /// Whether PostFilter is running, so that a call of Filter belongs to a dry run of preemption.
+    pub(crate) is_in_post_filter: bool,
     /// Whether the details that only a trace shows are omitted. Does not affect scheduling.
     pub skip_evidence: bool,
     /// Whether plugin durations are measured (`recordPluginMetrics`). Does not affect scheduling.
@@ -256,6 +258,7 @@ impl CycleState {
 saved_struct!(CycleState {
     parallel_pre_bind_plugins, skip_pre_bind_plugins, pod_group_cycle, write_results;
     entries: Vec::new(),
+    is_in_post_filter: false,
     skip_filter_plugins: BTreeSet::new(),
     skip_filter_bits: 0,
     skip_score_plugins: BTreeSet::new(),

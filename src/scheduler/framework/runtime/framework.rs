@@ -557,7 +557,10 @@ impl Framework {
         node_to_status: &NodeToStatus,
     ) -> PostFilterOutcome {
         let since = self.metering.stamp();
+        state.is_in_post_filter = true;
         let outcome = self.call_post_filter_plugins(handle, state, pod, node_to_status);
+        state.is_in_post_filter = false;
+
         self.metering.point(&self.profile_name, "PostFilter", outcome.status.code(), since);
         self.record_filter_evaluations(state);
         outcome

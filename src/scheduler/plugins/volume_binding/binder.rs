@@ -18,7 +18,7 @@ use super::assume_cache::Assumed;
 use super::claims::{BoundClaim, DelayedClaim, PodVolumeClaims};
 use super::error::VolumeError;
 use super::matching::is_bound_to;
-use super::provisioning::Provisioned;
+use super::provisioning::{Provisioned, Provisioning};
 
 /// The node affinity of a bound volume excludes the node.
 pub(crate) const NODE_CONFLICT: &str = "node(s) didn't match PersistentVolume's node affinity";
@@ -100,6 +100,10 @@ fn choose_source(delayed: &DelayedClaim, labels: &Labels, taken: &[Str]) -> Resu
         && let Some(candidate) = delayed.candidates.as_ref().map_err(Clone::clone)?.find(labels, taken)
     {
         return Ok(Source::Existing(Binding { volume: Arc::clone(&candidate.volume), claim }));
+    }
+
+    if matches!(delayed.provisioning, Provisioning::ClassDeleted) {
+        return Err(VolumeError::ClassDeleted(claim.class().into()));
     }
     Ok(match delayed.provisioning.check(labels) {
         Provisioned::Yes(capacity) => Source::New(Provision { claim, capacity }),

@@ -1,20 +1,21 @@
 //! The claims of a pod, grouped by binding state.
 //!
-//! PreFilter looks up everything that Filter needs, so that the result of Filter depends only on the node.
+//! PreFilter looks up everything that Filter needs, so that the result of Filter depends only on the node. The dry
+//! runs of preemption come later, and see the storage objects that have changed since.
 
 use std::fmt;
 use std::sync::Arc;
 
 use crate::plugins::helper::ephemeral;
 use crate::plugins::helper::volumes::{self, EPHEMERAL, Volume, claim_name, has};
-use schedscope_api::objects::{PersistentVolumeClaim, Pod};
+use schedscope_api::objects::{PersistentVolumeClaim, Pod, StorageClass};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
 use super::annotations::{BIND_COMPLETED, SELECTED_NODE};
 use super::assume_cache::{Assumed, VolumeState};
 use super::error::{UnmatchableClaim, UnusableClaim, VolumeError};
 use super::matching::Candidates;
-use super::provisioning::Provisioning;
+use super::provisioning::{Provisioning, required_bytes};
 use super::volumes::{MigratedPlugins, ParsedVolume, VolumeIndex};
 
 /// A pod's reference to a claim.
@@ -96,6 +97,21 @@ pub struct DelayedClaim {
     pub candidates: Result<Candidates, UnmatchableClaim>,
     /// The requirements for provisioning a volume.
     pub provisioning: Provisioning,
+    /// The class from which `provisioning` was derived.
+    class: Arc<StorageClass>,
+    /// The capacity that the driver of the class required then.
+    required_bytes: Option<i64>,
+}
+
+impl DelayedClaim {
+    fn current_class<'a>(&self, objects: &'a ObjectStore) -> Option<&'a Arc<StorageClass>> {
+        objects.storage_classes.get(&self.class.metadata.key())
+    }
+
+    fn has_same_class_and_driver(&self, objects: &ObjectStore) -> bool {
+        self.current_class(objects).is_some_and(|class| Arc::ptr_eq(class, &self.class))
+            && required_bytes(&self.claim, &self.class, objects) == self.required_bytes
+    }
 }
 
 /// An unbound claim with immediate binding, which must be bound before its pod can be scheduled.
@@ -209,6 +225,8 @@ impl PodVolumeClaims {
                         selected_node: claim.metadata.annotations.get(SELECTED_NODE).cloned(),
                         candidates: Candidates::of(&claim, index, assumed, has_attributes_classes),
                         provisioning: Provisioning::of(&claim, class, objects, index),
+                        class: Arc::clone(class),
+                        required_bytes: required_bytes(&claim, class, objects),
                         claim,
                     });
                 }
@@ -233,6 +251,27 @@ impl PodVolumeClaims {
             order,
             unbound_immediate,
         })
+    }
+
+    /// Returns these claims with the current bound volumes, classes, drivers and capacities, or `None` if none has
+    /// changed since PreFilter. As in kube-scheduler, the claims and their candidate volumes stay those of PreFilter.
+    pub(super) fn refreshed(&self, objects: &ObjectStore, index: &Arc<VolumeIndex>) -> Option<Self> {
+        let has_same_classes = self.delayed.iter().all(|delayed| delayed.has_same_class_and_driver(objects));
+        if has_same_classes && Arc::ptr_eq(index, &self.index) {
+            return None;
+        }
+
+        let mut claims = Self { migrated: index.migrated.clone(), ..self.clone() };
+        for bound in &mut claims.bound {
+            bound.volume = index.volume(&bound.claim.spec.volume_name).cloned();
+        }
+        for delayed in &mut claims.delayed {
+            delayed.provisioning = match delayed.current_class(objects) {
+                Some(class) => Provisioning::of(&delayed.claim, class, objects, index),
+                None => Provisioning::ClassDeleted,
+            };
+        }
+        Some(claims)
     }
 
     /// Drops the copies that only explanations read. While they are held, every change of a volume copies a table.

@@ -66,6 +66,8 @@ pub enum VolumeError {
     NoState,
     #[error("VolumeBindingMode not set for StorageClass {0:?}")]
     NoBindingMode(Str),
+    #[error("failed to find storage class {0:?}")]
+    ClassDeleted(Str),
     #[error(transparent)]
     Unmatchable(#[from] UnmatchableClaim),
     #[error("could not translate pv: {0}")]

@@ -253,13 +253,17 @@ impl PreFilterPlugin for VolumeBinding {
 }
 
 impl FilterPlugin for VolumeBinding {
-    fn filter(&self, _: &Handle<'_>, state: &CycleState, _: &PodInfo, node: &NodeInfo) -> Status {
+    fn filter(&self, handle: &Handle<'_>, state: &CycleState, _: &PodInfo, node: &NodeInfo) -> Status {
         let Some(data) = state.read::<StateData>() else { return not_found() };
         // Filter only runs for a pod without claims if the profile enables the plugin at Filter but not at
         // PreFilter.
         let Some(claims) = &data.claims else { return Status::SUCCESS };
         let Some(node) = node.node() else { return Status::SUCCESS };
-        match evaluate_node(claims, node) {
+
+        let refresh = |volumes: &VolumeState| claims.refreshed(handle.objects, &volumes.index);
+        let refreshed = if state.is_in_post_filter { handle.state(refresh).flatten() } else { None };
+
+        match evaluate_node(refreshed.as_ref().unwrap_or(claims), node) {
             Err(error) => Status::error(error),
             Ok(evaluation) if evaluation.reasons.is_empty() => {
                 state.report_locked_write::<StateData>();

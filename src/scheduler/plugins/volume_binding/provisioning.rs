@@ -26,6 +26,8 @@ pub enum Provisioning {
     NotSupported,
     /// The class has a provisioner.
     Supported { topologies: Topologies, capacity: CapacityRequirement },
+    /// The class was deleted after PreFilter.
+    ClassDeleted,
 }
 
 /// The parsed `allowedTopologies` of a class. `None` allows all nodes.
@@ -114,7 +116,11 @@ pub(crate) fn is_large_enough(capacity: &CSIStorageCapacity, claim: &PersistentV
 
 /// Returns the free bytes required for the claim, or `None` if it has no storage request or the driver does
 /// not publish capacity.
-fn required_bytes(claim: &PersistentVolumeClaim, class: &StorageClass, objects: &ObjectStore) -> Option<i64> {
+pub(super) fn required_bytes(
+    claim: &PersistentVolumeClaim,
+    class: &StorageClass,
+    objects: &ObjectStore,
+) -> Option<i64> {
     let request = claim.request()?;
     let driver = objects.csi_drivers.get(&NamespacedName::cluster(class.provisioner.clone()))?;
     (driver.spec.storage_capacity == Some(true)).then(|| request.value())
@@ -149,7 +155,9 @@ impl Provisioning {
     pub const fn bytes(&self) -> Option<i64> {
         match self {
             Self::Supported { capacity: CapacityRequirement::Within { bytes, .. }, .. } => Some(*bytes),
-            Self::Supported { capacity: CapacityRequirement::Unchecked, .. } | Self::NotSupported => None,
+            Self::Supported { capacity: CapacityRequirement::Unchecked, .. }
+            | Self::NotSupported
+            | Self::ClassDeleted => None,
         }
     }
 
