@@ -25,9 +25,9 @@ impl Scheduler {
     /// Returns the tasks that are ready to resume: the binding cycle whose nomination patch just completed, then
     /// preemptions, then other binding cycles. Each group is ordered by ready time, then by cycle.
     ///
-    /// The list is empty during a scheduling cycle. It omits the flushes, whose times are fixed.
+    /// The list is empty during a pod group cycle. It omits the flushes, whose times are fixed.
     pub fn ready_tasks(&self) -> Vec<ReadyTask> {
-        if self.is_in_cycle() {
+        if self.is_in_group_cycle() {
             return Vec::new();
         }
 
@@ -70,7 +70,12 @@ impl Scheduler {
                 }
             }
             BackgroundTask::BackoffFlush => {
-                self.queue.flush_backoff_q_completed(&self.shared.queue_env());
+                let tick = match self.options.task_mode {
+                    // Every input catches up with the ticker, which fires at whole seconds.
+                    TaskMode::AtOnce => self.shared.now.truncate_to_second(),
+                    TaskMode::OnCommand => self.shared.now,
+                };
+                self.queue.flush_backoff_q_completed(&self.shared.queue_env(), tick);
             }
             BackgroundTask::LeftoverFlush => {
                 self.queue.flush_unschedulable_pods_leftover(&self.shared.queue_env());

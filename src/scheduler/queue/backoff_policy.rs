@@ -82,7 +82,8 @@ impl BackoffPolicy {
         info.backoff_expiration < self.round(now)
     }
 
-    fn round(&self, time: Time) -> Time {
+    /// Returns `time` with the precision of the deadlines.
+    pub(super) fn round(&self, time: Time) -> Time {
         if self.has_whole_seconds { time.truncate_to_second() } else { time }
     }
 }

@@ -98,7 +98,7 @@ impl BackoffQueue {
         Arc::make_mut(&mut self.pods).pop_first()
     }
 
-    /// Removes and returns every pod whose backoff has expired at that whole second.
+    /// Removes and returns every pod whose backoff ended before `now`.
     pub(super) fn pop_all_completed(&mut self, now: Time) -> Vec<Arc<QueuedPodInfo>> {
         let mut completed = Vec::new();
         for queue in [&mut self.pods, &mut self.error_pods] {

@@ -468,11 +468,10 @@ impl SchedulingQueue {
         changes
     }
 
-    /// Moves to activeQ all pods whose backoff had expired at the last whole second
-    /// (`flushBackoffQCompleted`). May be called at any time, and must be called at every whole second that
-    /// [`SchedulingQueue::next_timeout`] returns.
-    pub(crate) fn flush_backoff_q_completed(&mut self, env: &QueueEnv<'_>) {
-        for info in self.backoff.pop_all_completed(env.handle.now.truncate_to_second()) {
+    /// Moves to activeQ all pods whose backoff had expired at `tick` (`flushBackoffQCompleted`). Must be called for every
+    /// whole second that [`SchedulingQueue::next_timeout`] returns.
+    pub(crate) fn flush_backoff_q_completed(&mut self, env: &QueueEnv<'_>, tick: Time) {
+        for info in self.backoff.pop_all_completed(self.backoff_policy.round(tick)) {
             let info = Arc::unwrap_or_clone(info);
             let event = ClusterEvent::BACKOFF_COMPLETE;
             self.transfer(env, info, Some(QueueName::Backoff), QueueName::Active, event);

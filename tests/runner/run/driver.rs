@@ -1,8 +1,8 @@
 //! Drives the scheduler, API and clock of a scripted run in a deterministic order.
 //!
-//! Work that upstream runs in goroutines is serialized here: none runs during a scheduling cycle, preemptions
-//! run before binding cycles, and each task runs until it finishes or blocks. Every write reaches the
-//! scheduler before the next one is made.
+//! Work that upstream runs in goroutines is serialized here: preemptions run before binding cycles, and each task runs
+//! until it finishes or blocks. During a scheduling cycle, only a wait in an in-tree plugin can end, and its task blocks
+//! at its next write to a pod. Every write reaches the scheduler before the next one is made.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -95,6 +95,8 @@ pub(super) struct Driver {
     pub extenders: Option<Extenders>,
     calls: Calls,
     effects: VecDeque<Effect>,
+    /// The writes of background tasks that wait for the end of the scheduling cycle.
+    blocked_writes: Vec<Effect>,
     /// PersistentVolume events from one PreBind's writes, which the reference delivers after the claim
     /// events.
     deferred_events: Vec<WatchEvent>,
@@ -129,6 +131,7 @@ impl Driver {
             extenders,
             calls,
             effects: VecDeque::new(),
+            blocked_writes: Vec::new(),
             deferred_events: Vec::new(),
             delayed_calls: Vec::new(),
             holds_events: false,
@@ -244,6 +247,10 @@ impl Driver {
     pub fn settle(&mut self) {
         loop {
             self.run_background_tasks();
+            if self.scheduler.is_in_cycle() {
+                return;
+            }
+
             let Some(ready) = self.scheduler.ready_tasks().into_iter().next() else { return };
             if ready.has_waited || groups::starts_member_binding(&self.scheduler, &ready.task) {
                 self.now += TICK;
@@ -265,6 +272,9 @@ impl Driver {
             };
             let Some(ready) = self.scheduler.ready_tasks().into_iter().find(is_in_tree) else { return };
             self.handle(Input::Command(Command::ResumeTask(ready.task)));
+            if self.scheduler.is_in_cycle() {
+                self.blocked_writes.extend(self.effects.drain(..));
+            }
         }
     }
 
@@ -462,11 +472,21 @@ impl Driver {
         self.is_after_attempt && (is_own_pod || patch.condition.is_some())
     }
 
-    /// Executes the effects of the cycle that just ended.
+    /// Executes the effects of the cycle that just ended, and then the calls that had to wait for it.
     pub fn end_attempt(&mut self) {
         self.is_after_attempt = true;
         self.execute_effects();
         self.is_after_attempt = false;
+
+        self.effects.extend(self.blocked_writes.drain(..));
+        self.execute_effects();
+
+        // Time has passed if the cycle has retried a call of its own.
+        while let Some(index) = self.next_due() {
+            let call = self.delayed_calls.remove(index);
+            self.complete_delayed_call(call);
+            self.execute_effects();
+        }
     }
 
     /// Applies an injected delay, if any. Returns whether the call is now in flight and completes later.
