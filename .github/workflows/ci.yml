@@ -6,18 +6,20 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  schedule:
+    - cron: "17 3 * * *"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ github.event_name == 'schedule' && 180 || 90 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -53,6 +55,9 @@ jobs:
           "$RUNNER_TEMP/selenium/bin/pip" install 'selenium==4.*'
           echo "SCHEDSCOPE_SELENIUM_PYTHON=$RUNNER_TEMP/selenium/bin/python" >>"$GITHUB_ENV"
       - run: .ci/run
+        if: github.event_name != 'schedule'
+      - run: .ci/run deep
+        if: github.event_name == 'schedule'
 
   # Not part of .ci/run, because it needs the network and its result changes without a commit.
   advisories:

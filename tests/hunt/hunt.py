@@ -2,8 +2,8 @@
 """Searches for differences between schedscope and kube-scheduler on generated clusters and scripts.
 
 `record` stores the answers of an oracle. `compare` compares schedscope with all stored answers, and exits with code 1
-if a difference remains. `search` does both, on as many fresh seeds as fit in a time. docs/reference/conformance.md describes the
-method.
+if a difference remains. `search` does both, on the given seeds or on as many fresh ones as fit in a time.
+docs/reference/conformance.md describes the method.
 """
 
 import argparse
@@ -140,7 +140,11 @@ def record(options):
 
 
 def search(options):
-    """Records consecutive seeds from a random one until most of the time has passed, and compares them."""
+    """Records and compares the seeds. With a duration, they start at a random one and end when the time has passed."""
+    if options.seconds is None:
+        record(options)
+        return compare(options)
+
     first = random.randrange(10**9)
     print(f"The first seed is {first}", flush=True)
     deadline = time.monotonic() + options.seconds * RECORDING_SHARE
@@ -148,7 +152,7 @@ def search(options):
     while not options.seeds or time.monotonic() < deadline:
         options.seeds = range(first, options.seeds.stop + PARALLEL_SEEDS)
         record(options)
-    print(f"To repeat this search, run record and compare with --seeds {first}-{options.seeds[-1]}", flush=True)
+    print(f"To repeat this search, use --seeds {first}-{options.seeds[-1]}", flush=True)
     return compare(options)
 
 
@@ -307,7 +311,7 @@ def parse_arguments(arguments):
     add("releases", nargs="+", metavar="RELEASE", help="a release with its patch number, such as 1.35.12")
     add("--kind", choices=list(GENERATORS), help="use only decisions or only scripts")
     add("--seeds", type=seed_range, default="0-419", metavar="FIRST-LAST", help="default: %(default)s")
-    add("--seconds", type=int, default=90, help="the approximate duration of search (default: %(default)s)")
+    add("--seconds", type=int, help="search fresh seeds for about this long, instead of --seeds")
     add("--directory", type=Path, default=os.environ.get("SCHEDSCOPE_HUNT", ROOT / "target/hunt"),
         help="where answers and differences are stored (default: SCHEDSCOPE_HUNT or target/hunt)")
     add("--oracle", default=os.environ.get("SCHEDSCOPE_ORACLE"),
