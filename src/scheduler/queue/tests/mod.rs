@@ -170,7 +170,7 @@ impl Harness {
     }
 
     fn flush(&mut self) {
-        self.queue.flush_backoff_q_completed(queue_env!(self), self.now.truncate_to_second());
+        self.queue.flush_backoff_q_completed(queue_env!(self), self.fixture.now.truncate_to_second());
         self.queue.flush_unschedulable_pods_leftover(queue_env!(self));
     }
 
