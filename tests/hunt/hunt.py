@@ -25,7 +25,6 @@ import scripts
 from case import ANSWER_FILES, DECIDE, RUN, Case
 from compare import RACY_RELEASES, Difference, Rules
 from shrink import Shrinker
-from timestamps import is_timestamp_tie
 
 ROOT = Path(__file__).resolve().parents[2]
 GENERATORS = {DECIDE: clusters.generate, RUN: scripts.generate}
@@ -41,10 +40,8 @@ RANDOM = "random"
 UNREPEATABLE = "unrepeatable"
 # Only the message of a decision differs, and the oracle's own scheduling cycle has that of schedscope.
 DRY_RUN = "dry-run"
-# The first difference is the order of two pods with equal priority and equal timestamps.
-TIED = "tied"
 DIFFERENT = "different"
-OUTCOMES = [EQUAL, RANDOM, UNREPEATABLE, DRY_RUN, TIED, DIFFERENT]
+OUTCOMES = [EQUAL, RANDOM, UNREPEATABLE, DRY_RUN, DIFFERENT]
 
 
 class Failure(Exception):
@@ -193,8 +190,6 @@ class Comparison:
 
     def classify(self, stored, actual, difference):
         """Queries the oracle again to find out whether a difference is caused by its own randomness."""
-        if is_timestamp_tie(stored.case, self.rules.lines(stored.answer), difference):
-            return TIED
         pod = difference.pod
         first, actual = answer_for(pod, stored.answer), answer_for(pod, actual)
         repeats = stored.repeats.setdefault(pod or "", [])
@@ -215,8 +210,6 @@ class Comparison:
         position = self.rules.differences(closest, actual)[0].position
         if any(other.position <= position for answer in answers for other in self.rules.differences(closest, answer)):
             return UNREPEATABLE
-        if is_timestamp_tie(stored.case, self.rules.lines(closest), self.rules.differences(closest, actual)[0]):
-            return TIED
         if difference.signature == "message" and self.oracle and self.cycle_agrees(stored.case, pod, first, actual):
             return DRY_RUN
         return DIFFERENT

@@ -161,8 +161,10 @@ class Pods:
         random = self.random
 
         def amounts():
-            allocated = random.maybe(0.8, self.requests())
-            return fields(allocatedResources=allocated, resources=random.maybe(0.8, {"requests": self.requests()}))
+            # An API server omits empty maps. The oracle's API does so only once it has patched the status.
+            allocated = random.maybe(0.8, self.requests() or None)
+            actual = random.maybe(0.8, fields(requests=self.requests() or None))
+            return fields(allocatedResources=allocated, resources=actual)
 
         def statuses(key):
             return [{"name": item["name"], **amounts()} for item in spec.get(key, []) if random.chance(0.85)]

@@ -54,6 +54,8 @@ class Script:
         self.deleted_uids = set()
         self.configure()
         self.unassigned = [pod for _ in range(random.randint(2, 4)) for pod in self.new_pods()]
+        if RESIZE_PREEMPTION in cluster.features:
+            self.separate_deferred_resizes()
         self.case = cluster.case(RUN, self.unassigned)
         self.case.script = self.steps
 
@@ -70,6 +72,15 @@ class Script:
             if "pluginConfig" not in profile and random.chance(0.35):
                 profile["pluginConfig"] = [{"name": "PodTopologySpread", "args": {"defaultingType": "List"}}]
         cluster.config = config
+
+    def separate_deferred_resizes(self):
+        """Gives different priorities to the assigned pods that the initial list adds to the queue, all at one instant."""
+        taken = set()
+        for pod in self.of_kind("Pod"):
+            if any(condition.get("reason") == "Deferred" for condition in pod["status"].get("conditions", [])):
+                while pod["spec"].setdefault("priority", 0) in taken:
+                    pod["spec"]["priority"] -= 1
+                taken.add(pod["spec"]["priority"])
 
     def new_pods(self):
         """Returns a pending pod, or several replicas of one."""
@@ -259,14 +270,14 @@ class Script:
         self.command(f"fail {verb} {key_of(pod)} {random.pick(1, 1, 2, 5)} {reason}")
 
     def delay_calls(self):
-        """Delays calls by the same time. Pods whose binds then fail together enter the queue at the same time."""
+        """Delays calls by almost the same time. Calls that end at the same instant would return in a random order."""
         random = self.random
-        delay, is_failing = random.pick("500ms", "2s", "2s", "5s"), random.chance(0.5)
+        delay, is_failing = random.pick(500, 2000, 2000, 5000), random.chance(0.5)
         if random.chance(0.25):
-            self.command(f"slow delete {key_of(self.any_pod())} {delay}")
+            self.command(f"slow delete {key_of(self.any_pod())} {delay - len(self.steps)}ms")
             return
         for pod in random.some(self.unassigned[-5:], 1, 3):
-            self.command(f"slow bind {key_of(pod)} {delay}")
+            self.command(f"slow bind {key_of(pod)} {delay - len(self.steps)}ms")
             if is_failing:
                 self.command(f"fail bind {key_of(pod)} 1 {random.pick('error', 'conflict')}")
 

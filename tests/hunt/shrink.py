@@ -55,7 +55,7 @@ class Shrinker:
 
     def remove_field(self, parent, name):
         value = parent.pop(name)
-        if value and not self.holds():
+        if value is not None and not self.holds():
             parent[name] = value
 
     def descend(self, value):

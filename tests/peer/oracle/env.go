@@ -227,6 +227,7 @@ type env struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	clock    *clocktesting.FakeClock
+	entries  *queueClock
 	tracker  *apiObjects
 	client   *fake.Clientset
 	factory  informers.SharedInformerFactory
@@ -298,6 +299,7 @@ func newEnv(objs []runtime.Object, cfg *config.KubeSchedulerConfiguration, bubbl
 	ctx, cancel := context.WithCancel(context.Background())
 	e := &env{ctx: ctx, cancel: cancel, clock: clocktesting.NewFakeClock(epoch), cfg: cfg, bubble: bubble,
 		during: map[string][]string{}, faults: map[string]*fault{}, slow: map[string]time.Duration{}, permit: newPermitState()}
+	e.entries = &queueClock{FakeClock: e.clock}
 	if bubble {
 		log := klog.New(moves{e})
 		e.ctx = klog.NewContext(ctx, log)
@@ -352,7 +354,7 @@ func newEnv(objs []runtime.Object, cfg *config.KubeSchedulerConfiguration, bubbl
 		scheduler.WithPodMaxBackoffSeconds(cfg.PodMaxBackoffSeconds),
 		scheduler.WithExtenders(cfg.Extenders...),
 		scheduler.WithPodMaxInUnschedulablePodsDuration(5*time.Minute),
-		scheduler.WithClock(e.clock),
+		scheduler.WithClock(e.entries),
 		scheduler.WithFrameworkOutOfTreeRegistry(e.testPlugins()),
 	)
 	if err != nil {

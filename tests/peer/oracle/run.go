@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/scheduler/backend/queue"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
@@ -144,6 +145,7 @@ func (e *env) change(f []string) error {
 		}
 		for _, o := range objs {
 			e.tick()
+			e.entries.beforeEntry()
 			if err := e.apply(o, objs); err != nil {
 				return err
 			}
@@ -374,7 +376,7 @@ func (e *env) flush(out io.Writer, indent string) {
 	}
 }
 
-// queueText lists the pods in each queue.
+// queueText lists the pods in each queue. Those of the same microsecond are listed by name.
 func (e *env) queueText() string {
 	q := e.pq()
 	var b strings.Builder
@@ -411,9 +413,15 @@ func (e *env) queueText() string {
 		}
 	}
 	less := e.sched.Profiles[e.cfg.Profiles[0].SchedulerName].QueueSortFunc()
-	bySort := func(a, b *framework.QueuedPodInfo) bool { return less(a, b) }
+	bySort := func(a, b *framework.QueuedPodInfo) bool {
+		samePriority := corev1helpers.PodPriority(a.Pod) == corev1helpers.PodPriority(b.Pod)
+		return less(a, b) && !(samePriority && sameMicrosecond(a.Timestamp, b.Timestamp))
+	}
+	byExpiration := func(a, b *framework.QueuedPodInfo) bool {
+		return a.BackoffExpiration.Before(b.BackoffExpiration) && !sameMicrosecond(a.BackoffExpiration, b.BackoffExpiration)
+	}
 	section("activeQ", q.PodsInActiveQ(), bySort)
-	section("backoffQ", q.PodsInBackoffQ(), func(a, b *framework.QueuedPodInfo) bool { return a.BackoffExpiration.Before(b.BackoffExpiration) })
+	section("backoffQ", q.PodsInBackoffQ(), byExpiration)
 	section("unschedulable", q.UnschedulablePods(), func(a, b *framework.QueuedPodInfo) bool { return podKey(a.Pod) < podKey(b.Pod) })
 	section("without-group", podsWithoutGroup(q), func(a, b *framework.QueuedPodInfo) bool { return false })
 	return b.String()

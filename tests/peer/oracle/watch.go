@@ -115,6 +115,7 @@ func (w *watchedQueue) beforeReturn(pi *framework.QueuedPodInfo) {
 	if inGroup(pi.Pod) {
 		w.e.clock.SetTime(w.e.clock.Now().Add(time.Microsecond))
 	}
+	w.e.entries.beforeEntry()
 	if len(pi.UnschedulablePlugins)+len(pi.PendingPlugins) > 0 && !inGroup(pi.Pod) {
 		for _, ev := range w.events[min(w.since[pi.Pod.UID], len(w.events)):] {
 			if ev.only == "" || ev.only == pi.Pod.UID {

@@ -109,8 +109,8 @@ pub(super) struct Driver {
     reported_time: Time,
     /// Whether the effects being executed belong to the cycle that just ended.
     is_after_attempt: bool,
-    /// The time of the last requeue after a failure.
-    requeued_at: Time,
+    /// The timestamp of the last pod that was applied, or requeued after a failure.
+    entered_at: Time,
     n_moves: u64,
     /// An error that cannot be attributed to a command.
     error: Option<FakeExtenderError>,
@@ -138,7 +138,7 @@ impl Driver {
             timer_clock: now,
             reported_time: now,
             is_after_attempt: false,
-            requeued_at: Time::ZERO,
+            entered_at: Time::ZERO,
             n_moves: 0,
             error: None,
             recording: None,
@@ -182,6 +182,7 @@ impl Driver {
         classes: &PriorityClasses<'_>,
     ) -> Result<(), ApiError> {
         self.tick();
+        self.entered_at = self.next_entry();
         self.api.apply(object, has_status, classes, self.now)?;
         self.settle();
         Ok(())
@@ -192,14 +193,19 @@ impl Driver {
         if self.ends_binding_of_member(&input) {
             self.advance_one_tick();
         }
-        // Pods that fail at the same stop get increasing timestamps, as they do with a real clock.
+
         let n_failed = self.scheduler.counts().failed;
-        let is_tied = self.now <= self.requeued_at && self.trial(&input).counts().failed > n_failed;
-        let now = if is_tied { self.requeued_at + CALL } else { self.now };
+        let is_tied = self.now <= self.entered_at && self.trial(&input).counts().failed > n_failed;
+        let now = if is_tied { self.next_entry() } else { self.now.max(self.entered_at) };
         self.handle_at(now, input);
         if self.scheduler.counts().failed > n_failed {
-            self.requeued_at = now;
+            self.entered_at = now;
         }
+    }
+
+    /// Returns the timestamp of the next pod that enters the queue. No two pods get the same, as with a real clock.
+    fn next_entry(&self) -> Time {
+        self.now.max(self.entered_at + CALL)
     }
 
     /// Returns a copy of the scheduler that has handled `input`.

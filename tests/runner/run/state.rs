@@ -28,7 +28,7 @@ pub(super) fn lines(scheduler: &Scheduler, now: Time) -> Vec<String> {
 }
 
 fn queues(view: &View, now: Time, gates: &FeatureGates) -> Vec<String> {
-    // The reference's clock does not distinguish failures within one microsecond, and it lists ties by name.
+    // The reference lists the pods of one microsecond by name.
     let micros = |time: Time| (time - EPOCH).as_micros();
     let name = |row: &QueueRow| row.pod.key().to_string();
 
