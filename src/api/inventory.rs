@@ -21,7 +21,7 @@ use crate::webhooks::PodWebhook;
 use crate::workloads::WorkloadKind;
 use crate::{
     ClusterVersion, Duration, Kind, KubernetesVersion, NamespacedName, ObjectStore, SelectedVersion, Str,
-    Time, VersionSource,
+    Time, Uid, VersionSource,
 };
 
 /// How much of a kind an input contains.
@@ -304,6 +304,8 @@ pub struct Inventory {
     pub autoscaling: Arc<Autoscaling>,
     /// The Leases in `kube-system` that the input has, by name.
     pub leases: BTreeMap<Str, Lease>,
+    /// Set if the reader of the cluster is its active scheduler: the nodes of the pods that it is binding.
+    pub own_bindings: Option<BTreeMap<Uid, Str>>,
     /// The webhooks that have to admit new pods, by the kind and name of their configuration.
     pub pod_webhooks: BTreeMap<(&'static str, Str), Vec<Arc<PodWebhook>>>,
     /// The invalid objects that were not loaded.

@@ -26,6 +26,7 @@ use std::process::ExitCode;
 use schedscope_scheduler::framework::runtime::{FactoryContext, PluginDefinition, Registry};
 use schedscope_scheduler::framework::{Plugin, PluginError};
 use schedscope_scheduler::plugins::registry::in_tree_registry;
+use schedscope_session::STACK_SIZE;
 
 pub use crate::cli::commands::command;
 use crate::cli::output::{print_notice, queued_output};
@@ -124,7 +125,10 @@ impl Main {
             print_notice(&self.errors.join("\n"));
             return ExitCode::from(exit_code::INVALID_INPUT);
         }
-        let result = commands::run(arguments, &self.program);
+
+        // The main thread has 1 MiB on Windows, and whatever `ulimit -s` allows elsewhere.
+        let result =
+            stacker::maybe_grow(STACK_SIZE / 2, STACK_SIZE, || commands::run(arguments, &self.program));
         output::end_report();
         match result {
             Ok(code) => code,

@@ -1,6 +1,6 @@
 //! Stops a scheduling cycle before its first irreversible write, until the operator has answered.
 //!
-//! A cycle that the operator has paused needs no answer, but its plan is checked in the same way.
+//! A cycle that the operator has paused needs an answer only for evictions, but its plan is checked in the same way.
 //! There is one proposal at a time, so no decision rests on another that may yet be declined.
 
 use std::sync::Arc;
@@ -9,8 +9,9 @@ use schedscope_api::Time;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::plan::{Outdated, Plan, PlannedChange};
+use schedscope_scheduler::plan::{OtherNode, Outdated, Plan, PlannedChange};
 
+use crate::holds::Protection;
 use crate::informers::Informers;
 
 /// A plan that awaits the operator's answer.
@@ -20,6 +21,8 @@ pub struct Proposal {
     pub number: u64,
     /// What the cycle would write.
     pub plan: Arc<Plan>,
+    /// The nodes that can be picked instead.
+    pub other_nodes: Arc<[OtherNode]>,
     /// When the cycle started waiting.
     pub since: Time,
 }
@@ -31,8 +34,10 @@ pub enum Resolution {
     Accepted,
     /// The operator declined it. Its pods are held.
     Declined,
-    /// The operator has left. Its pods are held if it has evictions, and are otherwise retried.
+    /// The operator has aborted its cycle, or has left. Its pods are retried, unless they are held for evictions that were left.
     Unanswered,
+    /// It evicts a pod that a hold protects. Its pods are held too, without a question.
+    Protected(Protection),
     /// It no longer holds. Its pods are scheduled again.
     Outdated(Outdated),
     /// The session was disarmed.
@@ -58,13 +63,19 @@ pub(crate) struct PausedCycle {
     number: u64,
     /// Whether it has updated a volume or a claim.
     has_written: bool,
+    /// Whether its operator has left, so that a question would stay unanswered.
+    pub is_abandoned: bool,
 }
 
 impl PausedCycle {
-    /// Returns the cycle that is in progress, if there is one.
-    pub fn of(scheduler: &Scheduler) -> Option<Self> {
-        let cycle = Self { number: scheduler.counts().cycles, has_written: false };
-        cycle.is_in_progress(scheduler).then_some(cycle)
+    /// Returns the cycle that is in progress, or else the next one.
+    pub fn of(scheduler: &Scheduler) -> Self {
+        let current = Self { number: scheduler.counts().cycles, has_written: false, is_abandoned: false };
+        if current.is_in_progress(scheduler) {
+            current
+        } else {
+            Self { number: current.number + 1, ..current }
+        }
     }
 
     pub fn is_in_progress(&self, scheduler: &Scheduler) -> bool {
@@ -107,20 +118,13 @@ impl Confirmations {
         self.open.as_ref().map(|(proposal, _)| proposal)
     }
 
-    /// Returns `input` if it commits the scheduler to nothing. Otherwise withholds it and opens a proposal.
-    pub fn screen(&mut self, scheduler: &Scheduler, input: Input, now: Time) -> Option<Input> {
-        let Some(plan) = Plan::preview(scheduler, &input) else { return Some(input) };
+    /// Withholds `input`, which commits the scheduler to `plan`, and opens a proposal.
+    pub fn propose(&mut self, plan: Plan, input: Input, scheduler: &Scheduler, now: Time) {
         self.n_proposals += 1;
-        self.open = Some((Proposal { number: self.n_proposals, plan: Arc::new(plan), since: now }, input));
-        None
-    }
 
-    /// Replaces the open proposal, if there is one, after its cycle was changed.
-    pub fn revise(&mut self, scheduler: &Scheduler, now: Time) {
-        // A cycle that waits for a response cannot be changed, so the input is a step, which can be dropped.
-        if let Some((_, step)) = self.open.take() {
-            self.screen(scheduler, step, now);
-        }
+        let other_nodes = OtherNode::all(scheduler, &input).into();
+        let proposal = Proposal { number: self.n_proposals, plan: Arc::new(plan), other_nodes, since: now };
+        self.open = Some((proposal, input));
     }
 
     /// Returns what accepting the proposal with this number amounts to, or `None` if that proposal is not open.

@@ -8,20 +8,26 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use kube::client::AuthError;
-use kube::config::{AuthInfo, KubeConfigOptions, Kubeconfig, KubeconfigError};
+use kube::config::{AuthInfo, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
 
 use schedscope_api::Url;
 use schedscope_api::url::mask_urls;
 
-use crate::exec_auth::{CredentialError, Terminal};
-use crate::rotating_client;
+use crate::exec_auth::CredentialError;
+use crate::login::Login;
+pub use crate::transport::proxy::{InvalidProxy, ProxyVariables};
+use crate::{kubeconfig, rotating_client};
 
-/// kubectl's connection flags.
+/// kubectl's connection flags, and the environment variables that it reads.
 #[derive(Clone, Default)]
 pub struct Connection {
     /// The kubeconfig's path.
     pub kubeconfig: Option<PathBuf>,
+    /// The files in `KUBECONFIG`.
+    pub kubeconfig_list: Vec<PathBuf>,
+    /// The proxies for a cluster without `proxy-url`.
+    pub proxies: ProxyVariables,
     /// The kubeconfig context to use.
     pub context: Option<String>,
     /// The kubeconfig cluster to use.
@@ -87,7 +93,13 @@ pub enum ConnectError {
     },
     /// The server's address cannot be parsed.
     #[error("--server: {0}")]
-    InvalidServer(http::uri::InvalidUri),
+    InvalidServer(#[from] http::uri::InvalidUri),
+    /// The configuration both names a certificate authority and skips verification.
+    #[error("specifying a root certificates file with the insecure flag is not allowed: remove one of them")]
+    InsecureWithAuthority,
+    /// A proxy in the environment cannot be parsed.
+    #[error(transparent)]
+    InvalidProxy(#[from] InvalidProxy),
     /// No API server is configured.
     #[error(
         "no cluster found: no kubeconfig ({kubeconfig}), and not running in a pod ({in_cluster}); \
@@ -131,15 +143,10 @@ pub struct ConnectionInfo {
 ///
 /// # Errors
 /// Returns an error if the kubeconfig or `--server` is invalid, or if no cluster is configured.
-pub async fn configure(connection: &Connection) -> Result<(Config, ConnectionInfo), ConnectError> {
-    let options = KubeConfigOptions {
-        context: connection.context.clone(),
-        cluster: connection.cluster.clone(),
-        user: connection.user.clone(),
-    };
+pub fn configure(connection: &Connection) -> Result<(Config, ConnectionInfo), ConnectError> {
     let (location, kubeconfig) = match &connection.kubeconfig {
         Some(path) => (path.display().to_string(), Kubeconfig::read_from(path)),
-        None => ("the kubeconfig".to_owned(), Kubeconfig::read()),
+        None => ("the kubeconfig".to_owned(), kubeconfig::read_default(&connection.kubeconfig_list)),
     };
 
     let (mut config, mut target) = match kubeconfig {
@@ -147,11 +154,13 @@ pub async fn configure(connection: &Connection) -> Result<(Config, ConnectionInf
         Ok(kubeconfig)
             if connection.kubeconfig.is_none()
                 && connection.context.is_none()
+                && connection.cluster.is_none()
                 && kubeconfig.current_context.as_deref().is_none_or(str::is_empty) =>
         {
             without_kubeconfig(connection, &KubeconfigError::CurrentContextNotSet)?
         }
-        Ok(kubeconfig) => from_kubeconfig(kubeconfig, &options, &location).await?,
+        Ok(kubeconfig) => kubeconfig::select(kubeconfig, connection)
+            .map_err(|error| ConnectError::Kubeconfig { location, error: describe_error(&error) })?,
         Err(error) if connection.kubeconfig.is_some() || connection.context.is_some() => {
             // The client library's message would repeat the file name.
             let error = match &error {
@@ -164,31 +173,6 @@ pub async fn configure(connection: &Connection) -> Result<(Config, ConnectionInf
     };
 
     apply_flags(connection, &mut config, &mut target)?;
-    Ok((config, target))
-}
-
-async fn from_kubeconfig(
-    kubeconfig: Kubeconfig,
-    options: &KubeConfigOptions,
-    location: &str,
-) -> Result<(Config, ConnectionInfo), ConnectError> {
-    let context = options.context.clone().or_else(|| kubeconfig.current_context.clone()).unwrap_or_default();
-    let user = options.user.clone().or_else(|| {
-        let named = kubeconfig.contexts.iter().find(|named| named.name == context)?;
-        named.context.as_ref()?.user.clone()
-    });
-
-    let config = Config::from_custom_kubeconfig(kubeconfig, options).await.map_err(|error| {
-        ConnectError::Kubeconfig { location: location.to_owned(), error: describe_error(&error) }
-    })?;
-
-    let target = ConnectionInfo {
-        is_from_kubeconfig: !context.is_empty(),
-        context,
-        user: user.unwrap_or_default(),
-        server: display_url(&config.cluster_url),
-        is_insecure: config.accept_invalid_certs,
-    };
     Ok((config, target))
 }
 
@@ -228,16 +212,23 @@ fn apply_flags(
     apply_credential_flags(connection, &mut config.auth_info, target);
     apply_impersonation_flags(connection, &mut config.auth_info, target);
 
-    if let Some(path) = &connection.certificate_authority {
+    // As in kubectl, either flag replaces both settings of the kubeconfig.
+    if connection.certificate_authority.is_some() || connection.is_insecure {
         config.root_cert = None;
-        config.root_cert_file = Some(path.clone());
-        // As in kubectl, the flag also overrides `insecure-skip-tls-verify` in the kubeconfig.
-        config.accept_invalid_certs = false;
+        config.root_cert_file.clone_from(&connection.certificate_authority);
+        config.accept_invalid_certs = connection.is_insecure;
     }
-    if let Some(name) = &connection.tls_server_name {
-        config.tls_server_name = Some(name.clone());
+    if config.accept_invalid_certs && (config.root_cert.is_some() || config.root_cert_file.is_some()) {
+        return Err(ConnectError::InsecureWithAuthority);
     }
-    config.accept_invalid_certs |= connection.is_insecure;
+
+    // The name in the kubeconfig belongs to its own server.
+    if connection.tls_server_name.is_some() || connection.server.is_some() {
+        config.tls_server_name.clone_from(&connection.tls_server_name);
+    }
+    if config.proxy_url.is_none() {
+        config.proxy_url = connection.proxies.proxy_for(&config.cluster_url)?;
+    }
 
     // Retry-After is handled where requests are made, as in client-go.
     config.default_retry = false;
@@ -321,20 +312,16 @@ pub fn host_name() -> String {
 ///
 /// # Errors
 /// Returns an error if the credentials are missing or unusable.
-pub async fn client(
-    config: Config,
-    connection: &Connection,
-    terminal: &Terminal,
-) -> Result<Client, ConnectError> {
+pub async fn client(config: Config, connection: &Connection, login: &Login) -> Result<Client, ConnectError> {
     let timeout = connection.request_timeout.filter(|timeout| !timeout.is_zero());
-    rotating_client::client(config, terminal, timeout)
+    rotating_client::client(config, login, timeout)
         .await
         .map_err(|error| ConnectError::Client(describe_error(&*error)))
 }
 
-fn parse_server(text: &str) -> Result<http::Uri, ConnectError> {
+pub(crate) fn parse_server(text: &str) -> Result<http::Uri, http::uri::InvalidUri> {
     let text = if text.contains("://") { text.to_owned() } else { format!("https://{text}") };
-    text.parse().map_err(ConnectError::InvalidServer)
+    text.parse()
 }
 
 fn display_url(uri: &http::Uri) -> String {

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::foreign_bindings::ForeignBinding;
+
 /// What a live scheduler does without further input from its operator.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Control {
@@ -72,7 +74,7 @@ impl Leadership {
 }
 
 /// Why a session was disarmed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DisarmReason {
     /// The operator entered `:disarm`.
     Command,
@@ -80,6 +82,8 @@ pub enum DisarmReason {
     Suspended,
     /// Pods waited for an operator who pressed no key.
     Absence,
+    /// Two schedulers would overcommit nodes, and evict twice for one pod.
+    OtherScheduler(ForeignBinding),
 }
 
 impl fmt::Display for DisarmReason {
@@ -88,6 +92,7 @@ impl fmt::Display for DisarmReason {
             Self::Command => "disarmed by the operator",
             Self::Suspended => "the console was suspended",
             Self::Absence => "pods waited and no key was pressed",
+            Self::OtherScheduler(binding) => return binding.fmt(f),
         })
     }
 }

@@ -27,8 +27,9 @@ use crate::alternatives::{Alternative, BestMatch};
 use crate::confirmation::{Confirmations, PausedCycle, Proposal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
+use crate::foreign_bindings::{ForeignBinding, ForeignBindings};
 use crate::heartbeat::Heartbeat;
-use crate::holds::Holds;
+use crate::holds::{self, Holds, Protection};
 use crate::informers::{Informers, Report};
 use crate::outage_reporter::OutageReporter;
 use crate::write_gate::WriteDenied;
@@ -50,6 +51,7 @@ pub struct Engine {
     confirmations: Confirmations,
     paused_cycle: Option<PausedCycle>,
     holds: Holds,
+    foreign_bindings: ForeignBindings,
     /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be stopped.
     finishes_cycle: bool,
     /// Predicted binds that were not sent, by pod UID.
@@ -98,6 +100,7 @@ impl Engine {
             confirmations: Confirmations::default(),
             paused_cycle: None,
             holds: Holds::default(),
+            foreign_bindings: ForeignBindings::default(),
             finishes_cycle: false,
             predicted_binds: BTreeMap::new(),
             agreement: AgreementTracker::default(),
@@ -191,11 +194,11 @@ impl Engine {
         self.control.is_paused = is_paused;
     }
 
-    /// Must run before a paused cycle can continue.
+    /// Must run before a cycle can start, or a paused one can continue.
     fn track_paused_cycle(&mut self) {
         self.paused_cycle.take_if(|cycle| !cycle.is_in_progress(&self.scheduler));
         if self.control.is_paused && self.paused_cycle.is_none() {
-            self.paused_cycle = PausedCycle::of(&self.scheduler);
+            self.paused_cycle = Some(PausedCycle::of(&self.scheduler));
         }
     }
 
@@ -234,8 +237,22 @@ impl Engine {
         self.now
     }
 
+    /// Returns the latest binding by another component. Arming forgets it.
+    pub const fn foreign_binding(&self) -> Option<&ForeignBinding> {
+        self.foreign_bindings.latest()
+    }
+
+    fn has_seen_leader(&self) -> bool {
+        matches!(&self.control.leadership, Leadership::Waiting { holder } if !holder.is_empty())
+            || self.foreign_binding().is_some()
+    }
+
     /// Changes the leadership, which starts or stops writing.
     pub fn set_leadership(&mut self, leadership: Leadership, now: Time) {
+        if leadership.allows_writes() && !self.control.is_armed() {
+            self.foreign_bindings.take_over(leadership == Leadership::Leading && self.has_seen_leader(), now);
+        }
+
         self.control.leadership = leadership;
         self.update_observing(now);
     }
@@ -297,28 +314,45 @@ impl Engine {
         else {
             return false;
         };
-        let holds =
-            self.holds.start(&self.scheduler, &proposal.plan, &format!("{operator} declined its plan"), now);
+        let message = holds::message(&format!("{operator} declined"), &proposal.plan);
+        let holds = self.holds.start(&self.scheduler, &proposal.plan, &message, now);
 
         self.resolve(Resolution::Declined, now);
         self.execute(holds);
         true
     }
 
-    /// Ends the open proposal, if there is one, because the operator has left.
+    /// Ends the open proposal, if there is one, because the operator has left. The paused cycle opens no other.
     pub fn abandon_proposal(&mut self, operator: &str, now: Time) {
+        if let Some(cycle) = &mut self.paused_cycle {
+            cycle.is_abandoned = true;
+        }
+
         let holds = match self.confirmations.proposal() {
-            Some(Proposal { plan, .. }) if plan.n_evictions() > 0 => self.holds.start(
-                &self.scheduler,
-                plan,
-                &format!("{operator} did not confirm its evictions"),
-                now,
-            ),
+            Some(Proposal { plan, .. }) if plan.n_evictions() > 0 => {
+                let message = holds::message(&format!("{operator} did not confirm"), plan);
+                self.holds.start(&self.scheduler, plan, &message, now)
+            }
             _ => Vec::new(),
         };
 
         self.resolve(Resolution::Unanswered, now);
         self.execute(holds);
+    }
+
+    /// Ends the cycle in progress without a decision or a hold. Returns `false` if there is none that can still be ended.
+    pub fn abort_cycle(&mut self, now: Time) -> bool {
+        let is_open =
+            |scheduler: &Scheduler| scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle();
+        let was_open = is_open(&self.scheduler);
+
+        if self.proposal().is_some() {
+            self.resolve(Resolution::Unanswered, now);
+        } else {
+            let message = "the scheduling cycle was aborted by the operator".to_owned();
+            self.input(Input::Command(Command::Abort { message }), now);
+        }
+        was_open && !is_open(&self.scheduler)
     }
 
     /// Periodically writes the conditions of held pods again if that has failed. Call it while writes can be sent.
@@ -339,16 +373,28 @@ impl Engine {
         let Some((plan, withheld)) = self.confirmations.close() else { return };
         self.now = self.now.max(now);
 
+        self.settle(plan, withheld, resolution);
+        self.proceed();
+    }
+
+    /// Finishes the cycle of a plan in the way that `resolution` says.
+    fn settle(&mut self, plan: Arc<Plan>, withheld: Input, resolution: Resolution) {
         match &resolution {
             Resolution::Accepted => self.carry_out(&plan, withheld),
             Resolution::Declined => self.abort("the scheduling decision was rejected by the operator"),
             Resolution::Unanswered => self.abort("the scheduling decision was not confirmed"),
             Resolution::Withdrawn => self.abort(WriteDenied::Disarmed),
             Resolution::Outdated(reason) => self.reschedule(&plan, reason),
+            Resolution::Protected(Protection { victim, message }) => {
+                let holds = self.holds.start(&self.scheduler, &plan, message, self.now);
+                self.abort(format_args!("the scheduling decision evicts {victim}, which a hold protects"));
+                for command in holds {
+                    self.handle(Input::Command(command));
+                }
+            }
         }
 
         self.confirmations.record(plan, resolution);
-        self.proceed();
     }
 
     /// Finishes the cycle at once, even if it was stepped, because its plan is known to hold only now.
@@ -397,7 +443,7 @@ impl Engine {
             {
                 events.push(event);
             }
-            self.observe(&input, now);
+            self.observe(&input, delivery, now);
             self.analyzer.record(&input, delivery, &self.verifier, now);
             self.verifier.handle(now, input.clone());
 
@@ -449,56 +495,66 @@ impl Engine {
 
         let changes_plan = matches!(input, Input::Command(Command::SelectNode { .. }));
         self.admit(input);
-        if changes_plan {
-            self.confirmations.revise(&self.scheduler, self.now);
+        // A cycle that waits for a response cannot be changed, so the withheld input is a step, which can be dropped.
+        if changes_plan
+            && let Some((_, step)) = self.confirmations.close()
+            && let Some(plan) = Plan::preview(&self.scheduler, &step)
+        {
+            match holds::protection(&self.scheduler, &plan) {
+                Some(protection) => self.settle(Arc::new(plan), step, Resolution::Protected(protection)),
+                None => self.confirmations.propose(plan, step, &self.scheduler, self.now),
+            }
         }
         self.proceed();
     }
 
     /// Passes an input to the scheduler, unless it commits to a plan that requires confirmation or no longer holds.
     fn admit(&mut self, input: Input) {
-        if self.control.asks() {
-            self.admit_or_propose(input);
-        } else if self.control.is_armed() {
-            self.admit_unless_outdated(input);
+        let is_supervised = self.control.is_confirming || self.paused_cycle.is_some();
+        let is_guarded = self.holds.may_protect() && Plan::may_evict(&self.scheduler);
+        if !self.control.is_armed() || !(is_supervised || is_guarded) {
+            return self.handle(input);
+        }
+
+        // A plan is visible only one phase ahead.
+        let is_finishing = matches!(input, Input::Command(Command::ScheduleOne));
+        let next = if is_finishing { Input::Command(Command::NextPhase) } else { input.clone() };
+        if (is_supervised || Plan::may_evict_next(&self.scheduler))
+            && let Some(plan) = Plan::preview(&self.scheduler, &next)
+        {
+            return self.admit_plan(plan, next, is_finishing);
+        }
+
+        if is_finishing && (self.scheduler.is_in_cycle() || !self.scheduler.has_stepped_binding_cycle()) {
+            self.finishes_cycle = true;
+            self.handle(next);
         } else {
             self.handle(input);
         }
     }
 
-    fn admit_unless_outdated(&mut self, input: Input) {
-        let Some(cycle) = &mut self.paused_cycle else { return self.handle(input) };
+    /// Proposes, drops or carries out the plan that `step` commits to.
+    fn admit_plan(&mut self, plan: Plan, step: Input, is_finishing: bool) {
+        if let Some(protection) = holds::protection(&self.scheduler, &plan) {
+            return self.settle(Arc::new(plan), step, Resolution::Protected(protection));
+        }
 
-        // A plan is visible only one phase ahead.
-        let is_finishing = matches!(input, Input::Command(Command::ScheduleOne));
-        let next = if is_finishing { Input::Command(Command::NextPhase) } else { input.clone() };
-        let Some(plan) = Plan::preview(&self.scheduler, &next) else {
-            if is_finishing && self.scheduler.is_in_cycle() {
-                self.finishes_cycle = true;
-                return self.handle(next);
+        let evicts = plan.n_evictions() > 0;
+        if self.control.is_confirming {
+            return self.confirmations.propose(plan, step, &self.scheduler, self.now);
+        }
+
+        if let Some(cycle) = &mut self.paused_cycle {
+            if let Err(reason) = cycle.check(&plan, &step, &self.scheduler, &self.informers) {
+                return self.settle(Arc::new(plan), step, Resolution::Outdated(reason));
             }
-            return self.handle(input);
-        };
-
-        match cycle.check(&plan, &next, &self.scheduler, &self.informers) {
-            // Evictions cannot be checked again once some of them have started.
-            Ok(()) if is_finishing || plan.n_evictions() > 0 => self.carry_out(&plan, next),
-            Ok(()) => self.handle(next),
-            Err(reason) => {
-                self.reschedule(&plan, &reason);
-                self.confirmations.record(Arc::new(plan), Resolution::Outdated(reason));
+            if evicts && !cycle.is_abandoned {
+                return self.confirmations.propose(plan, step, &self.scheduler, self.now);
             }
         }
-    }
 
-    fn admit_or_propose(&mut self, mut input: Input) {
-        if matches!(input, Input::Command(Command::ScheduleOne)) {
-            self.finishes_cycle = true;
-            input = Input::Command(Command::NextPhase);
-        }
-        if let Some(input) = self.confirmations.screen(&self.scheduler, input, self.now) {
-            self.handle(input);
-        }
+        // Evictions cannot be checked again once some of them have started.
+        if is_finishing || evicts { self.carry_out(&plan, step) } else { self.handle(step) }
     }
 
     /// Dispatches the effects, and advances a cycle that is to finish until it ends, blocks or asks.
@@ -584,9 +640,11 @@ impl Engine {
         self.proposal().is_none() && (can_schedule || self.scheduler.has_stepped_binding_cycle())
     }
 
-    /// Runs one scheduling cycle or one phase. Returns `false` if there is nothing to do.
+    /// Runs one scheduling cycle or one phase, or starts the cycle of a pod. Returns `false` if there is nothing to do.
     pub fn step(&mut self, command: Command, now: Time) -> bool {
-        if !self.can_step() {
+        // A pod can be popped from any queue.
+        let can_pop = self.informers.can_evaluate() && self.proposal().is_none();
+        if !(self.can_step() || can_pop && matches!(command, Command::Pop(_))) {
             return false;
         }
         self.confirmations.forget_finished(&self.scheduler);
@@ -618,13 +676,14 @@ impl Engine {
     /// Removes the prediction of a deleted pod, and fails its bind.
     fn forget(&mut self, uid: &Uid, now: Time) {
         self.agreement.forget(uid);
+        self.foreign_bindings.forget(uid);
         let deleted =
             ApiFailure { reason: ApiFailureReason::NotFound, message: "the pod is gone".to_owned() };
         self.complete_predicted_bind(uid, Err(deleted), now);
     }
 
     /// Compares a watch event with the predictions. Must run before the verifier receives the event.
-    fn observe(&mut self, input: &Input, now: Time) {
+    fn observe(&mut self, input: &Input, delivery: Delivery, now: Time) {
         let (old, new) = match input {
             Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } => (Some(old), new),
             Input::Added(Object::Pod(new)) => (None, new),
@@ -638,6 +697,18 @@ impl Engine {
         {
             self.forget(old.uid(), now);
         }
+
+        if new.is_assigned() && old.is_some_and(|old| old.uid() == new.uid() && !old.is_assigned()) {
+            // An extender or a plugin can bind an assumed pod, and a list does not show who was the leader at the time.
+            let is_assumed = self.control.is_armed()
+                && self.scheduler.assumed_pod(new).is_some_and(|it| it.spec.node_name == new.spec.node_name);
+            if self.is_ours(new) && !is_assumed && delivery == Delivery::Watch {
+                self.foreign_bindings.observe(new, now);
+            } else {
+                self.foreign_bindings.forget(new.uid());
+            }
+        }
+
         if self.control.is_armed() || !self.informers.can_evaluate() {
             return;
         }
@@ -672,6 +743,9 @@ impl Engine {
             if self.control.is_armed() {
                 if let Some(event) = self.preempted_event(&effect) {
                     self.handle(Fact::Preempted(event).into());
+                }
+                if let EffectKind::Bind { uid, .. } = &effect.kind {
+                    self.foreign_bindings.record_attempt(uid);
                 }
                 self.cluster_effects.push_back(effect);
             } else {

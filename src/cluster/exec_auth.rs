@@ -1,35 +1,20 @@
 //! Exec credential plugins: runs the program that a kubeconfig names to obtain credentials, and again when
 //! they expire.
 //!
-//! Follows `client-go/plugin/pkg/client/auth/exec`, with one addition: while the console owns the terminal, a
-//! plugin may neither read from nor write to it. `interactiveMode: IfAvailable` then runs non-interactively,
-//! and `Always` fails. A plugin's output may be secret, so errors never quote it, and the stderr of a
-//! non-interactive plugin is discarded.
+//! Follows `client-go/plugin/pkg/client/auth/exec`. A plugin's output may be secret, so errors never quote it.
+//! [`Login`](crate::login::Login) decides when a plugin runs, and who sees its standard error.
 
-use std::io::IsTerminal as _;
+use std::io::{self, PipeReader, Read as _};
 use std::process::{Command, ExitStatus, Stdio};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{self, JoinHandle};
 
 use jiff::Timestamp;
 use kube::config::{ExecConfig, ExecInteractiveMode};
 use serde::Deserialize;
 use serde_json::json;
 
-/// A shared flag for whether the console owns the terminal.
-#[derive(Clone, Debug, Default)]
-pub struct Terminal(Arc<AtomicBool>);
-
-impl Terminal {
-    /// Marks the terminal as taken. Called before the console opens.
-    pub fn take(&self) {
-        self.0.store(true, Ordering::Relaxed);
-    }
-
-    fn is_taken(&self) -> bool {
-        self.0.load(Ordering::Relaxed)
-    }
-}
+/// Maximum size of a plugin's output, in bytes.
+const MAX_OUTPUT: u64 = 1 << 20;
 
 /// An error obtaining credentials from a plugin.
 #[derive(Debug, thiserror::Error)]
@@ -38,10 +23,7 @@ pub enum CredentialError {
     #[error("the kubeconfig specifies no command for its credential plugin")]
     NoCommand,
     /// The plugin requires interaction, but the console owns the terminal.
-    #[error(
-        "the credential plugin {0} requires input (interactiveMode: Always) while the console is \
-         using the terminal: quit and restart to authenticate"
-    )]
+    #[error("the credential plugin {0} requires input (interactiveMode: Always): enter :login")]
     TerminalTaken(String),
     /// The plugin requires interaction, but standard input is not a terminal.
     #[error(
@@ -75,9 +57,12 @@ pub enum CredentialError {
         /// What is wrong with the output.
         reason: OutputError,
     },
-    /// The program is exiting.
-    #[error("shutting down before the credential plugin returned")]
+    /// The program is exiting, or the user logs in on the terminal instead.
+    #[error("the credential plugin was stopped before it returned")]
     Canceled,
+    /// The credentials do not come from a plugin.
+    #[error("the kubeconfig has no credential plugin (exec) for this user")]
+    NoPlugin,
 }
 
 /// A defect in a plugin's output. It never quotes the output.
@@ -141,78 +126,104 @@ struct Status {
 
 /// An exec credential plugin.
 #[derive(Clone, Debug)]
-pub struct CredentialPlugin {
-    exec: ExecConfig,
-    terminal: Terminal,
+pub(crate) struct CredentialPlugin(pub ExecConfig);
+
+/// Who can read and write the terminal while a plugin runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TerminalUse {
+    /// Standard input is not a terminal.
+    Absent,
+    Console,
+    Plugin,
+}
+
+/// One run of a plugin. Its caller starts the command and waits for it.
+#[derive(Debug)]
+pub(crate) struct PluginRun {
+    pub command: Command,
+    pub is_interactive: bool,
+    plugin: CredentialPlugin,
+    output: JoinHandle<io::Result<Vec<u8>>>,
+}
+
+impl PluginRun {
+    /// Returns the credential of a command that has ended with `status`.
+    pub fn finish(self, status: io::Result<ExitStatus>) -> Result<Credential, CredentialError> {
+        let Self { command, plugin, output, .. } = self;
+        // It holds the pipe open.
+        drop(command);
+
+        let status = status.map_err(|error| plugin.not_started(error))?;
+        if !status.success() {
+            return Err(CredentialError::Failed { command: plugin.name(), status });
+        }
+
+        let output = output.join().ok().and_then(Result::ok).unwrap_or_default();
+        plugin
+            .parse(&output)
+            .map_err(|reason| CredentialError::InvalidOutput { command: plugin.name(), reason })
+    }
+}
+
+fn read_all(reader: PipeReader) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    reader.take(MAX_OUTPUT).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 impl CredentialPlugin {
-    /// Creates a plugin that may use the terminal until `terminal` is taken.
-    pub fn new(exec: ExecConfig, terminal: Terminal) -> Self {
-        Self { exec, terminal }
+    pub fn name(&self) -> String {
+        self.0.command.clone().unwrap_or_default()
     }
 
-    fn command(&self) -> String {
-        self.exec.command.clone().unwrap_or_default()
+    fn not_started(&self, error: io::Error) -> CredentialError {
+        let hint = self.0.install_hint.as_ref().map(|hint| format!(" — {hint}")).unwrap_or_default();
+        CredentialError::NotStarted { command: self.name(), error, hint }
     }
 
-    fn is_interactive(&self, has_terminal: bool) -> Result<bool, CredentialError> {
-        let is_taken = self.terminal.is_taken();
-        match self.exec.interactive_mode {
-            Some(ExecInteractiveMode::Never) => Ok(false),
-            Some(ExecInteractiveMode::Always) if is_taken => {
-                Err(CredentialError::TerminalTaken(self.command()))
+    fn is_interactive(&self, terminal: TerminalUse) -> Result<bool, CredentialError> {
+        match (&self.0.interactive_mode, terminal) {
+            (Some(ExecInteractiveMode::Never), _) => Ok(false),
+            (Some(ExecInteractiveMode::Always), TerminalUse::Console) => {
+                Err(CredentialError::TerminalTaken(self.name()))
             }
-            Some(ExecInteractiveMode::Always) if !has_terminal => {
-                Err(CredentialError::NoTerminal(self.command()))
+            (Some(ExecInteractiveMode::Always), TerminalUse::Absent) => {
+                Err(CredentialError::NoTerminal(self.name()))
             }
-            Some(ExecInteractiveMode::Always) => Ok(true),
-            Some(ExecInteractiveMode::IfAvailable) | None => Ok(has_terminal && !is_taken),
+            _ => Ok(terminal == TerminalUse::Plugin),
         }
     }
 
-    /// Runs the plugin and waits for its credential.
-    ///
-    /// # Errors
-    /// Returns an error if the plugin cannot be started, requires an unavailable terminal, fails, or prints
-    /// no valid credential.
-    pub fn run(&self) -> Result<Credential, CredentialError> {
-        let name = self.exec.command.as_deref().ok_or(CredentialError::NoCommand)?;
-        let is_interactive = self.is_interactive(std::io::stdin().is_terminal())?;
+    /// Prepares a run, whose standard error is that of this process.
+    pub fn prepare(&self, terminal: TerminalUse) -> Result<PluginRun, CredentialError> {
+        let name = self.0.command.as_deref().ok_or(CredentialError::NoCommand)?;
+        let is_interactive = self.is_interactive(terminal)?;
 
         let mut spec = json!({"interactive": is_interactive});
-        if self.exec.provide_cluster_info {
-            spec["cluster"] = json!(self.exec.cluster);
+        if self.0.provide_cluster_info {
+            spec["cluster"] = json!(self.0.cluster);
         }
-        let exec_info = json!({"apiVersion": self.exec.api_version, "kind": "ExecCredential", "spec": spec});
+        let exec_info = json!({"apiVersion": self.0.api_version, "kind": "ExecCredential", "spec": spec});
 
-        let variables = self.exec.env.iter().flatten();
+        let (reader, writer) = io::pipe().map_err(|error| self.not_started(error))?;
+        let output =
+            thread::Builder::new().spawn(|| read_all(reader)).map_err(|error| self.not_started(error))?;
+
+        let variables = self.0.env.iter().flatten();
         let variables = variables.filter_map(|entry| Some((entry.get("name")?, entry.get("value")?)));
-        let output = Command::new(name)
-            .args(self.exec.args.iter().flatten())
+        let mut command = Command::new(name);
+        command
+            .args(self.0.args.iter().flatten())
             .envs(variables)
             .env("KUBERNETES_EXEC_INFO", exec_info.to_string())
             .stdin(if is_interactive { Stdio::inherit() } else { Stdio::null() })
-            // stderr may contain secrets, so it is shown only to a user who is being prompted.
-            .stderr(if is_interactive { Stdio::inherit() } else { Stdio::null() })
-            .stdout(Stdio::piped())
-            .output()
-            .map_err(|error| CredentialError::NotStarted {
-                command: name.to_owned(),
-                error,
-                hint: self.exec.install_hint.as_ref().map(|hint| format!(" — {hint}")).unwrap_or_default(),
-            })?;
-
-        if !output.status.success() {
-            return Err(CredentialError::Failed { command: name.to_owned(), status: output.status });
-        }
-        self.parse(&output.stdout)
-            .map_err(|reason| CredentialError::InvalidOutput { command: name.to_owned(), reason })
+            .stdout(writer);
+        Ok(PluginRun { command, is_interactive, plugin: self.clone(), output })
     }
 
     fn parse(&self, output: &[u8]) -> Result<Credential, OutputError> {
         let output: ExecCredential = serde_json::from_slice(output).map_err(|_| OutputError::Malformed)?;
-        if self.exec.api_version.is_some() && output.api_version != self.exec.api_version {
+        if self.0.api_version.is_some() && output.api_version != self.0.api_version {
             return Err(OutputError::ApiVersion);
         }
         let status = output.status.ok_or(OutputError::NoStatus)?;
@@ -240,30 +251,32 @@ mod tests {
         });
         let mut exec: ExecConfig = serde_json::from_value(exec).unwrap();
         exec.interactive_mode = mode;
-        CredentialPlugin::new(exec, Terminal::default())
+        CredentialPlugin(exec)
+    }
+
+    fn run(script: &str) -> Result<Credential, CredentialError> {
+        let mut run = plugin(Some(ExecInteractiveMode::Never), script).prepare(TerminalUse::Absent)?;
+        let status = run.command.status();
+        run.finish(status)
     }
 
     #[test]
     fn interactive_mode_follows_kubectl_and_console_counts_as_no_terminal() {
-        let is_interactive = |mode, has_terminal, is_taken| {
-            let plugin = plugin(mode, "");
-            if is_taken {
-                plugin.terminal.take();
-            }
-            plugin.is_interactive(has_terminal).map_err(|error| error.to_string())
-        };
+        let is_interactive =
+            |mode, terminal| plugin(mode, "").is_interactive(terminal).map_err(|error| error.to_string());
         let if_available = Some(ExecInteractiveMode::IfAvailable);
-        assert_eq!(is_interactive(Some(ExecInteractiveMode::Never), true, false), Ok(false));
-        assert_eq!(is_interactive(if_available.clone(), true, false), Ok(true));
-        assert_eq!(is_interactive(if_available.clone(), false, false), Ok(false));
-        assert_eq!(is_interactive(if_available, true, true), Ok(false));
-        assert_eq!(is_interactive(None, true, true), Ok(false));
+        assert_eq!(is_interactive(Some(ExecInteractiveMode::Never), TerminalUse::Plugin), Ok(false));
+        assert_eq!(is_interactive(if_available.clone(), TerminalUse::Plugin), Ok(true));
+        assert_eq!(is_interactive(if_available.clone(), TerminalUse::Absent), Ok(false));
+        assert_eq!(is_interactive(if_available, TerminalUse::Console), Ok(false));
+        assert_eq!(is_interactive(None, TerminalUse::Console), Ok(false));
+
         let always = Some(ExecInteractiveMode::Always);
-        assert_eq!(is_interactive(always.clone(), true, false), Ok(true));
-        let no_terminal = is_interactive(always.clone(), false, false).unwrap_err();
+        assert_eq!(is_interactive(always.clone(), TerminalUse::Plugin), Ok(true));
+        let no_terminal = is_interactive(always.clone(), TerminalUse::Absent).unwrap_err();
         assert!(no_terminal.ends_with("standard input is not a terminal"), "{no_terminal}");
-        let taken = is_interactive(always, true, true).unwrap_err();
-        assert!(taken.contains("quit and restart"), "{taken}");
+        let taken = is_interactive(always, TerminalUse::Console).unwrap_err();
+        assert!(taken.contains(":login"), "{taken}");
     }
 
     #[test]
@@ -273,7 +286,7 @@ mod tests {
             case $KUBERNETES_EXEC_INFO in *'"interactive":false'*) ;; *) exit 4 ;; esac
             echo '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential",
                    "status": {"token": "t", "expirationTimestamp": "2026-01-01T00:00:00Z"}}'"#;
-        let credential = plugin(Some(ExecInteractiveMode::Never), script).run().unwrap();
+        let credential = run(script).unwrap();
         assert_eq!(credential.token.as_deref(), Some("t"));
         let at = |text: &str| text.parse::<Timestamp>().unwrap();
         assert!(credential.is_valid(at("2025-12-31T23:59:59Z")));
@@ -291,7 +304,7 @@ mod tests {
             r#"echo '{"apiVersion": "client.authentication.k8s.io/v1", "status": {}}'"#,
             r#"echo '{"apiVersion": "client.authentication.k8s.io/v1"}'"#,
         ] {
-            let text = plugin(Some(ExecInteractiveMode::Never), script).run().unwrap_err().to_string();
+            let text = run(script).unwrap_err().to_string();
             assert!(text.contains("the credential plugin sh") && !text.contains("secret"), "{text}");
         }
     }

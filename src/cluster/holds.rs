@@ -1,31 +1,95 @@
 //! The commands that start, continue and end the [holds](schedscope_scheduler::hold) of a live scheduler.
 //!
 //! A pod group is held and released as a whole, because its other members would select the same victims.
+//!
+//! The message of a hold names the victims of the declined plan, so the pod's condition takes them to the next leader.
+//! Another pod whose plan evicts one of them gets a hold with the same message, and all of these are released together.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, NamespacedName, Object, Time};
+use schedscope_api::{Duration, NamespacedName, Object, Str, Time, Uid};
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::plan::Plan;
+use schedscope_scheduler::plan::{Plan, PlannedChange};
 use schedscope_scheduler::{Scheduler, hold};
 
 /// The interval at which the condition of a held pod is written again while it is missing.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Precedes the victims, which end the message of a hold.
+const BEFORE_VICTIMS: &str = " a plan to evict ";
+
+/// A victim of a plan that a hold protects.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Protection {
+    /// The victim.
+    pub victim: NamespacedName,
+    /// The message of the hold.
+    pub message: Str,
+}
+
+/// Returns the message of the hold for a plan. `refusal` says who has refused it, such as `ann declined`.
+pub(crate) fn message(refusal: &str, plan: &Plan) -> String {
+    let victims: Vec<String> = victims(plan).map(ToString::to_string).collect();
+    if victims.is_empty() {
+        format!("{refusal} its plan")
+    } else {
+        format!("{refusal}{BEFORE_VICTIMS}{}", victims.join(", "))
+    }
+}
+
+fn victims(plan: &Plan) -> impl Iterator<Item = &NamespacedName> {
+    plan.changes.iter().filter_map(|change| match change {
+        PlannedChange::Evict { pod, .. } => Some(pod),
+        _ => None,
+    })
+}
+
+fn named_victims(message: &str) -> impl Iterator<Item = NamespacedName> {
+    let list = message.rsplit_once(BEFORE_VICTIMS).map_or("", |(_, list)| list);
+    list.split(", ")
+        .filter_map(|key| key.split_once('/'))
+        .map(|(namespace, name)| NamespacedName::new(namespace, name))
+}
+
+/// Returns the first victim of a plan that a hold protects.
+pub(crate) fn protection(scheduler: &Scheduler, plan: &Plan) -> Option<Protection> {
+    let victims: BTreeSet<&NamespacedName> = victims(plan).collect();
+    if victims.is_empty() {
+        return None;
+    }
+
+    hold::held_pods(scheduler).find_map(|(held, message)| {
+        // Anyone who can write a pod's status can forge a hold, which must not shield a pod that it could not evict.
+        let can_evict = |key: &NamespacedName| {
+            scheduler.objects().pods.get(key).is_some_and(|victim| victim.priority() < held.priority())
+        };
+        let victim = named_victims(message).find(|key| victims.contains(key) && can_evict(key))?;
+        Some(Protection { victim, message: message.clone() })
+    })
+}
 
 /// Keeps the scheduler's holds and the pods' conditions consistent. Each method returns the commands to execute.
 #[derive(Debug, Default)]
 pub(crate) struct Holds {
     /// When the conditions are next checked. `None` if no pod is held, which saves every search.
     next_check: Option<Time>,
+    /// Whether a hold had victims at the last check, or has been started since.
+    may_protect: bool,
 }
 
 impl Holds {
+    /// Returns `false` if no plan can have a [`protection`].
+    pub const fn may_protect(&self) -> bool {
+        self.may_protect
+    }
+
     /// Holds the pods of a plan.
     pub fn start(&mut self, scheduler: &Scheduler, plan: &Plan, message: &str, now: Time) -> Vec<Command> {
         let Some((first, _)) = plan.pods.first() else { return Vec::new() };
 
         self.next_check = Some(now + RETRY_INTERVAL);
+        self.may_protect |= plan.n_evictions() > 0;
         with_group(scheduler, first).map(|pod| command(pod, message)).collect()
     }
 
@@ -36,6 +100,7 @@ impl Holds {
         let commands: Vec<Command> = reported.chain(unreported(scheduler)).collect();
 
         self.next_check = (!commands.is_empty()).then_some(now + RETRY_INTERVAL);
+        self.may_protect = !commands.is_empty();
         commands
     }
 
@@ -47,7 +112,8 @@ impl Holds {
 
         // No condition reports the hold of a resize.
         let has_pending = hold::held_pods(scheduler).any(|(pod, _)| !pod.is_assigned());
-        self.next_check = has_pending.then_some(now + RETRY_INTERVAL);
+        self.may_protect = hold::held_pods(scheduler).any(|(_, message)| message.contains(BEFORE_VICTIMS));
+        self.next_check = (has_pending || self.may_protect).then_some(now + RETRY_INTERVAL);
         unreported(scheduler).collect()
     }
 
@@ -93,10 +159,16 @@ fn unreported(scheduler: &Scheduler) -> impl Iterator<Item = Command> {
     pods.map(|(pod, message)| command(pod, message))
 }
 
-/// Returns the commands that release a pod and its group. There are none if they are not held.
+/// Returns the commands that release a pod, its group, and the pods that are held for the same victims. There are none if
+/// the pod and its group are not held.
 pub fn release(scheduler: &Scheduler, key: &NamespacedName) -> Vec<Command> {
-    let is_held = |pod: &&Arc<Pod>| scheduler.gating_plugin(pod.uid()).as_deref() == Some(hold::HELD);
-    with_group(scheduler, key).filter(is_held).map(|pod| Command::Release(pod.uid().clone())).collect()
+    let group: BTreeSet<&Uid> = with_group(scheduler, key).map(|pod| pod.uid()).collect();
+    let own = hold::held_pods(scheduler).find(|(pod, _)| group.contains(pod.uid()));
+    let shared = own.map(|(_, message)| message).filter(|message| message.contains(BEFORE_VICTIMS));
+
+    let released = hold::held_pods(scheduler)
+        .filter(|(pod, message)| group.contains(pod.uid()) || Some(*message) == shared);
+    released.map(|(pod, _)| Command::Release(pod.uid().clone())).collect()
 }
 
 fn command(pod: &Pod, message: &str) -> Command {

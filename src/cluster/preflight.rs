@@ -5,7 +5,7 @@
 //! convention. kube-scheduler's Lease is `kube-system/kube-scheduler` and its default profile serves
 //! `default-scheduler`; a second scheduler usually names its Lease after the scheduler name that it serves.
 //! The holder of this program's own Lease is no conflict, because leader election puts the second
-//! instance on standby. A scheduler without leader election cannot be detected.
+//! instance on standby. A scheduler without a known Lease shows itself by its bindings, or by the flags of its pod.
 //!
 //! Clocks are not trusted: a Lease that appears expired is read again after a delay and counts as held if it
 //! has changed.
@@ -21,8 +21,10 @@ use tokio::time::sleep;
 use schedscope_api::{Str, Time};
 
 use crate::connect::describe_error;
+use crate::foreign_bindings::ForeignBinding;
 use crate::leader_election::{LeaseName, record_of};
 use crate::lease::LeaseRecord;
+use crate::list::scheduler_without_election;
 
 const DEFAULT_SCHEDULER: &str = "default-scheduler";
 /// The namespace of the control plane's Leases.
@@ -46,6 +48,29 @@ pub struct Holder {
 impl fmt::Display for Holder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} is already served: {} holds the lease {}", self.serves, self.holder, self.lease)
+    }
+}
+
+/// Evidence that another scheduler serves the same pods.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Rival {
+    /// It holds a Lease for which this program does not compete.
+    Lease(Holder),
+    /// It has bound a pod while no other scheduler held a known Lease.
+    Binding(ForeignBinding),
+    /// This pod, as `NAMESPACE/NAME`, runs kube-scheduler without leader election.
+    Pod(String),
+}
+
+impl fmt::Display for Rival {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Lease(holder) => holder.fmt(f),
+            Self::Binding(binding) => write!(f, "{binding} without holding a known lease"),
+            Self::Pod(pod) => {
+                write!(f, "{DEFAULT_SCHEDULER} is already served: {pod} runs with --leader-elect=false")
+            }
+        }
     }
 }
 
@@ -80,8 +105,8 @@ pub enum OwnLease {
 pub struct PreflightCheck {
     /// The authenticated user name, if the server reports it.
     pub user: Option<String>,
-    /// The Leases held by other schedulers.
-    pub holders: Vec<Holder>,
+    /// The other schedulers.
+    pub rivals: Vec<Rival>,
     /// The state of this program's own Lease.
     pub own_lease: OwnLease,
     /// The other Leases that could not be read, with the error messages.
@@ -91,7 +116,7 @@ pub struct PreflightCheck {
 impl PreflightCheck {
     /// Returns the message that refuses arming, if another scheduler serves the same pods.
     pub fn conflict_message(&self) -> Option<String> {
-        let all: Vec<String> = self.holders.iter().map(ToString::to_string).collect();
+        let all: Vec<String> = self.rivals.iter().map(ToString::to_string).collect();
         (!all.is_empty()).then(|| {
             format!(
                 "{}. Two schedulers would bind the same pods: stop the other one, share its lease \
@@ -103,55 +128,75 @@ impl PreflightCheck {
 }
 
 /// Finds other schedulers that serve `names`, and the authenticated user. `own_lease` is this program's leader
-/// election Lease.
-pub async fn run_preflight(client: &Client, names: &[Str], own_lease: Option<&LeaseName>) -> PreflightCheck {
+/// election Lease, and `binding` the latest one that it has seen another component make.
+pub async fn run_preflight(
+    client: &Client,
+    names: &[Str],
+    own_lease: Option<&LeaseName>,
+    mut binding: Option<ForeignBinding>,
+) -> PreflightCheck {
     let mut check = PreflightCheck {
         user: who_am_i(client).await,
-        holders: Vec::new(),
+        rivals: Vec::new(),
         own_lease: OwnLease::Free,
         unreadable: Vec::new(),
     };
 
-    if let Some(lease) = own_lease {
-        check.own_lease = match read(client, lease).await {
-            Ok(Some(record)) if !record.holder.is_empty() => OwnLease::Held { holder: record.holder },
-            Ok(_) => OwnLease::Free,
-            Err(error) => OwnLease::Unreadable { error: lease.describe_error(&error) },
-        };
-    }
-
+    // This program's own Lease serves no name here, because its holder is no rival.
+    let own = own_lease.map(|lease| (lease.clone(), None));
+    let others = candidates(names, own_lease).into_iter().map(|(lease, serves)| (lease, Some(serves)));
     let mut stale = Vec::new();
-    for (lease, serves) in candidates(names, own_lease) {
-        match read(client, &lease).await {
-            Ok(None) => {}
-            Ok(Some(record)) if record.holder.is_empty() => {}
-            Ok(Some(record)) if is_fresh(&record, crate::clock::now()) => {
-                check.holders.push(holder(&lease, serves, record));
+    for (lease, serves) in own.into_iter().chain(others) {
+        let record = match (read(client, &lease).await, &serves) {
+            (Ok(Some(record)), _) => record,
+            (Ok(None), _) => continue,
+            (Err(error), None) => {
+                check.own_lease = OwnLease::Unreadable { error: lease.describe_error(&error) };
+                continue;
             }
-            Ok(Some(record)) => stale.push((lease, serves, record)),
-            Err(error) => check.unreadable.push((lease.to_string(), describe_error(&error))),
+            (Err(error), Some(_)) => {
+                check.unreadable.push((lease.to_string(), describe_error(&error)));
+                continue;
+            }
+        };
+
+        binding.take_if(|binding| is_fresh(&record, binding.at));
+        match serves {
+            _ if record.holder.is_empty() => {}
+            Some(serves) if is_fresh(&record, crate::clock::now()) => {
+                check.rivals.push(holder(&lease, serves, record))
+            }
+            Some(_) => stale.push((lease, serves, record)),
+            None => {
+                check.own_lease = OwnLease::Held { holder: record.holder.clone() };
+                stale.extend(binding.is_some().then_some((lease, None, record)));
+            }
         }
     }
 
-    if stale.is_empty() {
-        return check;
-    }
-
     // The clock of a holder may be behind, so a Lease that looks expired still counts if it changes.
-    sleep(LEASE_RECHECK_DELAY).await;
+    if !stale.is_empty() {
+        sleep(LEASE_RECHECK_DELAY).await;
+    }
     for (lease, serves, first) in stale {
         if let Ok(Some(record)) = read(client, &lease).await
             && record != first
             && !record.holder.is_empty()
         {
-            check.holders.push(holder(&lease, serves, record));
+            binding = None;
+            check.rivals.extend(serves.map(|serves| holder(&lease, serves, record)));
         }
+    }
+
+    check.rivals.extend(binding.map(Rival::Binding));
+    if names.iter().any(|name| &**name == DEFAULT_SCHEDULER) {
+        check.rivals.extend(scheduler_without_election(client, SYSTEM_NAMESPACE).await.map(Rival::Pod));
     }
     check
 }
 
-fn holder(lease: &LeaseName, serves: Str, record: LeaseRecord) -> Holder {
-    Holder { serves, lease: lease.to_string(), holder: record.holder }
+fn holder(lease: &LeaseName, serves: Str, record: LeaseRecord) -> Rival {
+    Rival::Lease(Holder { serves, lease: lease.to_string(), holder: record.holder })
 }
 
 /// Returns the Leases whose holders, by convention, serve one of the names.
@@ -173,7 +218,7 @@ fn candidates(names: &[Str], own_lease: Option<&LeaseName>) -> Vec<(LeaseName, S
     all
 }
 
-/// Returns whether a Lease is unexpired according to the local clock.
+/// Returns whether a Lease had not expired at a time of the local clock.
 fn is_fresh(record: &LeaseRecord, now: Time) -> bool {
     let duration = Duration::from_secs(u64::try_from(record.duration_secs).unwrap_or_default());
     record.renewed.is_some_and(|renewed| renewed + duration > now)
@@ -261,7 +306,7 @@ mod tests {
         };
         let check = PreflightCheck {
             user: None,
-            holders: vec![holder],
+            rivals: vec![Rival::Lease(holder)],
             own_lease: OwnLease::Free,
             unreadable: Vec::new(),
         };
@@ -270,6 +315,6 @@ mod tests {
             "default-scheduler is already served: cp-1_9f holds the lease kube-system/kube-scheduler."
         ));
         assert!(text.contains("--serve-anyway"));
-        assert_eq!(PreflightCheck { holders: Vec::new(), ..check }.conflict_message(), None);
+        assert_eq!(PreflightCheck { rivals: Vec::new(), ..check }.conflict_message(), None);
     }
 }

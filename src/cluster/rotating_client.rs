@@ -4,11 +4,13 @@
 //! that the console may own by then. This wrapper sends each request through an inner kube client, which is
 //! recreated when the files change (`client-go/transport/cert_rotation.go`) or the plugin returns a new
 //! certificate, and adds the plugin's token (`client-go/plugin/pkg/client/auth/exec`). Requests in flight
-//! complete on their original connection. kube itself reloads token and CA files.
+//! complete on their original connection. It also reads token files, because kube
+//! does not remove their line break.
 
 #![expect(clippy::disallowed_methods, reason = "credentials expire by the wall clock")]
 
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -22,15 +24,17 @@ use jiff::Timestamp;
 use kube::client::{Body, ClientBuilder};
 use kube::config::AuthInfo;
 use kube::{Client, Config};
+use secrecy::{ExposeSecret, SecretString};
 use tokio::sync::Mutex;
 use tower::{BoxError, Service};
 
 use crate::connect::describe_error;
-use crate::exec_auth::{Credential, CredentialError, CredentialPlugin, Terminal};
+use crate::exec_auth::{Credential, CredentialError, CredentialPlugin};
+use crate::login::Login;
 use crate::reload::fingerprint;
 use crate::transport;
 
-/// Minimum interval between checks of the certificate files. Checks are triggered by requests.
+/// Minimum interval between checks of the certificate and token files. Checks are triggered by requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Creates a client. `call_timeout` is the timeout of all requests except watches.
@@ -39,7 +43,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// Returns an error if the credential files cannot be read or the plugin returns no credential.
 pub async fn client(
     mut config: Config,
-    terminal: &Terminal,
+    login: &Login,
     call_timeout: Option<Duration>,
 ) -> Result<Client, BoxError> {
     let auth = &mut config.auth_info;
@@ -49,21 +53,32 @@ pub async fn client(
     // Credentials in the kubeconfig itself take precedence over a plugin.
     let exec = auth.exec.take();
     let plugin = if has_credential(auth) { None } else { exec };
-    if files.is_empty() && plugin.is_none() && call_timeout.is_none() {
+    let token_file = auth.token_file.take().map(PathBuf::from);
+    if files.is_empty() && plugin.is_none() && token_file.is_none() && call_timeout.is_none() {
         return transport::client(&config);
     }
 
-    let plugin = plugin.map(|exec| CredentialPlugin::new(exec, terminal.clone()));
+    // A token in the kubeconfig itself stands in while the file is missing.
+    let file_token = match (&token_file, auth.token.take_if(|_| token_file.is_some())) {
+        (Some(path), Some(inline)) => Some(read_token(path).unwrap_or(inline)),
+        (Some(path), None) => Some(read_token(path)?),
+        (None, _) => None,
+    };
+
+    let login = plugin.map(|exec| {
+        login.set_plugin(CredentialPlugin(exec));
+        login.clone()
+    });
     let namespace = config.default_namespace.clone();
     let fingerprint = fingerprint(&files);
-    let credential = match &plugin {
-        Some(plugin) => Some(run_plugin(plugin).await?),
+    let credential = match &login {
+        Some(login) => renew(login).await?,
         None => None,
     };
     let client = build_client(&config, credential.as_deref())?;
 
-    let state = State { client, fingerprint, checked_at: Instant::now(), credential };
-    let shared = Shared { config, files, plugin, call_timeout, state: Mutex::new(state) };
+    let state = State { client, fingerprint, checked_at: Instant::now(), credential, file_token };
+    let shared = Shared { config, files, token_file, login, call_timeout, state: Mutex::new(state) };
     Ok(ClientBuilder::new(RotatingService(Arc::new(shared)), namespace).build())
 }
 
@@ -80,7 +95,9 @@ fn has_credential(auth: &AuthInfo) -> bool {
 struct Shared {
     config: Config,
     files: Vec<PathBuf>,
-    plugin: Option<CredentialPlugin>,
+    token_file: Option<PathBuf>,
+    /// Set if the credential comes from a plugin.
+    login: Option<Login>,
     call_timeout: Option<Duration>,
     state: Mutex<State>,
 }
@@ -91,12 +108,24 @@ struct State {
     fingerprint: Option<u64>,
     checked_at: Instant,
     credential: Option<Arc<Credential>>,
+    file_token: Option<SecretString>,
 }
 
-async fn run_plugin(plugin: &CredentialPlugin) -> Result<Arc<Credential>, CredentialError> {
-    let plugin = plugin.clone();
-    let result = tokio::task::spawn_blocking(move || plugin.run()).await;
-    result.map_err(|_| CredentialError::Canceled)?.map(Arc::new)
+fn read_token(path: &Path) -> io::Result<SecretString> {
+    let named =
+        |error: io::Error| io::Error::new(error.kind(), format!("tokenFile {}: {error}", path.display()));
+    let bytes = schedscope_files::read(path).map_err(named)?;
+
+    match String::from_utf8_lossy(&bytes).trim() {
+        "" => Err(named(io::Error::other("the file is empty"))),
+        token => Ok(token.into()),
+    }
+}
+
+async fn renew(login: &Login) -> Result<Option<Arc<Credential>>, BoxError> {
+    let login = login.clone();
+    let result = tokio::task::spawn_blocking(move || login.renew()).await;
+    Ok(result.map_err(|_| CredentialError::Canceled)??.map(Arc::new))
 }
 
 /// Creates an inner client for the configuration and the current credential.
@@ -111,11 +140,15 @@ fn build_client(config: &Config, credential: Option<&Credential>) -> Result<Clie
 }
 
 impl Shared {
-    /// Returns the current client and credential, renewing them if needed.
-    async fn current(&self) -> Result<(Client, Option<Arc<Credential>>), BoxError> {
+    /// Returns the current client, the plugin's credential and the token file's token, renewing them if needed.
+    async fn current(&self) -> Result<(Client, Option<Arc<Credential>>, Option<SecretString>), BoxError> {
         let mut state = self.state.lock().await;
         if state.checked_at.elapsed() >= POLL_INTERVAL {
             state.checked_at = Instant::now();
+            if let Some(Ok(token)) = self.token_file.as_deref().map(read_token) {
+                state.file_token = Some(token);
+            }
+
             let fingerprint = fingerprint(&self.files);
             // A missing file is assumed to be in the middle of being replaced.
             if fingerprint.is_some() && fingerprint != state.fingerprint {
@@ -134,17 +167,17 @@ impl Shared {
         }
 
         let is_valid = |credential: &Arc<Credential>| credential.is_valid(Timestamp::now());
-        if let Some(plugin) = &self.plugin
-            && !state.credential.as_ref().is_some_and(is_valid)
+        if let Some(login) = &self.login
+            && (login.has_fresh_credential() || !state.credential.as_ref().is_some_and(is_valid))
         {
-            self.refresh_credential(&mut state, plugin).await?;
+            self.refresh_credential(&mut state, login).await?;
         }
 
-        Ok((state.client.clone(), state.credential.clone()))
+        Ok((state.client.clone(), state.credential.clone(), state.file_token.clone()))
     }
 
-    async fn refresh_credential(&self, state: &mut State, plugin: &CredentialPlugin) -> Result<(), BoxError> {
-        let credential = run_plugin(plugin).await?;
+    async fn refresh_credential(&self, state: &mut State, login: &Login) -> Result<(), BoxError> {
+        let Some(credential) = renew(login).await? else { return Ok(()) };
         let has_changed = state.credential.as_ref().is_none_or(|current| current.pair != credential.pair);
         if has_changed {
             state.client = build_client(&self.config, Some(&credential))?;
@@ -155,12 +188,12 @@ impl Shared {
 
     /// Runs the plugin again after the server rejected `credential`, unless that has already been renewed.
     async fn renew_rejected(&self, credential: &Arc<Credential>) {
-        let Some(plugin) = &self.plugin else { return };
+        let Some(login) = &self.login else { return };
         let mut state = self.state.lock().await;
         if !state.credential.as_ref().is_some_and(|current| Arc::ptr_eq(current, credential)) {
             return;
         }
-        if let Err(error) = self.refresh_credential(&mut state, plugin).await {
+        if let Err(error) = self.refresh_credential(&mut state, login).await {
             tracing::warn!(target: "live", "{error}");
         }
     }
@@ -189,10 +222,10 @@ impl Service<Request<Body>> for RotatingService {
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         let shared = Arc::clone(&self.0);
         Box::pin(async move {
-            let (client, credential) = shared.current().await?;
+            let (client, credential, file_token) = shared.current().await?;
 
             let token = credential.as_ref().and_then(|credential| credential.token.as_deref());
-            if let Some(token) = token
+            if let Some(token) = token.or(file_token.as_ref().map(SecretString::expose_secret))
                 && !request.headers().contains_key(AUTHORIZATION)
             {
                 let mut value = HeaderValue::from_str(&format!("Bearer {token}"))?;
@@ -209,10 +242,12 @@ impl Service<Request<Body>> for RotatingService {
                 _ => client.send(request).await?,
             };
 
-            if response.status() == StatusCode::UNAUTHORIZED
-                && let Some(credential) = &credential
-            {
-                shared.renew_rejected(credential).await;
+            match (&credential, &shared.login) {
+                (Some(credential), _) if response.status() == StatusCode::UNAUTHORIZED => {
+                    shared.renew_rejected(credential).await;
+                }
+                (_, Some(login)) => login.record_success(),
+                (_, None) => {}
             }
             Ok(response)
         })

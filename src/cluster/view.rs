@@ -13,6 +13,7 @@ use crate::connect::ConnectionInfo;
 use crate::control::Control;
 use crate::engine::Engine;
 use crate::informers::{InformerState, Informers, PartialView};
+use crate::login::LoginProblem;
 use crate::mutation_log::OperatorView;
 
 /// Maximum number of open predictions shown.
@@ -83,6 +84,8 @@ pub struct LiveView {
     pub held: Vec<NamespacedName>,
     /// Set if the session is about to stop waiting for its operator, or has done so.
     pub absence: Option<Absence>,
+    /// Set while the credential plugin fails, or waits for its user.
+    pub login_problem: Option<LoginProblem>,
     /// The plan that awaits confirmation.
     pub proposal: Option<Proposal>,
     /// The status of each informer.
@@ -115,6 +118,7 @@ impl LiveView {
         target: &ConnectionInfo,
         operator: OperatorView,
         absence: Option<Absence>,
+        login_problem: Option<LoginProblem>,
     ) -> Self {
         let tracker = engine.agreement();
         let open = tracker.open(engine.now()).take(MAX_PREDICTIONS);
@@ -128,6 +132,7 @@ impl LiveView {
             n_unscheduled: engine.scheduler().n_unscheduled(),
             held: hold::held_pods(engine.scheduler()).map(|(pod, _)| pod.key()).collect(),
             absence,
+            login_problem,
             proposal: engine.proposal().cloned(),
             informers: InformerRow::all(engine.informers()),
             has_started: engine.informers().has_started(),

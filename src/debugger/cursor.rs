@@ -6,6 +6,7 @@
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Time};
 use schedscope_recording::input_group::InputGroupKind;
+use schedscope_recording::recorder::{InputLog, SharedInputLog};
 use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::pod_group_trace::GroupStep;
@@ -138,6 +139,21 @@ impl Cursor {
             _ => None,
         };
         pop.into_iter().chain(std::iter::repeat(Operation::StepPhase)).take(n_phases).collect()
+    }
+
+    /// Leaves a recorded branch for a new one, which is a sandbox with an input log of its own.
+    pub fn fork_recording(&mut self) -> OperationResult {
+        self.history.apply(Operation::Fork(Some(SharedInputLog::new(InputLog::default()))))
+    }
+
+    /// Starts a new branch at the current position, which is a sandbox.
+    pub fn begin_sandbox_branch(&mut self) {
+        if !self.history.is_recorded() {
+            self.history.begin_branch();
+        }
+        if self.history.machine().sandbox().is_none() {
+            self.fork_recording();
+        }
     }
 
     /// Truncates the branch at a divergence, because the rest of the recording is meaningless.
@@ -319,14 +335,12 @@ impl Cursor {
         // The result of a recorded step is only certain after executing it.
         while let Some(is_step) = self.history.next_entry().map(|entry| entry.op.is_step()) {
             if !self.step_operation() || (is_step && !self.target().scheduler().is_in_cycle()) {
-                break;
+                return true;
             }
         }
 
-        // A history of single phases can end within the cycle.
-        if !self.history.is_past() && self.target().scheduler().is_in_cycle() {
-            self.step_at_end(Operation::StepCycle);
-        }
+        // The history has ended before or within the cycle.
+        self.step_at_end(Operation::StepCycle);
         true
     }
 

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_api::{Duration, Kind, NamespacedName, Time};
-use schedscope_recording::recorder::{InputLog, SharedInputLog};
+use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
 use schedscope_recording::{Divergence, Header, HeaderError, Mark, MarkKind, SavedView};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, EditError};
@@ -11,11 +10,14 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::reevaluation::Reevaluation;
 use schedscope_scheduler::framework::runtime::Registry;
 
-use crate::branches::{self, BranchComparison, BranchView};
+use crate::branches::{self, BranchView};
 use crate::breakpoints::{
     BreakpointChange, BreakpointError, Breakpoints, Condition, DebugCommand, DebugView, SchedulerProgress,
     Stop,
 };
+use crate::changes::{Change, ChangeId, Changes};
+use crate::comparison::baseline::ManualMoves;
+use crate::comparison::{self, BranchComparison, ComparedCycles};
 use crate::cursor::{Cursor, Place, Position, StepSize};
 use crate::history::{BranchId, History, HistoryLimits, StoredOperation};
 use crate::live::{LIVE, LiveBranch, LiveCheckpoint, LiveUpdate};
@@ -59,7 +61,12 @@ pub struct Debugger {
     breakpoints: Breakpoints,
     /// The breakpoint hit that ended the last move, if any.
     stop: Option<Stop>,
+    /// Where the user is if they have only moved forward, with the end of the branch at that time. A breakpoint stops
+    /// inside a cycle that is already stored, which is not a rewind.
+    furthest: Option<Position>,
     marks: Marks,
+    changes: Changes,
+    manual: ManualMoves,
     tour: Tour,
     timeline: TimelineCache,
     last_search: Option<SearchQuery>,
@@ -90,7 +97,18 @@ impl Debugger {
         debugger.scan = Some(ScanProgress::new(recorded));
         for placed in &recorded.marks {
             debugger.marks.push(placed.clone());
+            if placed.mark.kind == MarkKind::Change
+                && let Some(change) = Change::of_mark(placed, debugger.history())
+            {
+                debugger.changes.push(change, None, &debugger.cursor.history);
+            }
         }
+        for (index, branch) in recorded.branches.iter().enumerate() {
+            if let Some(label) = &branch.label {
+                debugger.changes.name_branch(BranchId(index), label.text.clone());
+            }
+        }
+
         debugger.cursor.stop_at_divergence();
         Ok(debugger)
     }
@@ -108,7 +126,10 @@ impl Debugger {
             cursor: Cursor { history, mid_cycle: None },
             breakpoints: Breakpoints::default(),
             stop: None,
+            furthest: None,
             marks: Marks::default(),
+            changes: Changes::default(),
+            manual: ManualMoves::default(),
             tour: Tour::default(),
             timeline,
             last_search: None,
@@ -174,6 +195,11 @@ impl Debugger {
         self.history().is_past()
     }
 
+    /// Whether the user has been further on this branch than the current position.
+    pub fn is_rewound(&self) -> bool {
+        self.is_past() && self.furthest != Some(self.position())
+    }
+
     /// Whether the current position is inside a cycle that is stored as one operation.
     pub const fn is_mid_cycle(&self) -> bool {
         self.cursor.mid_cycle.is_some()
@@ -207,7 +233,8 @@ impl Debugger {
 
         let recorded = &self.scan.as_ref()?.recorded;
         let marks = self.marks.all().filter(|placed| placed.branch < recorded.branches.len());
-        Some(RecordedSession { marks: marks.cloned().collect(), ..recorded.clone() })
+        let final_branch = self.history().branch().0;
+        Some(RecordedSession { marks: marks.cloned().collect(), final_branch, ..recorded.clone() })
     }
 
     /// Returns the divergence from the recording, if the replay diverged at this position.
@@ -242,22 +269,63 @@ impl Debugger {
     pub fn branch_views(&self) -> Arc<[BranchView]> {
         let has_branches = self.history().n_branches() > 1;
         if has_branches {
-            branches::views(self.history(), &self.marks, self.is_live()).into()
+            branches::views(self.history(), &self.changes, self.is_live()).into()
         } else {
             Arc::from([])
         }
     }
 
     /// Compares two branches. Returns `None` if either does not exist or the job is canceled.
-    pub fn compare_branches(&self, branches: [usize; 2]) -> Option<BranchComparison> {
-        branches::compare(self.history(), branches)
+    pub fn compare_branches(&self, branches: [usize; 2]) -> Option<(BranchComparison, ComparedCycles)> {
+        comparison::of_branches(self.history(), branches)
+    }
+
+    /// Compares the latest experiment with its baseline. A branch without changes is compared with the one that has an
+    /// undone change, or else with its parent or the newest branch. Returns `None` if there is no other branch either, or
+    /// the job is canceled.
+    pub fn compare_with_baseline(&self) -> Option<(BranchComparison, ComparedCycles)> {
+        let history = self.history();
+        if let Some(experiment) = self.changes.experiment(history) {
+            return comparison::of_experiment(history, &experiment, &self.manual);
+        }
+
+        let current = history.branch();
+        let parent = history.parent_of(current).map(|(parent, _)| parent);
+        let newest = || history.branches().map(|(id, ..)| id).filter(|id| *id != current).last();
+        let other = self.changes.undone_branch(history).or(parent).or_else(newest)?;
+        self.compare_branches([current.min(other).0, current.max(other).0])
+    }
+
+    /// Like [`Self::step`], for the user's own request. If there is no pod for it, a baseline may still have one.
+    pub fn step_manually(&mut self, step: StepSize) -> StepOutcome {
+        let outcome = self.step(step);
+        if outcome == StepOutcome::Idle && self.is_at_end_of_sandbox() && self.can_undo() {
+            let op = if step == StepSize::Cycle { Operation::StepCycle } else { Operation::StepPhase };
+            self.manual.push_idle_step(&self.cursor.history, op);
+        }
+        outcome
+    }
+
+    /// Like [`Self::advance_to`], for the user's own request, during which a baseline schedules no pod either.
+    pub fn advance_manually(&mut self, to: Time) -> bool {
+        let from = self.history().position();
+        let is_stopped = self.advance_to(to, |_| true);
+        if self.can_undo() {
+            self.manual.push_advance(&self.cursor.history, from);
+        }
+        is_stopped
     }
 
     /// Takes a step, and stops inside it if a breakpoint is hit.
     pub fn step(&mut self, step: StepSize) -> StepOutcome {
         let start = self.begin_move();
+        let was_rewound = self.is_rewound();
         if !self.cursor.step(step) {
             return StepOutcome::Idle;
+        }
+
+        if !was_rewound {
+            self.furthest = Some(self.position());
         }
         if self.check_breakpoints(start) { StepOutcome::Stopped } else { StepOutcome::Moved }
     }
@@ -324,9 +392,9 @@ impl Debugger {
         let marks_by_phase: Vec<Vec<PlacedMark>> =
             (1..=phases).map(|phases| self.marks.at(Place { position, phases }, self.history())).collect();
 
-        if self.history().is_recorded() {
-            let result =
-                self.cursor.history.apply(Operation::Fork(Some(SharedInputLog::new(InputLog::default()))));
+        // A fork is a replay too, where it has been rewound to before its start.
+        if self.sandbox().is_none() {
+            let result = self.cursor.fork_recording();
             if matches!(op, Operation::Fork(_)) && !self.is_mid_cycle() {
                 return result;
             }
@@ -340,6 +408,104 @@ impl Debugger {
             }
         }
         self.cursor.history.apply(op)
+    }
+
+    /// Applies a user's edit or a client's request. If it succeeds, it is a change, which can be undone.
+    pub fn change(&mut self, op: &Operation) -> OperationResult {
+        let origin = (self.history().branch(), self.place());
+        if self.next_entry().is_some_and(|entry| entry.op == *op) {
+            self.cursor.history.begin_branch();
+        }
+
+        let result = self.apply(op.clone());
+        let description = match (op, &result) {
+            (Operation::Edit(edit), OperationResult::Edited(Ok(outcome))) => edit.recorded_text(outcome),
+            (Operation::Request(request), OperationResult::Responded(Ok(_))) => request.text(),
+            _ => return result,
+        };
+
+        let history = &self.cursor.history;
+        let end = history.position();
+        let id = ChangeId { branch: history.branch(), position: end - 1 };
+        let baseline = match history.parent_of(id.branch) {
+            _ if origin.0 != id.branch => Some(origin),
+            Some((parent, fork)) if fork == id.position && fork == history.end_of(parent) => {
+                Some((parent, origin.1))
+            }
+            _ => None,
+        };
+
+        self.changes.push(Change { id, end, description: description.into() }, baseline, history);
+        result
+    }
+
+    /// Makes the operations since the latest change part of it, so that they are undone together. `description` replaces
+    /// that of its first operation.
+    pub fn extend_change(&mut self, description: Option<Str>) {
+        self.changes.extend_last(&self.cursor.history, description);
+    }
+
+    fn changes_in_effect(&self) -> impl Iterator<Item = &Change> {
+        self.changes.before(self.history(), self.history().branch(), self.history().position())
+    }
+
+    /// Returns the descriptions of the changes between `from` and the current position, in order. It omits a recorded
+    /// change whose mark is at the current position.
+    pub fn changes_since(&self, from: usize) -> Vec<Str> {
+        let has_mark_here = |change: &Change| {
+            self.history().is_recorded_branch(change.id.branch)
+                && self.place() <= Place { position: change.end, phases: 0 }
+        };
+
+        let passed = self.changes_in_effect().take_while(|change| change.id.position >= from);
+        let mut descriptions: Vec<Str> =
+            passed.filter(|change| !has_mark_here(change)).map(|change| change.description.clone()).collect();
+        descriptions.reverse();
+        descriptions
+    }
+
+    /// Whether the branch ends here with a change, so that a step back of this size would pass nothing else.
+    pub fn is_just_after_change(&self, step: StepSize) -> bool {
+        let history = self.history();
+        let Some(change) = self.changes_in_effect().next() else { return false };
+        if !self.is_at_end_of_sandbox() || history.is_recorded_branch(change.id.branch) {
+            return false;
+        }
+
+        let is_passed =
+            |op: &Operation| op.is_step() || (step != StepSize::Cycle && *op == Operation::NextTimeout);
+        history.find_forward(change.end, |entry| is_passed(&entry.op)).is_none()
+    }
+
+    /// Returns the number of changes that have been made, on all branches.
+    pub const fn n_changes(&self) -> usize {
+        self.changes.n_made
+    }
+
+    /// Whether a change is in effect at the current position.
+    pub fn can_undo(&self) -> bool {
+        self.changes_in_effect().next().is_some()
+    }
+
+    /// Whether a change was undone, and no other has been made since.
+    pub fn can_redo(&self) -> bool {
+        self.changes.can_redo(self.history())
+    }
+
+    /// Moves to just before the latest change in effect, on a branch that continues without it. Returns its
+    /// description, or `None` if there is none or the job is canceled.
+    pub fn undo(&mut self) -> Option<Str> {
+        let Change { id, description, .. } = self.changes_in_effect().next()?.clone();
+        self.stop = None;
+        self.changes.undo(id, &mut self.cursor).then_some(description)
+    }
+
+    /// Returns to where the latest undo was made. Returns the description of its change, or `None` if there is none or
+    /// the job is canceled.
+    pub fn redo(&mut self) -> Option<Str> {
+        let description = self.changes.redo(&mut self.cursor)?;
+        self.stop = None;
+        Some(description)
     }
 
     /// Applies an operation. Returns whether a breakpoint was hit.
@@ -379,11 +545,29 @@ impl Debugger {
         self.target().clone().fork().edit(edit).map(drop)
     }
 
-    /// Makes the next operation start a new branch.
+    /// Makes the next operation the first of a branch.
     pub fn begin_branch(&mut self) {
-        if self.is_at_end_of_sandbox() {
+        let (branch, position) = self.branch_and_position();
+        let is_unused = self.history().parent_of(branch).is_some_and(|(_, fork)| fork == position);
+        if self.is_at_end_of_sandbox() && !is_unused {
             self.cursor.history.begin_branch();
         }
+    }
+
+    /// Starts a sandbox on a new branch at a position of another. Returns `None` if the job is canceled.
+    pub(crate) fn begin_named_branch(
+        &mut self,
+        from: BranchId,
+        position: usize,
+        name: Str,
+    ) -> Option<BranchId> {
+        if !self.cursor.seek_in(from, position) {
+            return None;
+        }
+
+        self.cursor.begin_sandbox_branch();
+        self.changes.name_branch(self.history().branch(), name);
+        Some(self.history().branch())
     }
 
     /// Forks the current position into a sandbox on a new branch.
@@ -428,6 +612,20 @@ impl Debugger {
     /// Seeks to a position on the current branch. Returns false if it is unavailable or the job is canceled.
     pub fn go_to_position(&mut self, position: usize) -> bool {
         self.cursor.go_to_position(position)
+    }
+
+    /// Seeks to a place on a branch. Returns false if it is unavailable or the job is canceled.
+    pub(crate) fn go_to_place(&mut self, branch: BranchId, place: Place) -> bool {
+        self.stop = None;
+        self.cursor.go_to_place(branch, place)
+    }
+
+    /// Like [`Self::go_to_place`], also if the job is canceled.
+    pub(crate) fn return_to(&mut self, branch: BranchId, place: Place) {
+        let job = self.history().job().clone();
+        self.set_job(JobHandle::default());
+        self.go_to_place(branch, place);
+        self.set_job(job);
     }
 
     /// Seeks to the start of a branch, just after the initial cluster is loaded. Returns false if it does not exist.
@@ -537,6 +735,11 @@ impl Debugger {
         self.marks.on_branch(self.history())
     }
 
+    /// Returns the marks of all branches, by place.
+    pub(crate) fn all_marks(&self) -> impl Iterator<Item = &PlacedMark> {
+        self.marks.all()
+    }
+
     /// Returns the marks at the current position and phase.
     pub fn marks_here(&self) -> Vec<PlacedMark> {
         self.marks.at(self.place(), self.history())
@@ -604,6 +807,7 @@ impl Debugger {
     pub fn check_breakpoints(&mut self, start: Option<MoveStart>) -> bool {
         let Some(MoveStart { position, progress }) = start else { return false };
         let is_mid_cycle = self.is_mid_cycle();
+        let was_rewound = self.is_rewound();
 
         let Self { cursor, breakpoints, .. } = self;
         let mut stop = None;
@@ -628,6 +832,9 @@ impl Debugger {
         }
 
         let Some(stop) = stop else { return false };
+        if !was_rewound {
+            self.furthest = Some(self.position());
+        }
         self.mark(MarkKind::Marker, &stop.to_string(), None);
         self.stop = Some(stop);
         true

@@ -59,6 +59,11 @@ pub trait Machine: Clone {
     fn is_displayed(_op: &Self::Op) -> bool {
         false
     }
+
+    /// Returns whether the displayed operation `last` may continue what the displayed operation `earlier` began.
+    fn is_continued(_earlier: &StoredOperation<Self>, _last: &StoredOperation<Self>) -> bool {
+        false
+    }
 }
 
 /// The result of an operation.
@@ -163,8 +168,8 @@ pub(crate) fn is_checkpoint_due(cost: Duration, copy_cost: Duration) -> bool {
     cost >= CHECKPOINT_COST_MIN.max(copy_cost * COPY_COST_FACTOR)
 }
 
-/// Number of operations before the last displayed one that also collect display data, because its cycle may
-/// have started in them.
+/// Number of operations before the last displayed one that always collect display data, because a binding cycle
+/// that started in them may still be running.
 const TRACED_OPS: usize = 24;
 /// Maximum number of operations searched backward for the last displayed one.
 const TRACED_OPS_LOOKBACK: usize = 4_096;
@@ -287,7 +292,7 @@ impl<M: Machine> History<M> {
         self.start_of(self.branch)
     }
 
-    fn start_of(&self, branch: BranchId) -> usize {
+    pub(crate) fn start_of(&self, branch: BranchId) -> usize {
         let root = self.owner(branch, 0).and_then(|root| self.branches.get(root.0));
         root.map_or(0, |root| root.first)
     }
@@ -311,6 +316,11 @@ impl<M: Machine> History<M> {
     pub fn branches(&self) -> impl Iterator<Item = (BranchId, Option<(BranchId, usize)>, usize)> + '_ {
         let retained = self.branches.iter().enumerate().filter(|(_, branch)| !branch.is_discarded);
         retained.map(|(index, branch)| (BranchId(index), branch.parent, branch.end()))
+    }
+
+    /// Returns the parent of a branch and the position of the fork.
+    pub(crate) fn parent_of(&self, branch: BranchId) -> Option<(BranchId, usize)> {
+        self.branches.get(branch.0)?.parent
     }
 
     /// Returns the number of branches ever created.
@@ -370,7 +380,9 @@ impl<M: Machine> History<M> {
         // The fork position belongs to both branches.
         let at = position.saturating_sub(1).max(self.start());
         match position {
-            0 => self.owner(self.branch, 0) == self.owner(branch, 0),
+            // A recorded branch that forks here starts with a snapshot of its own.
+            0 if self.is_recorded_branch(branch) => self.owner(self.branch, 0) == self.owner(branch, 0),
+            0 => self.start() == 0,
             _ => {
                 self.owner(self.branch, at).is_some() && self.owner(self.branch, at) == self.owner(branch, at)
             }
@@ -448,7 +460,8 @@ impl<M: Machine> History<M> {
             return false;
         }
 
-        let tracing_start = self.tracing_start(branch, position);
+        let tracing_start =
+            self.tracing_start(branch, position.saturating_sub(TRACED_OPS_LOOKBACK), position);
         let Some((owner, from)) = self.nearest_checkpoint(branch, tracing_start) else { return false };
         let is_ahead = branch == self.branch && (from..=position).contains(&self.position);
         // A canceled seek returns to this state.
@@ -477,6 +490,7 @@ impl<M: Machine> History<M> {
 
         self.branch = branch;
         let first = self.position;
+        let tracing_start = tracing_start.min(self.tracing_start(branch, first, position));
         while self.position < position {
             if self.job.report(self.position - first, position - first).is_err()
                 && let Some(origin) = origin
@@ -528,14 +542,18 @@ impl<M: Machine> History<M> {
     }
 
     /// Returns the position from which operations must collect display data for the view at `position` to be
-    /// complete.
-    fn tracing_start(&self, branch: BranchId, position: usize) -> usize {
+    /// complete. Searches no further back than `first`.
+    fn tracing_start(&self, branch: BranchId, first: usize, position: usize) -> usize {
         let start = self.start_of(branch);
-        let first = position.saturating_sub(TRACED_OPS_LOOKBACK).max(start);
-        let is_displayed =
-            |at: &usize| self.entry_of(branch, *at).is_some_and(|entry| M::is_displayed(&entry.op));
-        let last_displayed = (first..position).rev().find(is_displayed).unwrap_or(position);
-        last_displayed.saturating_sub(TRACED_OPS).max(start)
+        let entries = (first..position).rev().filter_map(|at| Some((at, self.entry_of(branch, at)?)));
+        let mut displayed = entries.filter(|(_, entry)| M::is_displayed(&entry.op));
+        let Some((last_at, last)) = displayed.next() else {
+            return position.saturating_sub(TRACED_OPS).max(start);
+        };
+
+        // Any number of timers and edits can be between two phases of a cycle.
+        let beginning = displayed.take_while(|(_, earlier)| M::is_continued(earlier, last)).last();
+        beginning.map_or(last_at, |(at, _)| at).min(last_at.saturating_sub(TRACED_OPS)).max(start)
     }
 
     /// Stores the computed summary of an operation on a recorded branch.

@@ -19,7 +19,8 @@
 //!
 //! The [`Debugger`] applies [`Operation`]s to a [`Target`], which is a sandbox or a [`Replay`], and stores them in a
 //! [`history`] with periodic checkpoints. A seek restores the nearest checkpoint or recorded snapshot, and applies the
-//! operations after it again. A change at a past position starts a branch, and turns a replay into a sandbox.
+//! operations after it again. A change at a past position starts a branch, and turns a replay into a sandbox. [`changes`]
+//! can be undone, and a [`comparison`] shows what they did.
 //!
 //! [`PositionSpec`] is the syntax of positions, for flags and the console. The [`timeline`] bins summaries of the
 //! operations, so it does not depend on the current position. [`calls`] lists the plugin calls of a cycle by running the
@@ -28,6 +29,8 @@
 pub mod branches;
 pub mod breakpoints;
 pub mod calls;
+pub mod changes;
+pub mod comparison;
 mod cursor;
 mod debugger;
 pub mod decision;
@@ -53,7 +56,7 @@ pub use cursor::{Place, Position, StepSize};
 pub use debugger::{Debugger, MoveStart, StepOutcome};
 pub use history::Machine;
 pub use operation::{Operation, OperationResult, OperationSummary};
-pub use pod_step::CannotStep;
+pub use pod_step::{CannotStep, Readiness, readiness};
 pub use position_spec::{InvalidPosition, PositionSpec};
 pub use replay::Replay;
 pub use target::Target;

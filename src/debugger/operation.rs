@@ -171,6 +171,8 @@ pub struct OperationSummary {
     pub applied: (u64, u64),
     /// The numbers of pods in activeQ, backoffQ and unschedulablePods.
     pub depths: [u32; 3],
+    /// Whether there was no pod to schedule after the operation.
+    pub is_idle: bool,
     /// Whether the operation was an edit that succeeded.
     pub is_edit: bool,
     /// Whether the scheduler only observed.
@@ -221,6 +223,7 @@ impl OperationSummary {
             failed: counts.failed,
             applied: applied_counts(scheduler),
             depths: QueueName::ALL.map(|queue| u32::try_from(scheduler.queue_len(queue)).unwrap_or(u32::MAX)),
+            is_idle: !scheduler.can_schedule(),
             is_edit: false,
             is_predicted: scheduler.observed_periods().is_observing(),
             stage_changes: scheduler.stage_changes_after(before.stage_changes).cloned().collect(),

@@ -32,14 +32,18 @@ pub enum CannotStep {
 
 /// The state of a pod whose cycle can be stepped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Readiness {
+pub enum Readiness {
     /// The pod is in a queue and not gated.
     Queued,
     /// The next phase belongs to the pod or to its group.
     InCycle,
 }
 
-pub(crate) fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<Readiness, CannotStep> {
+/// Returns whether a pod's cycle has to be started, or is the current one.
+///
+/// # Errors
+/// Returns the reason if the pod has no cycle to step.
+pub fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<Readiness, CannotStep> {
     let pod = scheduler.objects().pods.get(key).ok_or_else(|| CannotStep::NotFound(key.clone()))?;
 
     let is_current = scheduler

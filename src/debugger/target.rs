@@ -11,7 +11,7 @@ use schedscope_sandbox::store::object_limit::ObjectLimit;
 use schedscope_sandbox::{Sandbox, Supplement, without_predictions};
 use schedscope_scheduler::Scheduler;
 
-use crate::history::{Applied, Machine};
+use crate::history::{Applied, Machine, StoredOperation};
 use crate::operation::{ExternalInput, LogLengths, Operation, OperationResult, OperationSummary};
 use crate::replay::Replay;
 
@@ -260,6 +260,13 @@ impl Machine for Target {
 
     fn is_displayed(op: &Operation) -> bool {
         op.is_step()
+    }
+
+    fn is_continued(earlier: &StoredOperation<Self>, last: &StoredOperation<Self>) -> bool {
+        if earlier.summary.is_executed && last.summary.is_executed {
+            return earlier.summary.cycles == last.summary.cycles;
+        }
+        !earlier.op.is_cycle()
     }
 
     fn estimated_bytes(&self) -> usize {

@@ -80,6 +80,7 @@ struct Fields<'a> {
     marker: Option<String>,
     note: Option<String>,
     change: Option<bool>,
+    branch: Option<bool>,
     phases: Option<usize>,
     view: Option<Box<SavedView>>,
     rewind: Option<u64>,
@@ -253,7 +254,11 @@ fn other_record(fields: &Fields<'_>) -> Result<Record, DecodeError> {
         return fields.mark(MarkKind::Marker, name);
     }
     if let Some(text) = &fields.note {
-        let kind = if fields.change == Some(true) { MarkKind::Change } else { MarkKind::Note };
+        let kind = match (fields.change, fields.branch) {
+            (Some(true), _) => MarkKind::Change,
+            (_, Some(true)) => MarkKind::Branch,
+            _ => MarkKind::Note,
+        };
         return fields.mark(kind, text);
     }
     if let Some(input) = fields.rewind {

@@ -307,6 +307,7 @@ impl Line {
             MarkKind::Note => self.field("note", &mark.text),
             // A reader that does not know the field shows the change as a note.
             MarkKind::Change => self.field("note", &mark.text).field("change", &true),
+            MarkKind::Branch => self.field("note", &mark.text).field("branch", &true),
         };
 
         if mark.phases > 0 {

@@ -15,6 +15,9 @@ pub enum MarkKind {
     Note,
     /// What the user has just changed, such as `cordoned node-1`. The inputs have only its consequences.
     Change,
+    /// The start of a branch, with what sets it apart. Unlike a rewind, it can be at the end of its parent, and the
+    /// branch can have no inputs.
+    Branch,
 }
 
 /// A text that follows an input. No decision depends on it.

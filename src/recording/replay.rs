@@ -419,7 +419,9 @@ pub fn check<R: BufRead>(
                     report.gaps.push((snapshot.at, gap));
                 }
             }
-            Record::Mark(mark) => report.marks += u64::from(mark.kind != MarkKind::Change),
+            Record::Mark(mark) => {
+                report.marks += u64::from(matches!(mark.kind, MarkKind::Marker | MarkKind::Note))
+            }
             Record::Rewind { input } => {
                 if *input > replayer.inputs() {
                     return Err(ReplayError::RewindAhead { to: *input, inputs: replayer.inputs() });

@@ -77,11 +77,12 @@ pub enum Command {
     /// Like `Pop`, for a bound pod that the driver has made pending again in order to examine its placement.
     Reevaluate(PriorBinding),
     /// Replaces the result of the Select phase in a cycle that is between Filter and Permit. The cycle continues with
-    /// Assume. [`node_choice::command`](crate::node_choice::command) checks the node and creates this command.
+    /// Assume. Before PostFilter, selects the candidate for preemption instead.
+    /// [`node_choice::command`](crate::node_choice::command) checks the node and creates this command.
     SelectNode {
         /// The UID of the cycle's pod.
         uid: Uid,
-        /// A node that passes Filter.
+        /// A node that passes Filter, or a candidate.
         node: Str,
     },
     /// Fails the current scheduling cycle, or the binding cycle that is being stepped, so that its pods back off.

@@ -1,13 +1,14 @@
-//! Lets the user select the node of a paused cycle, among the nodes that pass Filter. kube-scheduler has no counterpart.
+//! Lets the user select the node of a paused cycle, among the nodes that pass Filter or else among the candidates for
+//! preemption. kube-scheduler has no counterpart.
 
 use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, Str, Uid};
 
 use crate::Scheduler;
-use crate::cycle::{Cycle, framework_of};
+use crate::cycle::{Cycle, Next, framework_of};
 use crate::framework::runtime::NodeSearch;
-use crate::framework::{Framework, Status};
+use crate::framework::{Code, Framework, Status};
 use crate::input::Command;
 use crate::plan::scratch_copy;
 use crate::trace::{NodeVerdict, Phase, SelectionReason, SelectionTrace};
@@ -39,6 +40,17 @@ pub enum NodeRefusal {
     /// The search ended before the node, and an extender would have to filter it.
     #[error("node {0} was not sent to the extenders in this cycle, so it is not known to be feasible")]
     NotSentToExtenders(Str),
+    /// No node passes Filter, and PostFilter does not nominate this one.
+    #[error("node {node} is not a candidate for preemption: {reason}")]
+    NoCandidate {
+        /// The node.
+        node: Str,
+        /// Why the dry run has ruled it out.
+        reason: Str,
+    },
+    /// The candidates are known only after an extender has answered, which also starts the evictions.
+    #[error("an extender takes part in preemption, so its node cannot be picked")]
+    PreemptsWithExtender,
 }
 
 /// Returns the command that selects `node` in the current cycle, which must be that of `pod`.
@@ -72,6 +84,12 @@ pub(crate) fn select(scheduler: &mut Scheduler, uid: &Uid, node: &Str) -> Result
 fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result<(), NodeRefusal> {
     let profiles = Arc::clone(&scheduler.shared.profiles);
     let framework = framework_of(&profiles, cycle.queued.pod()).ok_or(NodeRefusal::WrongPhase)?;
+
+    if cycle.next == Phase::PostFilter {
+        check_candidate(scheduler, cycle, framework, node)?;
+        cycle.state.picked_candidate = Some(node.clone());
+        return Ok(());
+    }
 
     if cycle.assumed.is_some() {
         scheduler.unreserve_and_forget(cycle, framework);
@@ -112,6 +130,39 @@ fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result
     Ok(())
 }
 
+/// Runs PostFilter on a copy, and checks that it nominates `node` once that is picked.
+fn check_candidate(
+    scheduler: &Scheduler,
+    cycle: &Cycle,
+    framework: &Framework,
+    node: &Str,
+) -> Result<(), NodeRefusal> {
+    scheduler.shared.snapshot.position(node).ok_or_else(|| NodeRefusal::NotFound(node.clone()))?;
+
+    let mut copy = scratch_copy(scheduler);
+    let mut cycle = cycle.clone();
+    cycle.state.picked_candidate = Some(node.clone());
+    if let Next::Failed(_, nomination) | Next::Suspended(nomination) = copy.post_filter(&mut cycle, framework)
+        && nomination.nominated_node() == Some(node)
+    {
+        return Ok(());
+    }
+    if copy.shared.call_results.borrow().has_missing() {
+        return Err(NodeRefusal::PreemptsWithExtender);
+    }
+
+    let evidence = cycle.trace.as_ref().and_then(|trace| trace.preemption());
+    let rejected = evidence.and_then(|evidence| evidence.rejected.iter().find(|(name, _)| name == node));
+    let filtered = cycle.diagnosis.node_to_status.get(node);
+    let reason = match rejected {
+        Some((_, reason)) => reason.clone(),
+        None if filtered.code() == Code::UnschedulableAndUnresolvable => filtered.message().into(),
+        None if evidence.is_some() => "the search for candidates ended before it".into(),
+        None => cycle.diagnosis.post_filter_msg.as_str().into(),
+    };
+    Err(NodeRefusal::NoCandidate { node: node.clone(), reason })
+}
+
 /// Runs Filter on one node in a cycle that has run PreFilter, unless the cycle has already ruled the node out.
 pub(crate) fn filter_node(
     scheduler: &Scheduler,
@@ -137,9 +188,6 @@ pub(crate) fn filter_node(
     }
     if cycle.placement.as_ref().is_some_and(|positions| !positions.contains(&position)) {
         return rejected("PlacementGenerate", "the node is not in the pod group's placement".to_owned());
-    }
-    if cycle.next == Phase::PostFilter {
-        return rejected(Phase::PreFilter.as_str(), cycle.diagnosis.pre_filter_msg.clone());
     }
 
     let handle = scheduler.shared.handle(framework);

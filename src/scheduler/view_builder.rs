@@ -92,7 +92,10 @@ impl Scheduler {
             in_flight: pending.in_flight.iter().map(|in_flight| Arc::clone(&in_flight.pod)).collect(),
             nodes,
             cycle: self.current_trace(),
-            can_select_node: self.cycle.as_ref().is_some_and(|cycle| cycle.feasible.len() > 0),
+            can_select_node: self
+                .cycle
+                .as_ref()
+                .is_some_and(|cycle| cycle.feasible.len() > 0 || cycle.next == Phase::PostFilter),
             has_just_restarted: self.log.n_cycles_at_restart == Some(self.counts.cycles),
             group: self.group_trace(),
             foreign_pods: self.log.foreign_pods.clone(),

@@ -15,11 +15,11 @@ use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
 use schedscope_debugger::{Position, Target};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::{ClusterSnapshot, Sandbox, Supplement};
-use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::meter::Meter;
 
 /// The interval between copies while the cluster changes, unless their diagnoses exceed the [`Budget`].
@@ -273,7 +273,7 @@ impl Diagnosers {
     /// Returns the diagnoser for a live cluster. `scheduler` has its actual state, without predictions.
     pub(crate) fn of_live(
         &mut self,
-        scheduler: &Scheduler,
+        engine: &Engine,
         inventory: &Arc<Inventory>,
         supplement: Option<Arc<Supplement>>,
         now: Time,
@@ -282,12 +282,23 @@ impl Diagnosers {
         self.current.take_if(|current| has_supplement && !current.has_supplement);
 
         let current = self.current.get_or_insert_with(|| {
+            let scheduler = engine.verifier();
             let snapshot =
                 ClusterSnapshot::new(scheduler, Arc::clone(inventory), now).with_supplement(supplement);
+
+            let assumed =
+                engine.scheduler().assumed_pods().map(|pod| (pod.uid().clone(), pod.spec.node_name.clone()));
+            let own_bindings = engine.control().is_armed().then(|| assumed.collect());
+            let cluster = || {
+                let mut cluster = snapshot.into_reported();
+                cluster.inventory_mut().own_bindings = own_bindings;
+                cluster
+            };
+
             let lifetime = (scheduler.n_pending() > 0).then_some(AGE_INTERVAL);
             let diagnoser = Arc::new(Diagnoser {
                 displaced: Arc::clone(&self.displaced),
-                ..Diagnoser::with_budget(|| snapshot.into_reported(), &self.budget)
+                ..Diagnoser::with_budget(cluster, &self.budget)
             });
             Current { diagnoser, position: None, made: Instant::now(), has_supplement, lifetime }
         });

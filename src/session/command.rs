@@ -24,7 +24,7 @@ pub enum SessionCommand {
     /// Runs, pauses or steps the scheduler.
     Run(RunCommand),
     /// Takes a step in the cycle of one pod, whatever its position in the queues, and pauses. Forks a replay or a
-    /// live cluster first.
+    /// live cluster first, unless that is armed and paused.
     StepPod(NamespacedName, StepSize),
     /// Moves to another position in the history, and pauses.
     Navigate(NavigateCommand),
@@ -139,8 +139,12 @@ pub enum Advance {
 /// Moves to another position in the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NavigateCommand {
-    /// Rewinds to an earlier position.
+    /// Rewinds to an earlier position. Directly after a change, a step back is an undo.
     Back(BackTo),
+    /// Goes to just before the latest change, on a branch that continues without it.
+    Undo,
+    /// Returns to where the latest undo was made.
+    Redo,
     /// Seeks to the end of the history.
     ToEnd,
     /// Seeks to the end of a branch.
@@ -175,8 +179,7 @@ pub enum RecordCommand {
     Start(RecordTo),
     /// Ends the recording.
     Stop,
-    /// Saves the session so far as a recording. For a very long session, saves only the last minutes.
-    /// A replay is saved as a whole, with the marks that were added.
+    /// Saves the session as a recording, with all branches and marks. Of a very long one, saves what is retained.
     Save(RecordTo),
     /// Exports the whole of the current branch.
     Export(Exporter),
@@ -195,7 +198,7 @@ pub enum RecordTo {
     File(PathBuf),
 }
 
-/// Starts an analysis or applies its result. An analysis does not change the session.
+/// Starts an analysis, which does not change the session, or applies or opens its result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AnalysisCommand {
     /// Inspects the scheduler: every plugin's result for a pod, or the plugin calls of a cycle.
@@ -207,6 +210,12 @@ pub enum AnalysisCommand {
     Explain(HistorySubject),
     /// Compares two branches.
     Compare(usize, usize),
+    /// Compares the latest changes with the same session without them.
+    CompareWithBaseline,
+    /// Goes to the cycle that explains a pod's difference in the latest comparison, on the side with this index.
+    OpenComparedCycle(NamespacedName, usize),
+    /// Returns from the cycles of a comparison to where the first was opened.
+    LeaveComparedCycle,
     /// Finds changes that make a pod schedulable.
     Fix(FixQuery),
     /// Searches for fixes for a Pending pod of a workload, or finds out why its pods are not created.
@@ -277,6 +286,8 @@ pub enum LiveCommand {
     ReleaseControl,
     /// Names the user of the client that has taken control, for the audit file and for holds.
     SetOperator(String),
+    /// Ends the cycle that is in progress or asks, without a decision. Its pods are queued again, and are not held.
+    AbortCycle,
     /// Ends the hold of a pod and of its pod group.
     ReleasePod(NamespacedName),
     /// Accepts or declines the plan that awaits confirmation. Declining holds its pods.

@@ -3,8 +3,8 @@
 use std::num::NonZero;
 use std::thread;
 
-/// The stack size of the main thread on Linux, on which a single what-if runs.
-const STACK_SIZE: usize = 8 << 20;
+/// The stack size in bytes for a thread that runs an analysis: that of the main thread on Linux.
+pub const STACK_SIZE: usize = 8 << 20;
 
 /// Runs `work` on this thread and on one more for each further core. See [`schedscope_analysis::audit::Workers`].
 pub fn on_all_cores(work: &(dyn Fn() + Sync)) {

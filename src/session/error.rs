@@ -37,6 +37,16 @@ pub enum CommandError {
     BranchNotFound { branch: usize, last: usize },
     #[error("there are no such branches; branches are 0 to {last}")]
     BranchesNotFound { last: usize },
+    #[error("nothing to compare: make a change first, such as :cordon NODE")]
+    NothingToCompare,
+    #[error("that side of the comparison has no cycle for {0}")]
+    NoComparedCycle(NamespacedName),
+    #[error("nothing to undo: no change was made before this position")]
+    NothingToUndo,
+    #[error("nothing to redo; :branch lists the branches, which keep undone changes")]
+    NothingToRedo,
+    #[error("only changes in a fork can be undone; :show agreement lists the writes to the cluster")]
+    LiveUndo,
     #[error("no previous search: use :next TEXT")]
     NoSearch,
     #[error("already at the end of branch {0}: changes are applied to this branch")]
@@ -100,6 +110,10 @@ pub enum CommandError {
     Flight(#[from] FlightError),
     #[error("a live cluster cannot be edited here: fork it (:fork) and edit the fork, or use kubectl")]
     LiveEdit,
+    #[error(
+        "a live session keeps its configuration: try the change in a fork (:fork), or restart with --config"
+    )]
+    LiveConfiguration,
     #[error("time cannot be controlled in a live cluster")]
     LiveTime,
     #[error("the cluster is not synced yet: not every kind has been listed")]
@@ -122,6 +136,10 @@ pub enum CommandError {
     PlanNotWaiting,
     #[error("a plan awaits your answer: enter :confirm")]
     PlanWaiting,
+    #[error("the cycle of {0} is in progress: enter :cycle abort to put it back, or :cycle {0} to finish it")]
+    OtherCycle(NamespacedName),
+    #[error("no cycle can be aborted: none is in progress, or it has begun to evict or bind")]
+    NoCycleToAbort,
 }
 
 impl CommandError {
@@ -131,6 +149,10 @@ impl CommandError {
         match self {
             Self::Canceled
             | Self::CannotStep(_)
+            | Self::NothingToCompare
+            | Self::NothingToUndo
+            | Self::NothingToRedo
+            | Self::LiveUndo
             | Self::NoSearch
             | Self::AtEndOfBranch(_)
             | Self::NoWhatIf
@@ -141,6 +163,8 @@ impl CommandError {
             | Self::NotSynced
             | Self::AlreadyArmed
             | Self::PlanWaiting
+            | Self::OtherCycle(_)
+            | Self::NoCycleToAbort
             | Self::PlanNotWaiting => NoticeLevel::Info,
             _ => NoticeLevel::Error,
         }

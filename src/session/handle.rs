@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use schedscope_cluster::absence::Presence;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::mutation_log::WriteReports;
 use schedscope_sandbox::job::{JobHandle, JobProgress};
 
@@ -33,6 +34,7 @@ pub struct SessionHandle {
 pub(crate) struct LiveLink {
     pub presence: Presence,
     pub writes: Option<WriteReports>,
+    pub login: Login,
 }
 
 impl std::fmt::Debug for SessionHandle {
@@ -65,6 +67,11 @@ impl SessionHandle {
     /// Takes the reports of a live session's writes since its start. Until they are dropped, no write is a notice.
     pub const fn take_write_reports(&mut self) -> Option<WriteReports> {
         self.link.writes.take()
+    }
+
+    /// Returns the state of a live session's credential plugin.
+    pub const fn login(&self) -> &Login {
+        &self.link.login
     }
 
     /// Records input from the operator. A live session that keeps pods waiting gives way if there is none.

@@ -56,7 +56,7 @@ pub use command::{
     Advance, AnalysisCommand, BackTo, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RunCommand,
     SessionCommand, SessionPreset, Speed, WhatIfRequest,
 };
-pub use cores::on_all_cores;
+pub use cores::{STACK_SIZE, on_all_cores};
 pub use editor::{EditorCommand, Responder, Response};
 pub use error::CommandError;
 pub use export::{ExportSource, Exporter};
@@ -73,5 +73,5 @@ pub use schedscope_reconstruction::RECONSTRUCTED_CYCLE;
 pub use spawn::{spawn_replay, spawn_replay_at, spawn_sandbox, spawn_served};
 pub use view::{
     AnalysisResult, ForkView, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView,
-    WhatIfStatus, WhatIfView,
+    Unsaved, WhatIfStatus, WhatIfView,
 };

@@ -97,16 +97,15 @@ impl RecordingControl {
         }
     }
 
-    /// Saves the history up to the position `end` as a recording. Removes the file unless it is complete.
+    /// Saves all branches as a recording. Removes the file unless it is complete.
     pub(crate) fn save(
         &self,
         debugger: &Debugger,
-        end: usize,
         to: &RecordTo,
         job: &JobHandle,
     ) -> Result<Reply, CommandError> {
         let path = self.path(to)?;
-        let history = SavedHistory::new(debugger, end).ok_or(CommandError::NoHistory)?;
+        let history = SavedHistory::of_session(debugger).ok_or(CommandError::NoHistory)?;
 
         let (recorder, log) = self.create(&path, history.start())?;
         let written = history.write(log);
@@ -114,7 +113,9 @@ impl RecordingControl {
 
         let file = file_name(&path);
         match stats.inspect_err(|_| remove_partial_file(&path)) {
-            Ok(stats) => Ok(Reply::Saved { file, n_inputs: stats.inputs }),
+            Ok(stats) => {
+                Ok(Reply::Saved { file, n_inputs: stats.inputs, n_branches: written.unwrap_or_default() })
+            }
             Err(RecorderError::Canceled) => Err(CommandError::SaveCanceled { file }),
             Err(source) => Err(CommandError::WriteRecording { file, source }),
         }
@@ -122,7 +123,7 @@ impl RecordingControl {
 
     /// Returns the whole of the current branch as a file would have it, without touching a disk.
     pub(crate) fn in_memory(&self, debugger: &Debugger) -> Result<RecordedSession, CommandError> {
-        let history = SavedHistory::new(debugger, debugger.history().end()).ok_or(CommandError::NoHistory)?;
+        let history = SavedHistory::of_current_branch(debugger).ok_or(CommandError::NoHistory)?;
         let start = history.start();
         let (header, options) = self.settings(start, Compression::Zstd)?;
 
@@ -150,7 +151,7 @@ impl RecordingControl {
         let sink = BufWriter::new(create_file(&path)?);
         let written = recorded.write(sink, Compression::from_file_name(&file), job);
         match written.inspect_err(|_| remove_partial_file(&path)) {
-            Ok(n_inputs) => Ok(Reply::Saved { file, n_inputs }),
+            Ok(n_inputs) => Ok(Reply::Saved { file, n_inputs, n_branches: recorded.branches.len() }),
             Err(_) if job.has_stopped() => Err(CommandError::SaveCanceled { file }),
             Err(error) => {
                 Err(CommandError::WriteRecording { file, source: RecorderError::Write(error.to_string()) })

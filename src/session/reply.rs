@@ -12,6 +12,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_cluster::control::DisarmReason;
 use schedscope_debugger::breakpoints::{BreakpointChange, Condition, Stop};
+use schedscope_debugger::changes::summarize;
 use schedscope_debugger::marks::{MarkGroup, PlacedMark};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
@@ -39,6 +40,9 @@ pub enum Reply {
     TimeAdvanced { by: Duration, is_interrupted: bool },
     Edited { outcome: EditOutcome, new_branch: Option<usize> },
     EditedOnBranch { outcome: EditOutcome, branch: usize, retried: Option<(NamespacedName, RetryResult)> },
+    Undone { change: Str, n_cycles: usize, kept_in: usize },
+    Redone { change: Str, branch: usize },
+    Repeated { changes: Vec<Str>, then: Box<Self> },
     BreakpointsChanged(BreakpointChange),
     Stopped(Stop),
     RewoundToCondition(Stop),
@@ -63,7 +67,6 @@ pub enum Reply {
     Reevaluating { state: EvaluatedState, profile: Option<ProfileChoice>, from: usize },
     RewoundToDecision { cycle: u64 },
 
-    Compared { a: usize, b: usize, n_differences: usize },
     Analyzed(Arc<AnalysisResult>),
     FlagIgnored(IgnoredFlag),
     FixApplied { branch: usize, title: String, workload: WorkloadName, is_bound: bool },
@@ -73,7 +76,7 @@ pub enum Reply {
     IncompleteRecording { reason: String },
     Recording { file: Str },
     RecordingStopped { file: Str, n_inputs: Option<u64> },
-    Saved { file: Str, n_inputs: u64 },
+    Saved { file: Str, n_inputs: u64, n_branches: usize },
     Exported { path: PathBuf, n_branches: usize, is_redacted: bool },
 
     LiveQueueEmpty,
@@ -83,6 +86,8 @@ pub enum Reply {
     Confirming { ends_on_detach: bool },
     NotConfirming,
     Held(NamespacedName),
+    HeldForVictim { pod: NamespacedName, victim: NamespacedName },
+    CycleAborted,
     Released(NamespacedName),
     PlanOutdated(Outdated),
     Armed { profiles: Vec<Str>, is_paused: bool },
@@ -112,6 +117,7 @@ impl Reply {
     pub fn level(&self) -> Option<NoticeLevel> {
         Some(match self {
             Self::Done => return None,
+            Self::Repeated { then, .. } => then.level().unwrap_or(NoticeLevel::Info),
             Self::PassingMarks(marks) | Self::AtMarks(MarkGroup { marks, .. })
                 if marks.iter().any(|mark| mark.is_gap) =>
             {
@@ -122,7 +128,7 @@ impl Reply {
             | Self::PositionDiscarded
             | Self::PlanOutdated(_)
             | Self::Armed { .. }
-            | Self::Disarmed { reason: DisarmReason::Suspended, .. }
+            | Self::Disarmed { reason: DisarmReason::Suspended | DisarmReason::OtherScheduler(_), .. }
             | Self::NoEarlierChange(..)
             | Self::NotFound(_)
             | Self::ConditionNeverTrue(_)
@@ -168,6 +174,20 @@ impl fmt::Display for Reply {
                     .iter()
                     .try_for_each(|(pod, result)| write!(f, "{}; ", retry_text(&pod.name, result)))?;
                 write!(f, "branch {branch} (:compare): {outcome}")
+            }
+            Self::Undone { change, n_cycles, kept_in } => {
+                write!(f, "undone: {change}")?;
+                if *n_cycles > 0 {
+                    write!(f, ", and {} after it", counted(*n_cycles, "cycle"))?;
+                }
+                write!(f, "; kept in branch {kept_in} (:redo)")
+            }
+            Self::Redone { change, branch } => write!(f, "redone: {change}; back on branch {branch}"),
+            Self::Repeated { changes, then } => {
+                if then.level().is_some() {
+                    write!(f, "{then}; ")?;
+                }
+                write!(f, "the history repeated a change: {}", summarize(changes))
             }
             Self::BreakpointsChanged(change) => write!(f, "{change}"),
             Self::Stopped(stop) => write!(f, "stopped: {stop}"),
@@ -233,9 +253,6 @@ impl fmt::Display for Reply {
                  running (:branch 0)"
             ),
 
-            Self::Compared { a, b, n_differences } => {
-                write!(f, "branch {a} and branch {b}: {} placed differently", counted(*n_differences, "pod"))
-            }
             Self::Analyzed(result) => f.write_str(&analysis_text(result)),
             Self::FixApplied { branch, title, workload, is_bound: true } => {
                 write!(f, "applied on branch {branch} (:compare): {title}; {workload} is scheduled")
@@ -265,7 +282,12 @@ impl fmt::Display for Reply {
                 let redaction = if *is_redacted { ", with pseudonyms and without notes" } else { "" };
                 write!(f, "exported {part} to {}{redaction}", path.display())
             }
-            Self::Saved { file, n_inputs } => write!(f, "saved {n_inputs} inputs to {file}"),
+            Self::Saved { file, n_inputs, n_branches: 0 | 1 } => {
+                write!(f, "saved {n_inputs} inputs to {file}")
+            }
+            Self::Saved { file, n_inputs, n_branches } => {
+                write!(f, "saved {n_inputs} inputs to {file}, in {n_branches} branches")
+            }
 
             Self::LiveQueueEmpty => f.write_str(NO_POD),
             Self::LiveStopped(stop) => write!(f, "stopped: {stop}; no pods are bound until you continue"),
@@ -277,6 +299,13 @@ impl fmt::Display for Reply {
             Self::Held(pod) => {
                 write!(f, "the pod is held until :confirm release {pod}, or until kube-scheduler takes over")
             }
+            Self::HeldForVictim { pod, victim } => {
+                write!(
+                    f,
+                    "{pod} is held too, because it would evict {victim}; :confirm release {pod} allows that"
+                )
+            }
+            Self::CycleAborted => f.write_str("the cycle is aborted, and its pod is queued again"),
             Self::Released(pod) => write!(f, "{pod} is released, and queued again"),
             Self::Confirming { ends_on_detach: true } => {
                 f.write_str("new decisions require confirmation, until the last console detaches")
@@ -298,9 +327,7 @@ impl fmt::Display for Reply {
                 f.write_str("writes are disabled")?;
                 released.iter().try_for_each(|lease| write!(f, "; releasing the lease {lease}"))
             }
-            Self::Disarmed { reason, .. } => {
-                write!(f, "disarmed, because {reason}; :arm enables writes again")
-            }
+            Self::Disarmed { reason, .. } => write!(f, "disarmed, because {reason}"),
             Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
             Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),
             Self::LeaseVacant => {

@@ -13,8 +13,9 @@ use schedscope_api::{Duration, Str, Time};
 use schedscope_cluster::metrics::plugin_latency::LatencyView;
 use schedscope_cluster::view::LiveView;
 use schedscope_debugger::Position;
-use schedscope_debugger::branches::{BranchComparison, BranchView};
+use schedscope_debugger::branches::BranchView;
 use schedscope_debugger::breakpoints::DebugView;
+use schedscope_debugger::comparison::BranchComparison;
 use schedscope_debugger::inspect::Inspected;
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
@@ -64,6 +65,12 @@ pub struct SessionView {
     pub scheduler: Arc<View>,
     /// The current position in the history.
     pub position: Position,
+    /// Whether the user has been further on this branch.
+    pub is_rewound: bool,
+    /// Whether a change is in effect at this position.
+    pub can_undo: bool,
+    /// Whether a change has been undone since the last one was made.
+    pub can_redo: bool,
     /// The timeline with its markers.
     pub timeline: Arc<Timeline>,
     /// The branches in order of creation; empty while there is only one.
@@ -82,6 +89,8 @@ pub struct SessionView {
     pub cycle_source: Option<CycleSource>,
     /// Set while the session is being recorded.
     pub recorder: Option<RecorderView>,
+    /// The user's work that is in no file.
+    pub unsaved: Unsaved,
     /// Whether saved and exported files must have pseudonyms. The view itself has the real names.
     pub redacts_files: bool,
     /// The states of a live session's outputs to disk.
@@ -132,6 +141,9 @@ impl SessionView {
             next_timeout: None,
             scheduler,
             position: Position::default(),
+            is_rewound: false,
+            can_undo: false,
+            can_redo: false,
             timeline: Arc::default(),
             branches: Arc::default(),
             debug: Arc::default(),
@@ -141,6 +153,7 @@ impl SessionView {
             explained: None,
             cycle_source: None,
             recorder: None,
+            unsaved: Unsaved::default(),
             redacts_files: false,
             outputs: Vec::new(),
             controllers: None,
@@ -233,6 +246,15 @@ pub enum ForkView {
     },
     /// A sandbox forked from the cluster.
     Fork,
+}
+
+/// The user's work since the session was last saved, without what a recording has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Unsaved {
+    /// Number of notes and markers.
+    pub n_notes: usize,
+    /// Number of changes, including undone ones.
+    pub n_changes: usize,
 }
 
 /// The status of a recording in progress.

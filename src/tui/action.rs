@@ -151,8 +151,12 @@ actions! {
     StepCycle "cycle" [Stepper] hint 2 "cycle" "Finish the current scheduling cycle, or run the next one";
     StepPhase "phase" [Stepper] hint 4 "phase" "Run the next phase of the scheduling cycle";
     StepInto "into" [Queues Cycle Matrix Inspector] hint 6 "calls" "Step into the last phase, one plugin call at a time";
+    Pick "cycle pick" [Stepper PlanPrompt] hint 3 "pick node" "Continue the paused cycle with the selected node, or take the selected pod next";
     BackCycle "back cycle" [Stepper] hint 7 "back" "Step back to the start of the current or last cycle";
     BackPhase "back phase" [Stepper] "Step back one phase";
+    Undo "undo" [Global] hint 4 "undo" "Undo the last change: revert to the moment before it";
+    Redo "redo" [Global] hint 5 "redo" "Redo the change that was undone";
+    Compare "compare" [Global] hint 3 "compare" "Show what your last changes did, against a baseline without them";
     ToggleRun "toggle-run" [Stepper] hint 5 "run" "Run or pause";
     Run "run" [Stepper] palette true "Run continuously";
     Pause "pause" [Stepper] palette true "Pause the scheduler";
@@ -178,7 +182,6 @@ actions! {
     PreviousSection "pane previous-queue" [Queues] palette true "Select the first pod of this or the previous queue";
     FoldAll "pane fold" [Cycle Matrix] palette true "Fold all rows of the pane";
     UnfoldAll "pane unfold" [Cycle Matrix] palette true "Unfold all rows of the pane";
-    PickNode "cycle pick" [Matrix Nodes] hint 3 "pick node" "Continue the paused cycle with the selected node";
     NextMode "mode" [Matrix Nodes Details Log Timeline Inspector Agreement] hint 11 "mode" "Show the pane's next mode";
     NextSort "sort" [List Matrix Nodes] "Sort by the next column; an upper-case letter sorts by the column with that initial";
     CompareBranch "compare-branch" [Branches] hint 3 "compare" "Compare the selected branch with the current one";
@@ -217,6 +220,7 @@ actions! {
     Quit "quit" [Global] hint 0 "quit" "Quit";
 
     Close "close" [Overlay PlanPrompt] hint 0 "close" "Close the overlay";
+    Stay "stay" [Overlay] "Close a comparison, and stay at the cycle that it has opened";
     ToggleBreak "toggle-break" [Overlay] "Enable or disable a breakpoint";
     DeleteBreak "delete-break" [Overlay] "Delete a breakpoint or a watch";
     ShowReport "show-report" [Overlay] "Show the whole report of a what-if, an audit or the fixes, as -v prints it";

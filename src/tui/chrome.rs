@@ -309,9 +309,7 @@ fn position(cx: &ChromeCx<'_>) -> Vec<Segment> {
         // The first operation loads the cluster, and a replay starts after it.
         let [done, total] = [position.index, position.end].map(|n| n.saturating_sub(1));
         segments.push(segment(format!("replayed {}%", (done * 100).checked_div(total).unwrap_or(100))));
-    } else if position.is_past() && cx.view.debug.stopped.is_none() {
-        // A stop within a cycle is before the end of the history, although the user only ran forward.
-
+    } else if cx.view.is_rewound {
         segments.push(segment("rewound".to_owned()));
     }
     if position.n_branches > 1 && !is_live {

@@ -5,6 +5,7 @@
 //! shell executes.
 
 use schedscope_sandbox::edit::parse::FORMS;
+use schedscope_session::SessionCommand;
 
 use crate::action::Action;
 use crate::resource_list::ResourceKind;
@@ -148,7 +149,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "show" "VIEW|PANE|input" [Pane] "Show a view, a pane or the input's warnings" => console::show;
     "run" "[to CONDITION | outcome | placement]" [Word] "Run continuously, or until something happens"
         => history::run;
-    "cycle" "[pick [NODE]]" [Word Node] "Run a scheduling cycle, or pick the node of a paused one" => edit::cycle;
+    "cycle" "[POD | pick [NODE] | abort]" [Word Node]
+        "Run the next cycle or that of a pod, pick the node of a paused one, or abort it" => edit::cycle;
     "back" "[phase | cycle | to CONDITION]" [Word] "Step back, or rewind until a condition is true"
         => history::back;
     "goto" "POSITION" [Marker] "Go to start, end, a cycle, a time, 50% or a marker" => history::goto;
@@ -162,11 +164,11 @@ pub const COMMANDS: &[CommandInfo] = commands! {
         "Break on a condition, or list the breakpoints" => breakpoints::set;
     "watch" "VALUE|CONDITION" [] "Show a value as it changes, such as chosen" => breakpoints::watch;
     "branch" "[N]" [Branch] if Branches "List or compare the branches, or go to one" => history::branch;
-    "compare" of "branch" "[A B]" [Branch Branch] if Branches "List the pods that two branches place differently"
+    "compare" of "branch" "[A B]" [Branch Branch] "Show what your last changes did, or how two branches differ"
         => history::compare;
     "mark" "NAME | --note TEXT" [] "Add a marker or a note at this position" => history::mark;
     "record" "[FILE|stop]" [File] "Start or stop recording, or save the past" => history::record;
-    "save-last" of "record" "[FILE]" [File] "Save the session as a recording" => history::save_last;
+    "save-last" of "record" "[FILE]" [File] "Save the session as a recording, with all branches and notes" => history::save_last;
     "export" "[FILE] [--from POSITION] [--to POSITION]" [File] "Save the session (.html, .md, .cast) or screen (.svg)" => console::export;
     "edit" "[KIND/NAME | config | workload [POD]]" [Editable] "Edit in $EDITOR, and retry on a new branch"
         => editor::edit;
@@ -195,6 +197,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
         => edit::permit;
     "arm" "[anyway]" [] if Live "Enable writes to the cluster, after confirmation" => live::arm;
     "disarm" "" [] if Live "Disable writes to the cluster" => live::disarm;
+    "login" "" [] if Live "Run the kubeconfig's credential plugin on the terminal, to log in again" => live::login;
     "confirm" "[on | off | release [POD]]" [Word HeldPod] if Live
         "Review the waiting plan, ask before each decision, or release a held pod" => live::confirm;
     "control" "take | release" [Word] if SharedSession "Take or release control of a shared session"
@@ -292,6 +295,11 @@ pub(crate) fn check_name(line: &str) -> Result<(), CommandLineError> {
 /// # Errors
 /// Returns an error if the command is unknown, its arguments are invalid, or it does not apply to the session.
 pub fn parse(line: &str, cx: &CommandCx<'_>) -> Result<ParsedCommand, CommandLineError> {
+    // As in Vim, this quits without a question.
+    if line.trim() == "q!" {
+        return Ok(ParsedCommand::Session(SessionCommand::Quit));
+    }
+
     let CommandCx { view, selected, pod, .. } = *cx;
     match resolve(line)? {
         Resolved::Action(action) => Ok(ParsedCommand::Action(action)),

@@ -90,8 +90,7 @@ pub async fn run(
         limiter: FrameLimiter::new(FRAME_INTERVAL, Instant::now()),
         is_session_alive: true,
         is_dirty: true,
-        edit: None,
-        is_suspending: false,
+        handover: None,
         exit_reason: None,
     };
     console.run().await
@@ -111,10 +110,15 @@ struct Console {
     limiter: FrameLimiter,
     is_session_alive: bool,
     is_dirty: bool,
-    /// What the user has requested to edit.
-    edit: Option<EditTarget>,
-    is_suspending: bool,
+    handover: Option<Handover>,
     exit_reason: Option<ExitReason>,
+}
+
+/// What gets the terminal next.
+enum Handover {
+    Editor(EditTarget),
+    CredentialPlugin,
+    ParentShell,
 }
 
 enum WakeReason {
@@ -130,11 +134,19 @@ enum WakeReason {
 impl Console {
     async fn run(mut self) -> Result<ExitReason, TuiError> {
         loop {
+            self.is_dirty |= self.shell.set_now(self.started.elapsed());
+            self.sync_pending_state();
             for query in self.shell.take_queries() {
                 self.apply_effect(query)?;
             }
 
-            self.is_dirty |= self.shell.set_now(self.started.elapsed());
+            if let Some(reason) = self.exit_reason {
+                self.save_history();
+                // Sending fails only if the session has already ended, which is the goal here.
+                self.session.send(SessionCommand::Quit);
+                return Ok(reason);
+            }
+
             let next_frame = self.limiter.next_frame();
             if self.is_dirty && Instant::now() >= next_frame {
                 self.limiter.record_frame(Instant::now());
@@ -160,21 +172,14 @@ impl Console {
             self.handle(reason)?;
             self.drain().await?;
 
-            if std::mem::take(&mut self.is_suspending) {
-                self.suspend().await?;
-            }
-            if let Some(target) = self.edit.take() {
-                self.run_editor(target).await?;
+            match self.handover.take() {
+                Some(Handover::Editor(target)) => self.run_editor(target).await?,
+                Some(Handover::CredentialPlugin) => self.log_in().await?,
+                Some(Handover::ParentShell) => self.suspend().await?,
+                None => {}
             }
             if self.watch.take_due(Instant::now()) {
                 self.read_settings();
-            }
-
-            if let Some(reason) = self.exit_reason {
-                self.save_history();
-                // Sending fails only if the session has already ended, which is the goal here.
-                self.session.send(SessionCommand::Quit);
-                return Ok(reason);
             }
         }
     }
@@ -201,7 +206,7 @@ impl Console {
 
     /// Handles all ready events without blocking.
     async fn drain(&mut self) -> Result<(), TuiError> {
-        while self.exit_reason.is_none() && self.edit.is_none() && !self.is_suspending {
+        while self.exit_reason.is_none() && self.handover.is_none() {
             if let Some(signal) = ready(self.signals.next()).await {
                 self.handle(WakeReason::Signal(signal))?;
             } else if let Some(event) = ready(self.input.next()).await {
@@ -223,7 +228,7 @@ impl Console {
             WakeReason::Signal(Signal::Terminate(number)) => {
                 self.exit_reason = Some(ExitReason::Signal(number))
             }
-            WakeReason::Signal(Signal::Stop) => self.is_suspending = true,
+            WakeReason::Signal(Signal::Stop) => self.handover = Some(Handover::ParentShell),
             WakeReason::Signal(Signal::Continue) => {
                 self.input.resume(&mut self.terminal)?;
                 self.is_dirty = true;
@@ -309,7 +314,8 @@ impl Console {
                 Ok(command) => self.send(command),
                 Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
-            ShellEffect::Edit(target) => self.edit = Some(target),
+            ShellEffect::Edit(target) => self.handover = Some(Handover::Editor(target)),
+            ShellEffect::Login => self.handover = Some(Handover::CredentialPlugin),
             ShellEffect::Export(name) => match screenshot::save(&mut self.shell, name.as_deref()) {
                 Ok(path) => self
                     .shell
@@ -322,7 +328,7 @@ impl Console {
             ShellEffect::Copy(text) => self.terminal.copy(&text)?,
             ShellEffect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
             ShellEffect::Redraw => self.terminal.invalidate(),
-            ShellEffect::Suspend => self.is_suspending = true,
+            ShellEffect::Suspend => self.handover = Some(Handover::ParentShell),
             ShellEffect::Quit => self.exit_reason = Some(ExitReason::Quit),
         }
         Ok(())
@@ -367,6 +373,22 @@ impl Console {
                 self.shell.notify(NoticeLevel::Info, unapplied.to_string())
             }
             Err(unapplied) => self.shell.report_error("edit", unapplied.to_string()),
+        }
+        Ok(())
+    }
+
+    async fn log_in(&mut self) -> Result<(), TuiError> {
+        self.is_dirty = true;
+        let login = crate::login::run(&self.session, &mut self.signals);
+        let (result, reacquired) = self.input.release_during(&mut self.terminal, login).await;
+
+        self.shell.set_now(self.started.elapsed());
+        match result {
+            Ok((level, text)) => {
+                reacquired?;
+                self.shell.notify(level, text);
+            }
+            Err(reason) => self.exit_reason = Some(reason),
         }
         Ok(())
     }

@@ -2,11 +2,12 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::text::Span;
+use ratatui::text::{Line, Span};
 use ratatui::widgets::{Clear, Widget as _};
 
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::job::JobProgress;
+use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_session::{NoticeLevel, RunState, SessionView};
 
 use crate::action::{Action, Context, Hint};
@@ -19,6 +20,8 @@ use crate::widgets::text;
 
 /// The columns between two hints.
 const GAP: u16 = 2;
+/// Maximum width of a pod's name in a hint.
+const NAME_WIDTH: usize = 22;
 
 /// The content of the footer.
 #[derive(Clone, Copy)]
@@ -52,7 +55,7 @@ pub fn draw(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'_>
     for KeyHint { key, label, .. } in fitting(hints(footer, cx), available) {
         x = cx.put(buf, x, area.y, area.right().saturating_sub(x), &key, Role::Key);
         if !label.is_empty() {
-            x = cx.put(buf, x + 1, area.y, area.right().saturating_sub(x + 1), label, Role::KeyLabel);
+            x = cx.put(buf, x + 1, area.y, area.right().saturating_sub(x + 1), &label, Role::KeyLabel);
         }
         x += GAP;
     }
@@ -113,7 +116,7 @@ pub(crate) fn job_line(job: &JobProgress, keymap: &Keymap, contexts: &[Context],
 struct KeyHint {
     rank: u8,
     key: String,
-    label: &'static str,
+    label: String,
 }
 
 impl KeyHint {
@@ -121,7 +124,7 @@ impl KeyHint {
     fn width(&self) -> usize {
         text::width(&self.key)
             + usize::from(!self.label.is_empty())
-            + text::width(self.label)
+            + text::width(&self.label)
             + usize::from(GAP)
     }
 }
@@ -135,25 +138,32 @@ fn hints(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Vec<KeyHint> {
     let table = Action::TABLE.iter().filter_map(|info| {
         let in_table = if is_in_table { pending_table_hint(info.action) } else { None };
         let steps_pod = footer.steps_selected_pod && footer.selected.is_some();
-        let for_pod = if steps_pod { selected_pod_hint(info.action, cx.view) } else { None };
+        let for_pod = if steps_pod { selected_pod_hint(info.action) } else { None };
         // The only way between the matrix and the map.
         let is_switch = info.action == Action::NextMode && footer.contexts.contains(&Context::Matrix);
         let to_map = is_switch.then_some(Hint { rank: 5, label: "mode" });
         let is_return = info.action == Action::Back && !footer.can_escape;
         let to_cluster = is_return.then_some(Hint { rank: 0, label: "live cluster" });
-        Some((info.action, to_cluster.or(in_table).or(for_pod).or(to_map).or(info.hint)?))
+        let picks_pod = info.action == Action::Pick && footer.selected.and_then(Subject::node).is_none();
+        let to_pod =
+            picks_pod.then_some(Hint { rank: if footer.may_write { 2 } else { 14 }, label: "take it next" });
+        Some((info.action, to_cluster.or(in_table).or(for_pod).or(to_map).or(to_pod).or(info.hint)?))
     });
     let table = table.filter(|(action, _)| applies(*action, footer, cx));
 
     let keys = own.chain(table).filter_map(|(action, hint)| {
         let is_running = cx.view.run_state != RunState::Paused;
-        let label = if action == Action::ToggleRun && is_running { "pause" } else { hint.label };
+        let label = match action {
+            Action::ToggleRun if is_running => "pause".to_owned(),
+            Action::StepCycle => cycle_label(footer, cx).unwrap_or_else(|| hint.label.to_owned()),
+            _ => hint.label.to_owned(),
+        };
         Some(KeyHint { rank: hint.rank, key: footer.keymap.key_for(action, footer.contexts)?, label })
     });
 
     let mut hints = Vec::new();
     if footer.may_write && footer.overlay_hints.is_none() {
-        hints.push(KeyHint { rank: 0, key: ":disarm".to_owned(), label: "" });
+        hints.push(KeyHint { rank: 0, key: ":disarm".to_owned(), label: String::new() });
     }
     hints.extend(keys);
     hints
@@ -172,18 +182,35 @@ const fn pending_table_hint(action: Action) -> Option<Hint> {
 }
 
 /// Returns the hint for an action while the step keys apply to the selected pod.
-const fn selected_pod_hint(action: Action, view: &SessionView) -> Option<Hint> {
-    let forks = view.live.is_some() && view.fork_view.is_none();
+const fn selected_pod_hint(action: Action) -> Option<Hint> {
     let (rank, label) = match action {
         Action::Fix => (1, "fix"),
-        Action::StepPhase if forks => (2, "step in a fork"),
-        Action::StepCycle if forks => (7, "schedule in a fork"),
-        Action::StepPhase => (2, "step this pod"),
-        Action::StepCycle => (7, "schedule it"),
+        Action::StepPhase => (4, "step it"),
         Action::ToggleRun => (14, "run"),
         _ => return None,
     };
     Some(Hint { rank, label })
+}
+
+/// Names the pod whose cycle a key runs, if it is the selected one or that of a paused live scheduler.
+fn cycle_label(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Option<String> {
+    let view = cx.view;
+    let control = view.live.as_ref().filter(|_| view.fork_view.is_none()).map(|live| &live.control);
+    let (pod, forks) = if footer.steps_selected_pod {
+        (footer.pod?.clone(), control.is_some_and(|control| !(control.is_armed() && control.is_paused)))
+    } else {
+        (control.filter(|control| control.is_paused).and_then(|_| next_pod(view))?, false)
+    };
+
+    let name =
+        text::truncate_name(&Line::raw(text::clean(&pod.to_string()).into_owned()), NAME_WIDTH, cx.glyphs);
+    Some(if forks { format!("try {name} in a fork") } else { format!("schedule {name}") })
+}
+
+/// Returns the pod of the cycle that is in progress, or else the head of activeQ.
+fn next_pod(view: &SessionView) -> Option<NamespacedName> {
+    let current = view.scheduler.cycle.as_ref().filter(|trace| trace.outcome == CycleOutcome::InProgress);
+    current.map(|trace| trace.pod_key()).or_else(|| Some(view.scheduler.active_q.first()?.pod.key()))
 }
 
 /// Returns whether an action would have an effect now.
@@ -208,6 +235,9 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
         {
             false
         }
+        // In a replay, the keys for its notes matter more.
+        Action::Undo | Action::Compare => can_control && view.can_undo && !view.position.is_recorded,
+        Action::Redo => can_control && view.can_redo,
         Action::BackCycle => can_control && view.scheduler.cycle.is_some(),
         Action::AdvanceToTimeout => can_control && view.next_timeout.is_some() && !is_live,
         Action::NextMarker => can_control && has_marker_ahead(view),
@@ -217,8 +247,14 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
             _ => pod.is_some(),
         },
         Action::Fix => is_pending,
-        Action::PickNode => {
-            can_control && view.scheduler.can_select_node && footer.selected.and_then(Subject::node).is_some()
+        Action::Pick if footer.selected.and_then(Subject::node).is_some() => {
+            can_control && view.scheduler.can_select_node
+        }
+        Action::Pick => {
+            can_control
+                && footer.contexts.contains(&Context::Queues)
+                && is_pending
+                && pod != next_pod(view).as_ref()
         }
         Action::Edit => {
             footer.overlay_hints.is_none()

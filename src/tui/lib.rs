@@ -61,6 +61,7 @@ pub mod lesson_check;
 pub mod lesson_text;
 pub mod lessons;
 pub mod log_lines;
+mod login;
 mod mode;
 pub mod overlays;
 pub mod panes;

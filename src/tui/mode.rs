@@ -3,7 +3,7 @@
 use schedscope_api::Duration;
 use schedscope_api::time::human_duration;
 use schedscope_cluster::absence::{Absence, GiveWay};
-use schedscope_cluster::control::Leadership;
+use schedscope_cluster::control::{DisarmReason, Leadership};
 use schedscope_cluster::view::LiveView;
 use schedscope_session::{ForkView, RunState, SessionView};
 
@@ -91,8 +91,8 @@ pub(crate) fn labels(view: &SessionView, requested: Option<RunState>) -> Vec<Mod
 }
 
 /// Returns the warning for an absent operator. `key` names what the operator can press.
-pub(crate) fn absence_warning(absence: Absence, key: &str) -> String {
-    match absence {
+pub(crate) fn absence_warning(absence: Absence, key: &str) -> Option<String> {
+    Some(match absence {
         Absence::Countdown(give_way, left) => {
             let action = match give_way {
                 GiveWay::Disarm => "disarming",
@@ -100,13 +100,25 @@ pub(crate) fn absence_warning(absence: Absence, key: &str) -> String {
             };
             format!("Pods wait: {action} in {}s, unless you press {key}", left.as_millis().div_ceil(1_000))
         }
-        Absence::Expired(GiveWay::Disarm) => {
-            "Disarmed, because pods waited and no key was pressed".to_owned()
-        }
+        // `why_disarmed` has this.
+        Absence::Expired(GiveWay::Disarm) => return None,
         Absence::Expired(GiveWay::Resume) => {
             "Resumed without confirmation, because pods waited and no key was pressed".to_owned()
         }
-    }
+    })
+}
+
+/// Returns why a session does not write although its operator has armed it, and how to go on.
+pub(crate) fn why_disarmed(live: &LiveView) -> Option<String> {
+    Some(match &live.control.leadership {
+        Leadership::Disarmed(DisarmReason::Command) => return None,
+        Leadership::Disarmed(reason) => format!("Disarmed, because {reason}. :arm to resume"),
+        Leadership::Lost => "Disarmed, because the Lease was lost. :arm to resume".to_owned(),
+        Leadership::Refused { .. } => {
+            "Not armed, because another scheduler serves these pods. :arm shows it".to_owned()
+        }
+        _ => return None,
+    })
 }
 
 fn write_access(live: &LiveView, is_displayed: bool) -> ModeLabel {

@@ -4,7 +4,7 @@
 //! result. Output is append-only and has no colors or cursor movement.
 
 use std::io;
-use std::io::Write;
+use std::io::{IsTerminal as _, Write};
 use std::mem::{Discriminant, discriminant};
 use std::time::Duration;
 
@@ -41,7 +41,7 @@ use crate::suggest::nearest;
 use crate::theme::{ColorDepth, Theme};
 use crate::widgets::glyphs::ASCII;
 use crate::widgets::text::clean;
-use crate::{chrome, glossary, input};
+use crate::{chrome, glossary, input, login};
 
 mod writes;
 
@@ -82,8 +82,18 @@ pub(crate) async fn run(
     let input = BufReader::new(tokio::io::stdin()).take(MAX_LINE_BYTES).lines();
     let writes = WriteLines(session.take_write_reports());
 
-    let mut plain =
-        Plain { shell, session, log, signals, input, writes, printed, is_interactive, is_alive: true };
+    let mut plain = Plain {
+        shell,
+        session,
+        log,
+        signals,
+        input,
+        writes,
+        printed,
+        is_interactive,
+        is_alive: true,
+        has_input_ended: false,
+    };
     let reason = plain.run().await?;
     plain.quit().await?;
     Ok(reason)
@@ -102,6 +112,8 @@ struct Plain {
     printed: Printed,
     is_interactive: bool,
     is_alive: bool,
+    /// Whether the input has ended since the last line.
+    has_input_ended: bool,
 }
 
 impl Plain {
@@ -152,11 +164,12 @@ impl Plain {
                 line = self.input.next_line() => match line? {
                     Some(_) if self.input.get_mut().limit() == 0 => return Err(TuiError::LineTooLong),
                     Some(line) => {
+                        self.has_input_ended = false;
                         self.session.record_presence();
                         self.input.get_mut().set_limit(MAX_LINE_BYTES);
                         self.handle_line(typed_text(&line).trim()).await?
                     }
-                    None => Some(ExitReason::TerminalGone),
+                    None => self.handle_end_of_input(),
                 },
                 Some(line) = self.writes.next() => {
                     print(&line)?;
@@ -172,6 +185,24 @@ impl Plain {
                 return Ok(reason);
             }
         }
+    }
+
+    /// Treats ctrl-d as `quit`. A terminal that is gone ends its input again, which cannot be answered.
+    fn handle_end_of_input(&mut self) -> Option<ExitReason> {
+        if !self.is_interactive || std::mem::replace(&mut self.has_input_ended, true) {
+            return Some(ExitReason::TerminalGone);
+        }
+
+        while self.shell.has_overlay() {
+            self.shell.close_overlay();
+        }
+        if self.shell.run_line("quit").contains(&ShellEffect::Quit) {
+            return Some(ExitReason::Quit);
+        }
+
+        // Printing fails if the terminal is gone.
+        let printed = print("").and_then(|()| self.print_overlays());
+        printed.is_err().then_some(ExitReason::TerminalGone)
     }
 
     /// Ends the session, and prints the writes that were in flight.
@@ -290,6 +321,8 @@ impl Plain {
                 return Ok(Some(self.shell.run_line(command)));
             }
             (_, ["help" | "h" | "?", query @ ..]) => print(&help(&query.join(" ")))?,
+            // A script cannot answer a question.
+            (_, ["quit" | "q" | "exit"]) if !self.is_interactive => return Ok(Some(vec![ShellEffect::Quit])),
             (_, ["where"]) => print(&status_summary(self.shell.view()))?,
             (_, ["show", "input"]) => return Ok(Some(self.shell.run_line(command))),
             // The pane is printed once the session has answered its query.
@@ -343,6 +376,10 @@ impl Plain {
                 Err(error) => print(&error.to_string())?,
             },
             ShellEffect::Edit(target) => return self.edit(target).await,
+            ShellEffect::Login => match login::run(&self.session, &mut self.signals).await {
+                Ok((_, text)) => print(&text)?,
+                Err(reason) => return Ok(Some(reason)),
+            },
             ShellEffect::Export(_) => print(
                 "Plain mode has no screen to export. Name an .html, .md or .cast file for the session.",
             )?,
@@ -580,9 +617,11 @@ fn status_summary(view: &SessionView) -> String {
     let nodes = if counts.nodes == 1 { "node" } else { "nodes" };
     let controllers = input::controllers(view).map(|text| format!("\nSimulated controllers: {text}."));
     let warning = input::headline(view).map(|headline| format!("\n{}", clean(&warning_line(&headline))));
+    let why_disarmed =
+        view.live.as_deref().and_then(mode::why_disarmed).map(|line| format!("\n{}.", clean(&line)));
 
     format!(
-        "{}, {state}, time {}: cycle {}, {n_bound} {bound}, {} in activeQ, {} in backoffQ, {} unschedulable, {} waiting, {not_evaluated}{} {nodes}.{}{}",
+        "{}, {state}, time {}: cycle {}, {n_bound} {bound}, {} in activeQ, {} in backoffQ, {} unschedulable, {} waiting, {not_evaluated}{} {nodes}.{}{}{}",
         clean(&view.source),
         schedscope_api::time::human_duration(view.elapsed),
         counts.cycles,
@@ -593,6 +632,7 @@ fn status_summary(view: &SessionView) -> String {
         input::count(view, Kind::Node, counts.nodes),
         controllers.unwrap_or_default(),
         warning.unwrap_or_default(),
+        why_disarmed.unwrap_or_default(),
     )
 }
 
@@ -611,6 +651,8 @@ struct Printed {
     proposal: Option<u64>,
     /// A countdown is announced only once.
     absence: Option<Discriminant<Absence>>,
+    why_disarmed: Option<String>,
+    login_problem: Vec<String>,
 }
 
 impl Printed {
@@ -635,7 +677,24 @@ impl Printed {
         let absence = view.live.as_ref().and_then(|live| live.absence);
         if absence.as_ref().map(discriminant) != self.absence {
             self.absence = absence.as_ref().map(discriminant);
-            lines.extend(absence.map(|absence| mode::absence_warning(absence, "Enter") + "."));
+            lines.extend(
+                absence.and_then(|absence| mode::absence_warning(absence, "Enter")).map(|line| line + "."),
+            );
+        }
+
+        let why_disarmed = view.live.as_deref().and_then(mode::why_disarmed);
+        if why_disarmed != self.why_disarmed {
+            lines.extend(why_disarmed.iter().map(|line| format!("{line}.")));
+            self.why_disarmed = why_disarmed;
+        }
+
+        let problem = view.live.as_ref().and_then(|live| live.login_problem.as_ref());
+        let login_problem = problem.map(login::describe).unwrap_or_default();
+        if login_problem != self.login_problem {
+            // Only a terminal gets the words of the plugin.
+            let n_lines = if io::stdout().is_terminal() { usize::MAX } else { 1 };
+            lines.extend(login_problem.iter().take(n_lines).cloned());
+            self.login_problem = login_problem;
         }
 
         let warning = input::headline(view);

@@ -71,6 +71,7 @@ mod model;
 mod mouse;
 mod overlay_stack;
 mod preview;
+mod quit;
 mod saved_view;
 mod watches;
 mod welcome;
@@ -84,11 +85,14 @@ pub use mouse::MouseInput;
 use mouse::ScreenMap;
 pub(crate) use overlay_stack::ExpectedInput;
 use overlay_stack::OverlayStack;
+use quit::{QuitGuard, Work};
 use workspace::Workspace;
 
 const WHEEL_ROWS: usize = 3;
 /// The area in which a pane is rendered for copying.
 const COPY_AREA: Rect = Rect::new(0, 0, 110, 400);
+/// The global actions whose keys also work while an overlay is open.
+const OVERLAY_ACTIONS: [Action; 3] = [Action::OpenPalette, Action::OpenHelp, Action::Redraw];
 const SETTINGS_ERRORS_TITLE: &str = "settings";
 
 /// A side effect requested by the shell.
@@ -100,6 +104,8 @@ pub enum ShellEffect {
     LoadFile(FileKind, String),
     /// Open this in the user's editor, and apply the result on a new branch.
     Edit(EditTarget),
+    /// Run the credential plugin of a live session on the terminal.
+    Login,
     /// Save the screen as an SVG image, at this path or under an unused name.
     Export(Option<String>),
     /// Export the current branch of the session.
@@ -133,6 +139,7 @@ pub struct Shell {
     was_in_inspector: bool,
     /// The view of the last note that the console has returned to.
     note_view: Option<Arc<SavedView>>,
+    quit_guard: QuitGuard,
 }
 
 impl Shell {
@@ -162,6 +169,7 @@ impl Shell {
             effects: Vec::new(),
             was_in_inspector: false,
             note_view: None,
+            quit_guard: QuitGuard::default(),
         };
         shell.follow_note();
         shell
@@ -225,7 +233,14 @@ impl Shell {
     pub fn set_now(&mut self, now: Duration) -> bool {
         let is_due = self.deadline().is_some_and(|at| at <= now);
         self.model.advance_to(now);
+        self.send_due_answer(self.model.now);
         is_due
+    }
+
+    fn send_due_answer(&mut self, now: Duration) {
+        if let Some(answer) = self.overlays.top_mut().and_then(|overlay| overlay.take_answer(now)) {
+            self.send(answer);
+        }
     }
 
     /// Returns when the screen next changes without input: a highlight or notice expires, or a prompt accepts keys.
@@ -242,6 +257,7 @@ impl Shell {
     /// Applies a newer view.
     pub fn on_view(&mut self, view: Arc<SessionView>) {
         let old = self.model.replace_view(view);
+        let had_overlay = self.has_overlay();
         self.overlays.on_view(&old, &self.model.view);
         if let Some(lesson) = &mut self.lesson {
             lesson.set_n_operations(self.model.view.position.end);
@@ -256,9 +272,24 @@ impl Shell {
             self.workspace.show_breakpoint_hit(&self.model);
         }
         self.follow_note();
+        if !had_overlay {
+            self.offer_plan(&old);
+        }
 
         if let Some(jobs) = self.model.jobs() {
             jobs.discard(old);
+        }
+    }
+
+    /// Opens the prompt for a plan that is not in the view `old`. Plain mode has no screen that would show it.
+    fn offer_plan(&mut self, old: &SessionView) {
+        let Some(proposal) = plan_prompt::proposal(&self.model.view) else { return };
+        let is_new = plan_prompt::proposal(old).is_none_or(|before| before.number != proposal.number);
+        let can_answer =
+            !self.screen.area.is_empty() && self.model.session_role != Some(SessionRole::Observer);
+
+        if is_new && can_answer && self.model.view.fork_view.is_none() && !self.has_overlay() {
+            self.show_plan(PlanPrompt::default());
         }
     }
 
@@ -282,7 +313,8 @@ impl Shell {
         self.effects = self.take_effects();
     }
 
-    /// Takes the queries that the view of a note requires. Call it after creating the shell and after [`Shell::on_view`].
+    /// Takes the effects that no input has caused, such as the queries that the view of a note requires. Call it after
+    /// creating the shell, and after [`Shell::on_view`], [`Shell::set_now`] and [`Shell::set_awaiting_reply`].
     pub fn take_queries(&mut self) -> Vec<ShellEffect> {
         mem::take(&mut self.effects)
     }
@@ -293,6 +325,7 @@ impl Shell {
     }
 
     /// Sets whether this console controls or only observes a shared session.
+    #[cfg(unix)]
     pub(crate) const fn set_session_role(&mut self, role: SessionRole) {
         self.model.session_role = Some(role);
     }
@@ -301,6 +334,12 @@ impl Shell {
     /// the run/pause toggle uses the requested state instead of the view's.
     pub fn set_awaiting_reply(&mut self, is_awaiting_reply: bool) {
         self.model.run_request.set_awaiting_reply(is_awaiting_reply);
+
+        let Some(finished) = self.quit_guard.set_awaiting_reply(is_awaiting_reply) else { return };
+        // Only now is it known whether the change would be lost. The result of writing a file must be read first.
+        if self.overlays.close_message(finished.question()) && finished == Work::Change {
+            self.quit();
+        }
     }
 
     /// Sets whether a job is late or a command is awaiting its reply. In a small cluster, this is shown only after
@@ -421,7 +460,14 @@ impl Shell {
             contexts.retain(|context| *context != Context::Stepper);
         }
 
-        let target = self.model.appearance.keymap.lookup(&contexts, key).cloned();
+        let keymap = &self.model.appearance.keymap;
+        let is_text_input = contexts.first() == Some(&Context::TextInput);
+        let in_any_overlay = keymap.lookup(&[Context::Global], key).filter(|target| {
+            let is_universal =
+                matches!(target, KeyTarget::Action(action) if OVERLAY_ACTIONS.contains(action));
+            is_universal && (!is_text_input || self.overlays.awaits_first_character())
+        });
+        let target = keymap.lookup(&contexts, key).or(in_any_overlay).cloned();
         // tmux holds back esc, and then sends it with the next key, which is how terminals encode alt.
         if key.alt && target.is_none() {
             let effects = self.on_key(Key::plain(Code::Esc));
@@ -433,11 +479,18 @@ impl Shell {
             self.model.dismiss_notice();
         }
 
+        let is_typed_text = self.overlays.is_typed_text(key, target.is_some(), self.model.now);
         match (target, key.typed()) {
+            (Some(KeyTarget::Action(action)), _)
+                if self.has_overlay() && OVERLAY_ACTIONS.contains(&action) =>
+            {
+                self.perform_above_overlay(action);
+            }
+            _ if is_typed_text => self.refuse_text(),
             (Some(KeyTarget::Action(action)), _) => self.dispatch_key(action),
             // Overlays share the list context with the panes, but commands apply only to the panes.
             (Some(KeyTarget::Command(line)), _) if self.overlays.is_empty() => self.execute(&line),
-            (None, Some(c)) if contexts.first() == Some(&Context::TextInput) => {
+            (None, Some(c)) if is_text_input => {
                 self.insert_text(c.encode_utf8(&mut [0; 4]));
             }
             (None, Some(initial @ 'A'..='Z')) if self.overlays.is_empty() => self.sort_by_initial(initial),
@@ -447,10 +500,32 @@ impl Shell {
         self.take_effects()
     }
 
+    fn perform_above_overlay(&mut self, action: Action) {
+        // The key before this one was the start of a text.
+        self.insert_text("");
+
+        let help =
+            if action == Action::OpenHelp { self.with_overlay(|it, cx| it.help(cx)).flatten() } else { None };
+        match help {
+            Some(contents) => self.overlays.open(Message::new(contents)),
+            None => self.perform(action),
+        }
+    }
+
+    fn refuse_text(&mut self) {
+        self.insert_text("");
+        self.notify(
+            NoticeLevel::Warning,
+            "Text is not an answer. Wait a moment, and press one key, or : for a command.",
+        );
+    }
+
     /// Handles pasted text. Outside a text input, offers to apply a pasted manifest.
     pub fn on_paste(&mut self, text: &str) -> Vec<ShellEffect> {
         if self.overlays.expected_input() == Some(ExpectedInput::Text) {
             self.insert_text(text);
+        } else if self.overlays.is_question() {
+            self.refuse_text();
         } else if self.overlays.is_empty() && text.contains("kind") && text.contains("apiVersion") {
             let lines = counted(text.lines().count(), "line");
             let edit = Edit::Apply { source: "pasted text".to_owned(), text: text.to_owned() };
@@ -527,7 +602,27 @@ impl Shell {
     }
 
     fn send(&mut self, command: impl Into<SessionCommand>) {
-        self.effects.push(ShellEffect::Session(command.into()));
+        let command = command.into();
+        self.quit_guard.on_request(Work::of(&command));
+        self.effects.push(if command == SessionCommand::Quit {
+            ShellEffect::Quit
+        } else {
+            ShellEffect::Session(command)
+        });
+    }
+
+    fn quit(&mut self) {
+        let view = &self.model.view;
+        let prompt = match self.model.session_role {
+            None => self.quit_guard.prompt(view).or_else(|| quit::unanswered_eviction(view)),
+            // A shared session outlives its consoles.
+            Some(SessionRole::Operator) => quit::unanswered_eviction(view),
+            Some(SessionRole::Observer) => None,
+        };
+        match prompt {
+            Some(prompt) => self.overlays.open(prompt),
+            None => self.send(SessionCommand::Quit),
+        }
     }
 
     fn inspect(&mut self, query: Option<Inspect>) {
@@ -613,16 +708,6 @@ impl Shell {
         if let Some(number) = self.job_canceled_by(action) {
             self.canceled_job = number;
             return self.send(SessionCommand::CancelJob(number));
-        }
-
-        let is_step = matches!(action, Action::StepCycle | Action::StepPhase) && self.overlays.is_empty();
-        let is_bound = |pod| self.model.view.scheduler.pods.get(pod).is_some_and(|pod| pod.is_assigned());
-        // The first row can be a bound pod that has not started, which must not keep the scheduler from its next cycle.
-        let opens_bound_pod =
-            action == Action::StepPhase && self.workspace.pod.as_ref().is_some_and(is_bound);
-        let steps_cluster = live::steps_cluster(&self.model.view) && !opens_bound_pod;
-        if is_step && self.workspace.arrangement.is_in_table && steps_cluster {
-            self.go_to_pane(PaneId::Cycle);
         }
 
         self.lay_out_for(action);
@@ -722,7 +807,10 @@ impl Shell {
         let Some(pod) = self.explained_pod().or_else(|| self.workspace.pod.clone()) else {
             return self.notify(NoticeLevel::Warning, "No pod is selected.");
         };
+        self.step_pod(pod, step);
+    }
 
+    fn step_pod(&mut self, pod: NamespacedName, step: StepSize) {
         let scheduler = &self.model.view.scheduler;
         let has_cycle = match locate_pod(scheduler, &pod) {
             None => self.explained_pod().is_some(),
@@ -736,7 +824,8 @@ impl Shell {
             }
             Some(location) => location.queue_row().is_none_or(|row| row.gated_by.is_none()),
         };
-        if has_cycle {
+        // The queues are beside the cycle, and the next pod may be picked there too.
+        if has_cycle && (self.focused() != PaneId::Queues || self.explained_pod().is_some()) {
             self.go_to_pane(PaneId::Cycle);
         }
         self.send(SessionCommand::StepPod(pod, step));
@@ -764,6 +853,7 @@ impl Shell {
             }
             OverlayOutcome::Command(line) => {
                 self.overlays.close();
+                self.dismiss_overlays();
                 self.submit(&line);
             }
             OverlayOutcome::Session(command) => {
@@ -775,6 +865,12 @@ impl Shell {
                 self.go_to(subject);
             }
             OverlayOutcome::SendCommand(command) => self.send(command),
+            OverlayOutcome::ShowCycle(command) => {
+                self.workspace.arrangement.is_zoomed = false;
+                self.go_to_pane(PaneId::Cycle);
+                self.workspace.following = Following::Cycle;
+                self.send(command);
+            }
             OverlayOutcome::Copy(text, notice) => self.copy(text, notice),
             OverlayOutcome::ShowContents => {
                 if let Some(contents) = self.overlay_contents() {
@@ -782,8 +878,17 @@ impl Shell {
                 }
             }
             OverlayOutcome::Filter(filter) => self.set_filter(filter),
-            OverlayOutcome::Pane(Action::PickNode) => self.perform(Action::PickNode),
             OverlayOutcome::Pane(action) => _ = self.send_to_pane(self.focused(), action),
+        }
+    }
+
+    /// Closes all overlays, each as its own key would. A question stays unanswered.
+    fn dismiss_overlays(&mut self) {
+        while let Some(outcome) = self.with_overlay(|overlay, cx| overlay.handle(Action::Close, cx)) {
+            self.overlays.close();
+            if let OverlayOutcome::Session(command) | OverlayOutcome::SendCommand(command) = outcome {
+                self.send(command);
+            }
         }
     }
 
@@ -806,6 +911,7 @@ impl Shell {
         match command {
             ParsedCommand::Action(action) => self.dispatch(action),
             ParsedCommand::Session(command) => self.send(command),
+            ParsedCommand::StepPod(pod, step) => self.step_pod(pod, step),
             ParsedCommand::Confirm { prompt, detail, command } => {
                 self.overlays.open(Confirm::new(prompt, detail, command));
             }
@@ -816,10 +922,17 @@ impl Shell {
                 self.overlays.open(Arm::new(is_forced));
                 self.send(LiveCommand::PreflightCheck);
             }
-            ParsedCommand::LoadFile(kind, path) => self.effects.push(ShellEffect::LoadFile(kind, path)),
+            ParsedCommand::LoadFile(kind, path) => {
+                self.quit_guard.on_request((kind != FileKind::WhatIf).then_some(Work::Change));
+                self.effects.push(ShellEffect::LoadFile(kind, path));
+            }
             ParsedCommand::Edit(target) => self.effects.push(ShellEffect::Edit(target)),
+            ParsedCommand::Login => self.effects.push(ShellEffect::Login),
             ParsedCommand::Export(path) => self.effects.push(ShellEffect::Export(path)),
-            ParsedCommand::ExportSession(request) => self.effects.push(ShellEffect::ExportSession(request)),
+            ParsedCommand::ExportSession(request) => {
+                self.quit_guard.on_request(Some(Work::File));
+                self.effects.push(ShellEffect::ExportSession(request));
+            }
             ParsedCommand::Note(text) => self.add_note(text),
             ParsedCommand::Open(subject) => self.open_details(subject),
             ParsedCommand::Show(id) => self.go_to_pane(id),
@@ -884,7 +997,7 @@ impl Shell {
             Action::Describe | Action::Yaml => self.show_selected_object(action),
             Action::AddPod => self.overlays.open(actions::add_pod_prompt(&self.model.view)),
             Action::ReviewPlan => self.review_plan(),
-            Action::PickNode => self.execute(action.name()),
+            Action::Pick => self.execute(action.name()),
             Action::CopyName => self.copy_name(),
             Action::CopyText => self.copy_pane(),
             Action::ToggleCordon => self.execute(actions::cordon_command(self.target(), &self.model.view)),
@@ -911,7 +1024,7 @@ impl Shell {
             Action::OpenHelp => self.overlays.open(Help::default()),
             Action::Redraw => self.effects.push(ShellEffect::Redraw),
             Action::Suspend => self.effects.push(ShellEffect::Suspend),
-            Action::Quit => self.effects.push(ShellEffect::Quit),
+            Action::Quit => self.quit(),
             _ if action.is_pane_action() && action.info().contexts != [Context::List] => {
                 let pane = self.focused().as_str();
                 self.notify(NoticeLevel::Info, format!(":{action} has no effect in the {pane} pane."));
@@ -990,6 +1103,10 @@ impl Shell {
             return self.notify(NoticeLevel::Info, "No plan is awaiting confirmation.");
         };
 
+        self.show_plan(prompt);
+    }
+
+    fn show_plan(&mut self, prompt: PlanPrompt) {
         // The pane above the prompt must show the cycle of the plan.
         if self.model.can_return_to_cluster() {
             self.send(NavigateCommand::ToBranch(0));
@@ -1126,6 +1243,8 @@ impl Shell {
     /// Answers the top overlay with an action.
     pub(crate) fn answer(&mut self, action: Action) -> Vec<ShellEffect> {
         self.dispatch(action);
+        // A whole line is no part of a longer text.
+        self.send_due_answer(Duration::MAX);
         self.take_effects()
     }
 

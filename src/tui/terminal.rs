@@ -148,6 +148,7 @@ impl Terminal {
     }
 
     /// Writes a frame that was rendered remotely for this terminal.
+    #[cfg(unix)]
     pub(crate) fn write_frame(&mut self, bytes: &[u8]) -> Result<(), TuiError> {
         if !IS_ACQUIRED.load(Ordering::SeqCst) {
             return Ok(());

@@ -6,6 +6,7 @@ use futures::FutureExt as _;
 use schedscope_api::NamespacedName;
 use schedscope_apiserver::publish::SessionWriter;
 use schedscope_apiserver::watch_cache::WatchCache;
+use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::store::field_manager::FieldManager;
 use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb};
 use schedscope_sandbox::store::resources::ResourceId;
@@ -85,10 +86,13 @@ fn rewind_restores_field_ownership() {
     let after = stored();
     assert_eq!(after.1[1]["fieldsV1"], json!({"f:data": {"f:y": {}}}));
 
+    let start = NavigateCommand::Seek(SeekTo::Position(1));
     for (command, expected) in [
         (NavigateCommand::Back(BackTo::Cycle), &before),
+        (NavigateCommand::Redo, &after),
+        (start.clone(), &before),
         (NavigateCommand::ToEnd, &after),
-        (NavigateCommand::Back(BackTo::Cycle), &before),
+        (start, &before),
         (NavigateCommand::Fork, &before),
     ] {
         backend.command(command);

@@ -41,6 +41,9 @@ const SORTING: &str = "sorting the matrix";
 /// A case: name, setup keys, keys that make a text appear, that text, and keys that remove it.
 type Case = (&'static str, &'static str, &'static str, &'static str, &'static str);
 
+/// The cases after these refer to the names and counts of the large cluster.
+const N_CASES_FOR_ANY_SIZE: usize = 3;
+
 const CASES: &[Case] = &[
     ("help", "1", "?", "STEP AND RUN", "?"),
     (SORTING, "3", "O", "reversed", "O"),
@@ -172,10 +175,9 @@ fn measure(case: Case, cluster: &Path, scale: Scale) -> Measurements {
 
 fn main() {
     let (scale, filter) = large::arguments();
-    // A small cluster would become idle, and timings of an unoptimized build are meaningless.
-    if cfg!(debug_assertions) {
-        return println!("run it with cargo bench");
-    }
+    // On a small cluster too, the scheduler must stay busy.
+    let scale = Scale { n_pending: scale.n_pending.max(5_000), ..scale };
+    let cases = if scale.n_nodes == large::LARGE.n_nodes { CASES } else { &CASES[..N_CASES_FOR_ANY_SIZE] };
 
     let directory = tempfile::tempdir().unwrap();
     let cluster = directory.path().join("cluster.yaml");
@@ -184,7 +186,7 @@ fn main() {
     println!("all times in microseconds, the target is {} at the 99th percentile", TARGET.as_micros());
     println!("{:<24} {:>7} {:>7} {:>7}  {:>10}", "case", "p50", "p99", "most", "attempts/s");
 
-    for case @ (name, ..) in CASES.iter().copied().filter(|(name, ..)| name.contains(&filter)) {
+    for case @ (name, ..) in cases.iter().copied().filter(|(name, ..)| name.contains(&filter)) {
         let Measurements { mut forward, mut back, n_cycles, elapsed } = measure(case, &cluster, scale);
 
         let [p50, p99, most] = [50, 99, 100]

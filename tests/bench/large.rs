@@ -10,7 +10,7 @@ pub struct Scale {
     pub n_frames: usize,
 }
 
-const LARGE: Scale =
+pub const LARGE: Scale =
     Scale { n_nodes: 5_000, n_running: 60_000, n_gated: 20_000, n_pending: 20_000, n_frames: 200 };
 const SMALL: Scale = Scale { n_nodes: 50, n_running: 600, n_gated: 50, n_pending: 50, n_frames: 4 };
 

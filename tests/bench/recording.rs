@@ -78,6 +78,7 @@ fn record(path: &Path, n_replaced: u64) {
         pod.metadata.creation_timestamp = Some(n.checked_sub(PODS).map_or(START, time_of));
         if is_bound {
             pod.spec.node_name = format!("node-{}", n % NODES).into();
+            pod.status.phase = "Running".to_owned();
         }
         Object::from(pod)
     };
@@ -104,7 +105,8 @@ fn measure(args: &[&str]) {
     let run = || {
         let started = Instant::now();
         let output = Command::new(env!("CARGO_BIN_EXE_schedscope")).args(args).output().unwrap();
-        assert!(output.status.success(), "{args:?}: {output:?}");
+        // The recording has no workloads, so `pending` calls its answer inconclusive.
+        assert!(matches!(output.status.code(), Some(0 | 3)), "{args:?}: {output:?}");
         started.elapsed()
     };
     println!("{:6.2} s  {}", run().min(run()).min(run()).as_secs_f64(), args.join(" "));

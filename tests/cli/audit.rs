@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::remedies::{edited, run, strings};
 use super::{TestDir, text};
 use crate::support::answer::console;
+use crate::support::process::{Command, program};
 
 /// Returns a dump of `tests/data/audit`.
 pub(super) fn dump(name: &str) -> String {
@@ -28,6 +29,17 @@ fn cluster(kind: &str, rest: &str) -> TestDir {
         node(name, "8") + &pod(&format!("web-{name}"), "1", &owner, &format!(", nodeName: {name}"))
     });
     TestDir::with(&[("cluster.yaml", &(nodes.concat() + rest))])
+}
+
+#[test]
+#[ignore = "slow"]
+fn audit_completes_on_a_main_thread_as_small_as_that_of_windows() {
+    let script = r#"ulimit -s 1024 && exec "$0" audit --sample"#;
+    let limited = Command::new("sh").args(["-c", script]).arg(program()).output().unwrap();
+    let unlimited = Command::schedscope().args(["audit", "--sample"]).output().unwrap();
+
+    assert!(!unlimited.stdout.is_empty());
+    assert_eq!(limited, unlimited);
 }
 
 #[test]

@@ -1,12 +1,14 @@
 //! Tests that the console shows the mode of the live scheduler, and that it holds a Lease only to schedule.
 
+use std::time::Duration;
+
 use serde_json::json;
 
 use super::console::{arm, bound, create_preemptor, open, sentinel_node};
 use super::harness::{ControlPlane, Live, Options, configuration, controlplane, is_bound};
 use super::serve_process::ServeProcess;
 use crate::support::pty::{PtyCommand, Terminal, state};
-use crate::support::wait::wait_for;
+use crate::support::wait::{holds_within, wait_for};
 
 fn header(terminal: &Terminal) -> String {
     terminal.text().lines().next().unwrap().to_owned()
@@ -64,7 +66,8 @@ fn the_history_shows_and_pauses_the_live_scheduler_and_never_steps_it() {
     sentinel_node(&cluster, &terminal, 2);
     assert_eq!(bound(&cluster), 1);
 
-    terminal.send(":show pending\rn");
+    terminal.send(":show pending\r/two\r").wait_text("n schedule default/two");
+    terminal.send("n");
     wait_for("the step on the overview binds the pod", || is_bound(&cluster, "two"));
 
     terminal.send(":pods\r").wait_text("READY");
@@ -88,6 +91,57 @@ fn disarming_hands_the_lease_to_kube_scheduler_and_arming_again_names_it() {
     terminal.send(":arm\r").wait_text(&format!("others   {theirs:.60}"));
     terminal.send("test\r").wait_text(&format!("standing by: {theirs}"));
     assert!(header(&terminal).contains("standby"));
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_scheduler_without_a_lease_needs_arm_anyway_and_its_next_binding_disarms() {
+    let cluster = ControlPlane::start(Options { has_scheduler: true, ..Options::default() });
+    cluster.create_node("n0", "z0");
+    let mut terminal = open(&cluster, &[]);
+    cluster.create_pod("one", "default-scheduler", "10m");
+    terminal.wait_text("agreement 100");
+
+    terminal
+        .send(":arm\r")
+        .wait_text("another scheduler bound default/one to n0")
+        .wait_text("will be refused");
+    terminal.send("test\r").wait_text("Not armed, because another scheduler");
+    terminal.send(":arm anyway\r").wait_text("Overridden by :arm anyway");
+    terminal.send("test\r").wait_text("holds Lease");
+
+    let mut n_pods = 0;
+    wait_for("a binding after the handover disarms the session", || {
+        n_pods += 1;
+        cluster.create_pod(&format!("p{n_pods}"), "default-scheduler", "10m");
+        holds_within(Duration::from_secs(1), || header(&terminal).contains("observes only"))
+    });
+    wait_for("the Lease is released", || holder(&cluster, "kube-scheduler").is_none());
+
+    // A key removes the notice.
+    terminal
+        .press("2")
+        .wait_gone("disarmed, because")
+        .wait_text("Disarmed, because another scheduler bound default/p");
+    terminal.send(":arm\r").wait_text("will be refused");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn the_pod_of_a_scheduler_without_election_prevents_arming() {
+    let cluster = ControlPlane::start(Options::default());
+    let container = json!({"name": "c", "image": "x", "command": ["kube-scheduler", "--leader-elect=false"]});
+    let metadata = json!({"namespace": "kube-system", "name": "kube-scheduler-minikube"});
+    let spec = json!({"nodeName": "minikube", "containers": [container]});
+    cluster.create("pods", json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}));
+    let path = "/api/v1/namespaces/kube-system/pods/kube-scheduler-minikube/status";
+    cluster
+        .send("PATCH", path, "application/merge-patch+json", &json!({"status": {"phase": "Running"}}))
+        .unwrap();
+
+    let live = Live::start_raw(&cluster.kubeconfig(), &["--operate"]);
+    live.notice("kube-system/kube-scheduler-minikube runs with --leader-elect=false");
+    assert_eq!(holder(&cluster, "kube-scheduler"), None);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Tests that the console shows a whole decision before its first irreversible write, and lets the operator change it.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
 use super::console::{
@@ -9,7 +11,7 @@ use super::harness::{ControlPlane, Options, is_bound};
 use super::serve_process::ServeProcess;
 use crate::support::process::Command;
 use crate::support::pty::{PtyCommand, Terminal};
-use crate::support::wait::wait_for;
+use crate::support::wait::{holds_within, pause, wait_for};
 
 pub const GANG_GATES: &str = "GenericWorkload=true,GangScheduling=true";
 
@@ -74,9 +76,13 @@ fn run_with_confirmation(terminal: &mut Terminal) {
     terminal.send(":confirm on\r:run\r");
 }
 
-/// Waits for a plan with this summary, and opens the prompt.
+/// Waits for a plan with this summary, and opens a prompt that can be answered at once.
 pub fn review(terminal: &mut Terminal, summary: &str) {
-    terminal.wait_gone("n decline").wait_text(&format!("to review: {summary}"));
+    // Any command closes the prompt that has opened by itself.
+    wait_for(&format!("the plan to {summary}"), || {
+        terminal.send(":redraw\r");
+        holds_within(Duration::from_secs(1), || terminal.text().contains(&format!("to review: {summary}")))
+    });
     terminal.send(":confirm\r").wait_text("n decline");
 }
 
@@ -111,7 +117,8 @@ fn a_gang_is_declined_and_accepted_as_one() {
     create_gang(&cluster, "train");
     let mut terminal = open(&cluster, &["--feature-gates", GANG_GATES]);
     arm(&mut terminal);
-    terminal.send(":confirm on\rn");
+    terminal.send(":confirm on\r2").wait_text("n schedule default/train-");
+    terminal.send("n");
     review(&mut terminal, "bind 3 pods of pod group default/train");
     terminal.send("n").wait_gone("n decline");
     wait_for("each member reports the rejection", || {
@@ -171,10 +178,11 @@ fn a_volume_is_claimed_only_after_the_answer_and_on_the_picked_node() {
     terminal.send("n").wait_text("is held until").wait_gone("esc later");
     terminal.send(":confirm release db\r");
     review(&mut terminal, "bind default/db to n0");
-    terminal.escape().send(":cycle pick n2\r").wait_text("VolumeBinding rejects node n2");
+    terminal.send(":cycle pick n2\r").wait_text("VolumeBinding rejects node n2");
     review(&mut terminal, "bind default/db to n0");
+    terminal.wait_text("1 other feasible node");
     terminal
-        .send("Gp")
+        .send("jp")
         .wait_text("bind claim default/db to volume db-n1")
         .wait_text("picked by the operator")
         .wait_text("y accept");
@@ -198,6 +206,64 @@ fn a_volume_is_claimed_only_after_the_answer_and_on_the_picked_node() {
     );
     let checked = Command::schedscope().args(["replay", "--check"]).arg(&recording).output().unwrap();
     assert!(checked.status.success(), "{checked:?}");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_step_acts_on_the_selected_pod_and_an_eviction_is_shown_with_the_other_candidates() {
+    let cluster = ControlPlane::start(Options::default());
+    create_preemptor(&cluster);
+    cluster.create_node("n1", "z0");
+    cluster.create_pod_with("single", "default-scheduler", "3", json!({"nodeName": "n1"}));
+    cluster.create_pod("small", "default-scheduler", "100m");
+    let directory = tempfile::tempdir().unwrap();
+    let recording = directory.path().join("live.rec");
+    let mut terminal = open(&cluster, &["--record", recording.to_str().unwrap()]);
+
+    terminal.wait_text("2 fit in the simulation");
+    terminal.send("/small\r").wait_text("n try default/small in a fork");
+    arm(&mut terminal);
+    terminal.wait_text("n schedule default/small");
+    terminal.send("n").wait_text("n schedule default/urgent");
+    wait_for("the selected pod is bound", || is_bound(&cluster, "small"));
+
+    terminal.send("n").wait_text("evict default/single from n1").wait_text("E evict");
+    terminal.wait_text("n0: evict 2 pods: default/bare (no controller), default/owned");
+    terminal.send("jp").wait_text("evict default/bare from n0").wait_text("E evict");
+    assert_eq!(cluster.pods().len(), 5);
+    terminal.send("E");
+    wait_for("the picked victims are gone", || cluster.pods().len() == 3);
+    assert!(cluster.pod("single").is_some());
+
+    terminal.wait_gone("E evict");
+    assert_eq!(terminal.quit_without_saving(), 0);
+    let checked = Command::schedscope().args(["replay", "--check"]).arg(&recording).output().unwrap();
+    assert!(checked.status.success(), "{checked:?}");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_stepped_binding_has_the_time_of_its_last_step() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    cluster.create_pod("web", "default-scheduler", "10m");
+    let directory = tempfile::tempdir().unwrap();
+    let recording = directory.path().join("live.rec");
+    let mut terminal = open(&cluster, &["--record", recording.to_str().unwrap()]);
+    arm(&mut terminal);
+
+    terminal.send("2s").wait_text("[Pop]");
+    // Real time: the report has whole seconds.
+    pause(Duration::from_secs(2));
+    terminal.send("n").wait_text("newly bound 1");
+    sentinel_node(&cluster, &terminal, 2);
+    terminal.send(":show pending\r").wait_text("Scheduled on n0");
+    assert_eq!(terminal.quit_without_saving(), 0);
+
+    let output = Command::schedscope().args(["explain", "web", "--rec"]).arg(&recording).output().unwrap();
+    let report = String::from_utf8(output.stdout).unwrap();
+    let event = report.lines().find(|line| line.ends_with("Bound to n0")).unwrap();
+    assert!(report.lines().next().unwrap().contains(event.split_whitespace().next().unwrap()), "{report}");
 }
 
 #[test]
@@ -260,6 +326,21 @@ fn attach(served: &ServeProcess) -> Terminal {
     terminal
 }
 
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn an_attached_console_is_resized_although_serve_has_no_terminal() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    let served = ServeProcess::start(&cluster, &[]);
+    let mut terminal = attach(&served);
+
+    terminal.resize(100, 30);
+    terminal.wait("a frame of the new width", |screen| {
+        screen.cell(2, 99).is_some_and(|cell| cell.contents() == "\u{256e}")
+    });
+    terminal.redraw().wait_text("ARMED");
+}
+
 /// Returns the output of `schedscope pending`, on one line.
 pub fn pending(cluster: &ControlPlane) -> String {
     let output =
@@ -274,14 +355,16 @@ fn a_declined_eviction_stays_held_after_the_console_is_lost_and_the_scheduler_re
     let mut served = ServeProcess::start(&cluster, &[]);
     let mut terminal = attach_and_review_eviction(&cluster, &served);
     terminal.send("n").wait_text("is held until");
-    wait_for("pending names the operator", || pending(&cluster).contains("Held in schedscope: ann@"));
+    wait_for("pending names the operator", || pending(&cluster).contains("according to its condition: ann@"));
 
     terminal.signal("KILL");
+    cluster.create_pod_with("replica-1", "ours", "3", json!({"priorityClassName": "high"}));
     cluster.create_pod("first", "ours", "10m");
     wait_for("other pods go on", || is_bound(&cluster, "first"));
 
     served.end();
     let served = ServeProcess::start(&cluster, &[]);
+    cluster.create_pod_with("replica-2", "ours", "3", json!({"priorityClassName": "high"}));
     cluster.create_pod("second", "ours", "10m");
     wait_for("other pods go on", || is_bound(&cluster, "second"));
 
@@ -290,5 +373,21 @@ fn a_declined_eviction_stays_held_after_the_console_is_lost_and_the_scheduler_re
     assert!(cluster.pod("bare").is_some());
 
     terminal.send(":confirm release urgent\r");
-    wait_for("the released pod preempts", || is_bound(&cluster, "urgent"));
+    wait_for("a released pod preempts", || cluster.pod("bare").is_none());
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_leader_that_ends_at_the_prompt_leaves_a_hold_to_its_standby() {
+    let cluster = ControlPlane::start(Options::default());
+    let mut leader = ServeProcess::start(&cluster, &[]);
+    let _terminal = attach_and_review_eviction(&cluster, &leader);
+    let _standby = ServeProcess::start(&cluster, &[]);
+
+    leader.end();
+    cluster.create_pod_with("replica", "ours", "3", json!({"priorityClassName": "high"}));
+    wait_for("the new leader holds the replica", || {
+        cluster.pod("replica").unwrap().to_string().contains("did not confirm a plan to evict default/bare")
+    });
+    assert!(cluster.pod("bare").is_some());
 }

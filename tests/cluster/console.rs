@@ -138,8 +138,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     // Each binding requires confirmation.
     terminal.send(":confirm on\r").wait_text("confirm on");
     one_cycle(&mut terminal);
-    terminal.wait_text("A plan waits, ");
-    terminal.send(":confirm\r").wait_text("n decline").wait_text("matrix");
+    terminal.wait_text("n decline").wait_text("matrix");
     assert_eq!(bound(&cluster), 1, "nothing is bound before the confirmation");
     terminal.send("n").wait_gone("n decline");
     let last = ["one", "two"].into_iter().find(|pod| node_of(&cluster, pod).is_none()).unwrap();
@@ -150,8 +149,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     assert_eq!(bound(&cluster), 1, "a declined binding is not sent");
     terminal.send(format!(":confirm release {last}\r"));
     one_cycle(&mut terminal);
-    terminal.wait_text("A plan waits, ");
-    terminal.send(":confirm\r").wait_text("n decline");
+    terminal.wait_text("n decline");
     terminal.send("y").wait_gone("n decline");
     wait_for("the confirmed pod is bound", || node_of(&cluster, last).is_some());
 

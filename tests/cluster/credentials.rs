@@ -3,6 +3,7 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
+use std::time::Instant;
 
 use serde_json::json;
 
@@ -103,8 +104,60 @@ fn interactive_exec_plugin_is_refused_while_console_owns_terminal() {
     });
     assert!(!terminal.text().contains("noise"), "{}", terminal.text());
     assert_eq!(invocations(directory.path()), ["asks sesame"]);
+
+    terminal.send(":login\r").wait_text("ctrl-c returns to the session");
+    terminal.send("again\r").wait_text("logged in");
+    assert_eq!(invocations(directory.path()), ["asks sesame", "asks again"]);
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
+}
+
+/// Returns a token that expires at once while the file `valid` exists. Otherwise it fails, waits while the file `waits`
+/// exists, or logs in if it has the terminal.
+const EXPIRING_PLUGIN: &str = r#"#!/bin/sh
+cd "$(dirname "$0")"
+echo run >> plugin.log
+case $KUBERNETES_EXEC_INFO in *'"interactive":true'*) [ -e valid ] || { printf 'password: ' >&2; read -r word; touch valid; } ;; esac
+[ ! -e waits ] || [ -e valid ] || { echo "enter the code ABCD-1234" >&2; exec sleep 600; }
+[ -e valid ] || { echo "the session has expired: run sso login" >&2; exit 1; }
+echo '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential",
+       "status": {"token": "schedscope-test-admin", "expirationTimestamp": "2020-01-01T00:00:00Z"}}'
+"#;
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn an_expired_login_backs_off_shows_its_message_and_is_renewed_in_the_session() {
+    let mut cluster = ControlPlane::start(Options::default());
+    let directory = tempfile::tempdir().unwrap();
+    let file = |name: &str| directory.path().join(name);
+    let kubeconfig = kubeconfig(&cluster, directory.path(), "IfAvailable");
+    std::fs::write(file("plugin"), EXPIRING_PLUGIN).unwrap();
+    std::fs::write(file("valid"), "").unwrap();
+    let arguments = ["live", "--kubeconfig", &kubeconfig, "--log", "trace", "--log-file"];
+    let mut terminal = PtyCommand::new(&[&arguments[..], &[file("log").to_str().unwrap()]].concat()).start();
+    terminal.wait_text("observes only").wait_gone("not synced");
+
+    std::fs::remove_file(file("valid")).unwrap();
+    let n_before = invocations(directory.path()).len();
+    // Real time: the backoff allows runs after 0, 2, 8, 26, 80 and 242 seconds.
+    let start = Instant::now();
+    cluster.restart(Options::default());
+    terminal.wait_text("plugin has failed. :login").wait_text("> the session has expired: run sso login");
+
+    std::fs::write(file("waits"), "").unwrap();
+    terminal.wait_text("plugin waits").wait_text("> enter the code ABCD-1234");
+    let n_allowed = [0, 2, 8, 26, 80, 242].iter().filter(|at| **at <= start.elapsed().as_secs()).count();
+    assert!(invocations(directory.path()).len() - n_before <= n_allowed);
+
+    terminal.send(":login\r").wait_text("password:");
+    terminal.send("\x03").wait_text("observes only");
+    terminal.send(":login\r").wait_gone("observes only");
+    terminal.send("sesame\r").wait_text("logged in").wait_gone("Not logged in");
+    cluster.create_node("n0", "z0");
+    terminal.wait_text("nodes 1");
+
+    let log = std::fs::read_to_string(file("log")).unwrap();
+    assert!(!log.contains("sso login") && !log.contains("ABCD"));
 }
 
 #[test]

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use schedscope_api::Rng;
 
-use super::confirmation::{GANG_GATES, create_gang, create_pod_with_volume, set_cordoned};
+use super::confirmation::{GANG_GATES, create_gang, create_pod_with_volume, review, set_cordoned};
 use super::console::{create_priority_class, node_of};
 use super::harness::{ControlPlane, Options};
 use super::proxy::{Exchange, Proxy};
@@ -53,6 +53,10 @@ const KEYS: &[&str] = &[
     ":cycle pick n1\r",
 ];
 
+/// Texts with the letters of the answers. The last one is pasted.
+const TEXTS: &[&str] =
+    &[":cycle pick n0\r", ":mark Every\r", "yaml\r", "Error\r", "deny\r", "\x1b[200~y\nE\n\x1b[201~"];
+
 /// What the status bar says.
 #[derive(Clone, Copy)]
 struct Header {
@@ -71,6 +75,8 @@ struct Expected {
     steps: Vec<usize>,
     /// The number of workloads that existed when a cycle could last run without confirmation.
     n_unasked: usize,
+    /// Likewise for a scheduler that runs. One that is stepped asks before every eviction.
+    n_unasked_running: usize,
     /// The prompts that were accepted.
     accepted: String,
     /// The workloads whose plan was declined and that are not released, each with the time of the answer.
@@ -127,8 +133,7 @@ impl<'a> Operator<'a> {
     }
 
     fn quit(&mut self) {
-        self.terminal.send("q");
-        assert_eq!(self.terminal.wait_exit(), 0);
+        assert_eq!(self.terminal.quit_without_saving(), 0);
         self.check_writes();
     }
 
@@ -157,8 +162,9 @@ impl<'a> Operator<'a> {
             0 | 1 => self.act(Self::change_cluster),
             2..=4 if !is_armed => self.act(Self::arm),
             2..=6 if self.has_plan() => {
-                let is_accepted = self.rng.below(4) > 0;
-                self.act(if is_accepted { Self::accept } else { Self::decline });
+                let answers = [Self::decline, Self::type_text, Self::accept, Self::accept, Self::accept];
+                let answer = answers[self.rng.below(answers.len())];
+                self.act(answer);
             }
             7 if is_armed && !self.expected.declined.is_empty() && self.rng.below(3) == 0 => {
                 self.act(Self::release)
@@ -202,6 +208,9 @@ impl<'a> Operator<'a> {
         if (runs || steps) && !after.is_confirming {
             self.expected.n_unasked = self.n_workloads;
         }
+        if runs && !after.is_confirming {
+            self.expected.n_unasked_running = self.n_workloads;
+        }
         self.check_writes();
     }
 
@@ -213,12 +222,12 @@ impl<'a> Operator<'a> {
     }
 
     fn has_plan(&self) -> bool {
-        self.terminal.text().contains("to review")
+        self.terminal.text().lines().next().unwrap().contains("asking")
     }
 
     /// Opens the waiting plan, and returns its text.
     fn review(&mut self) -> String {
-        self.terminal.send(":confirm\r").wait_text("n decline");
+        review(&mut self.terminal, "");
         self.prompt()
     }
 
@@ -235,11 +244,25 @@ impl<'a> Operator<'a> {
     }
 
     fn decline(&mut self) -> &'static str {
-        let workload = self.review().split("default/").find_map(workload_of).unwrap();
+        let prompt = self.review();
+        let workload = prompt.split("default/").find_map(workload_of).unwrap();
         // Real time: an earlier plan of the workload may have been accepted.
         self.expected.declined.insert(workload, Instant::now());
         self.terminal.send("n").escape();
+
+        let name = format!("w{workload}");
+        if prompt.contains("E evict") && self.cluster.pod(&format!("{name}-replica")).is_none() {
+            self.create_replica(&name);
+        }
         "decline"
+    }
+
+    /// Types a command or another text at the prompt of a plan, which must answer nothing.
+    fn type_text(&mut self) -> &'static str {
+        let text = TEXTS[self.rng.below(TEXTS.len())];
+        self.review();
+        self.terminal.send(text).escape();
+        text
     }
 
     fn release(&mut self) -> &'static str {
@@ -266,6 +289,12 @@ impl<'a> Operator<'a> {
 
         let spec = json!({"priorityClassName": "high", "nodeSelector": {"kubernetes.io/hostname": name}});
         self.cluster.create_pod_with(name, "default-scheduler", "2", spec);
+    }
+
+    /// Creates a second pod that needs the victim of a preemptor to go.
+    fn create_replica(&self, name: &str) {
+        let spec = json!({"priorityClassName": "high", "nodeSelector": {"kubernetes.io/hostname": name}});
+        self.cluster.create_pod_with(&format!("{name}-replica"), "default-scheduler", "2", spec);
     }
 
     fn change_cluster(&mut self) -> &'static str {
@@ -318,10 +347,14 @@ impl<'a> Operator<'a> {
             if !is_binding && !is_eviction && !path.contains("/persistentvolume") {
                 continue;
             }
-            let is_declined = self.expected.declined.get(&workload).is_some_and(|at| *at < exchange.received);
+            // A replica that needs no eviction is not held.
+            let is_declined = !name.ends_with("-replica")
+                && self.expected.declined.get(&workload).is_some_and(|at| *at < exchange.received);
             self.require(!is_declined, &format!("{request} belongs to a declined plan"));
 
-            if workload < self.expected.n_unasked || self.confirmed.contains(&request) {
+            let n_unasked =
+                if is_eviction { self.expected.n_unasked_running } else { self.expected.n_unasked };
+            if workload < n_unasked || self.confirmed.contains(&request) {
                 continue;
             }
             let line = if is_binding {

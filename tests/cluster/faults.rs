@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 
 use super::harness::{ControlPlane, Live, Options, is_version_probe};
 use super::proxy::{Fault, Proxy, binding, binding_to};
-use super::rate::create_all;
 use super::serve_process::ServeProcess;
 use crate::support::wait::wait_for;
 
@@ -351,9 +350,8 @@ fn scheduling_pauses_while_too_many_writes_are_pending_and_then_resumes() {
     // No pod fits, so each cycle writes a condition.
     let container = json!({"name": "c", "image": "x", "resources": {"requests": {"cpu": "100"}}});
     let spec = json!({"schedulerName": "ours", "containers": [container]});
-    let pod =
-        |i| json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": format!("p-{i}")}, "spec": spec});
-    create_all(cluster, "Pod", "pods", (0..N_PODS).map(pod));
+    let pod = |i| json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": format!("p-{i}"), "namespace": "default"}, "spec": spec});
+    cluster.create_all("pods", (0..N_PODS).map(pod));
     proxy.fault("PATCH", &["/pods/"], Fault::Held, IN_FLIGHT_MAX);
     let flags = ["--leader-elect=false", "--authorization-always-allow-paths=/*"];
     let served = ServeProcess::start_as(cluster, proxy.kubeconfig(), &flags);

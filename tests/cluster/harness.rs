@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use futures::{StreamExt as _, stream};
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::{ApiResource, GroupVersionKind};
@@ -17,6 +18,9 @@ use tempfile::TempDir;
 
 use crate::support::process::{Command, Process};
 use crate::support::wait::{Runtime, wait_for};
+
+/// The deadline for creating or deleting thousands of objects.
+pub const BULK_DEADLINE: Duration = Duration::from_secs(3600);
 
 /// The Go command that builds a program.
 const BUILD: &[&str] = &["build"];
@@ -268,7 +272,14 @@ impl ControlPlane {
         self.client.clone()
     }
 
-    fn api(&self, version: &str, kind: &str, plural: &str, namespace: Option<&str>) -> Api<DynamicObject> {
+    /// Returns a client for one resource.
+    pub fn api(
+        &self,
+        version: &str,
+        kind: &str,
+        plural: &str,
+        namespace: Option<&str>,
+    ) -> Api<DynamicObject> {
         let (group, version) = version.split_once('/').unwrap_or(("", version));
         let gvk = GroupVersionKind::gvk(group, version, kind);
         let resource = ApiResource::from_gvk_with_plural(&gvk, plural);
@@ -280,12 +291,22 @@ impl ControlPlane {
 
     /// Creates an object of any kind.
     pub fn create(&self, plural: &str, object: Value) -> Value {
+        self.runtime.block_on(self.post(plural, object))
+    }
+
+    /// Creates many objects, several at a time.
+    pub fn create_all(&self, plural: &str, objects: impl Iterator<Item = Value>) {
+        let created = stream::iter(objects).map(|object| self.post(plural, object)).buffer_unordered(16);
+        self.runtime.block_on_within(BULK_DEADLINE, created.for_each(|_| async {}));
+    }
+
+    async fn post(&self, plural: &str, object: Value) -> Value {
         let version = object["apiVersion"].as_str().unwrap().to_owned();
         let kind = object["kind"].as_str().unwrap().to_owned();
         let namespace = object["metadata"]["namespace"].as_str().map(ToOwned::to_owned);
         let api = self.api(&version, &kind, plural, namespace.as_deref());
         let object: DynamicObject = serde_json::from_value(object).unwrap();
-        let created = self.runtime.block_on(api.create(&PostParams::default(), &object)).unwrap();
+        let created = api.create(&PostParams::default(), &object).await.unwrap();
         serde_json::to_value(created).unwrap()
     }
 

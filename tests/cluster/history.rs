@@ -10,8 +10,8 @@ use schedscope_cluster::clock::now;
 use schedscope_cluster::connect;
 use schedscope_cluster::connect::Connection;
 use schedscope_cluster::engine::Engine;
-use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::extender::HttpTransport;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_cluster::read_only::ReadOnlyClient;
 use schedscope_debugger::breakpoints::{Condition, DebugCommand};
@@ -62,9 +62,9 @@ fn session_with(
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let connection = Connection { kubeconfig: Some(cluster.kubeconfig()), ..Connection::default() };
     let (reader, client, target) = runtime.block_on(async {
-        let (config, target) = connect::configure(&connection).await.unwrap();
-        let terminal = Terminal::default();
-        let client = tokio::time::timeout(DEADLINE, connect::client(config, &connection, &terminal)).await;
+        let (config, target) = connect::configure(&connection).unwrap();
+        let login = Login::default();
+        let client = tokio::time::timeout(DEADLINE, connect::client(config, &connection, &login)).await;
         let client = client.unwrap().unwrap();
         (ReadOnlyClient::new(client.clone()), client, target)
     });
@@ -74,6 +74,7 @@ fn session_with(
     // A headless scheduler runs no cycles on standby.
     let is_armed = headless.is_some();
     let setup = LiveSetup {
+        login: Login::default(),
         flight: Some(FlightRecorder::start(settings, &engine).unwrap()),
         client: reader,
         writes: Ok(WriteAccess {

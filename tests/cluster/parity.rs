@@ -98,9 +98,8 @@ fn without_uids(text: &str) -> String {
 fn strip(value: &mut Value) {
     match value {
         Value::Object(fields) => {
-            for field in
-                ["uid", "resourceVersion", "creationTimestamp", "managedFields", "allocationTimestamp"]
-            {
+            let times = ["creationTimestamp", "allocationTimestamp", "lastPhaseTransitionTime"];
+            for field in ["uid", "resourceVersion", "managedFields"].into_iter().chain(times) {
                 fields.remove(field);
             }
             fields.values_mut().for_each(strip);

@@ -68,10 +68,10 @@ fn assert_contains(output: &str, parts: &[&str]) {
 #[ignore = "needs a real control plane, built with Go"]
 fn forbidden_pods_and_nodes_are_reported_instead_of_counted_as_zero() {
     let cluster = cluster();
-    let output = plain(&cluster, &[], "");
+    let output = plain(&cluster, &["-n", "other"], "");
     assert_contains(&output, &["Warning: forbidden: pods, nodes +", "? in activeQ", "? nodes."]);
 
-    let output = plain(&cluster, &["-n", "default"], "cycle\nselect pod default/big\n");
+    let output = plain(&cluster, &[], "cycle\nselect pod default/big\n");
     assert_contains(
         &output,
         &[

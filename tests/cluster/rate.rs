@@ -14,21 +14,18 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures::{StreamExt as _, stream};
 use k8s_openapi::jiff::Timestamp;
-use kube::api::{Api, ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, PostParams};
-use serde_json::{Value, json};
+use kube::api::{DeleteParams, ListParams};
+use serde_json::json;
 
-use super::harness::{ControlPlane, Options, controlplane, kube_scheduler_1_34};
+use super::harness::{BULK_DEADLINE, ControlPlane, Options, controlplane, kube_scheduler_1_34};
 use super::serve_process::ServeProcess;
-use crate::support::dist_build;
+use crate::support::benchmark::{is_smoke_test, measured_program};
 use crate::support::process::program;
 use crate::support::wait::{wait_for, wait_for_with};
-
-/// The deadline for creating or deleting all objects of a benchmark.
-const BULK_DEADLINE: Duration = Duration::from_secs(3600);
 
 /// Number of turns of each scheduler in the benchmark.
 const ROUNDS: usize = 3;
@@ -47,36 +44,6 @@ const WHOLE: Size = Size { nodes: 500, pods: 2_000 };
 /// The cluster size for the functional test.
 const SMALL: Size = Size { nodes: 50, pods: 200 };
 
-fn api(cluster: &ControlPlane, kind: &str, plural: &str) -> Api<DynamicObject> {
-    let resource = ApiResource::from_gvk_with_plural(&GroupVersionKind::gvk("", "v1", kind), plural);
-    match kind {
-        "Pod" | "Event" => Api::namespaced_with(cluster.client(), "default", &resource),
-        _ => Api::all_with(cluster.client(), &resource),
-    }
-}
-
-pub(super) fn create_all(
-    cluster: &ControlPlane,
-    kind: &str,
-    plural: &str,
-    objects: impl Iterator<Item = Value>,
-) {
-    let api = api(cluster, kind, plural);
-    cluster.runtime().block_on_within(BULK_DEADLINE, async {
-        stream::iter(objects)
-            .map(|object| {
-                let api = api.clone();
-                async move {
-                    let object: DynamicObject = serde_json::from_value(object).unwrap();
-                    api.create(&PostParams::default(), &object).await.unwrap();
-                }
-            })
-            .buffer_unordered(16)
-            .for_each(|()| async {})
-            .await;
-    });
-}
-
 fn create_nodes(cluster: &ControlPlane, size: Size) {
     let room = json!({"cpu": "8", "memory": "32Gi", "pods": "110"});
     let nodes = (0..size.nodes).map(|i| {
@@ -90,7 +57,7 @@ fn create_nodes(cluster: &ControlPlane, size: Size) {
             "status": {"allocatable": room, "capacity": room, "conditions": [{"type": "Ready", "status": "True"}]},
         })
     });
-    create_all(cluster, "Node", "nodes", nodes);
+    cluster.create_all("nodes", nodes);
 }
 
 fn create_pods(cluster: &ControlPlane, size: Size) {
@@ -103,7 +70,7 @@ fn create_pods(cluster: &ControlPlane, size: Size) {
             }}]},
         })
     });
-    create_all(cluster, "Pod", "pods", pods);
+    cluster.create_all("pods", pods);
 }
 
 /// The result of one turn.
@@ -140,7 +107,7 @@ fn wait_for_exec(pid: u32, program: &Path) {
 
 /// Runs a scheduler until it has bound the pods of the cluster. Returns the measurement and the log.
 fn measure(cluster: &ControlPlane, size: Size, program: &Path, subcommand: &[&str]) -> (Measurement, String) {
-    let events = api(cluster, "Event", "events");
+    let events = cluster.api("v1", "Event", "events", Some("default"));
     let n_events = || {
         let page = cluster.runtime().block_on(events.list(&ListParams::default().limit(1))).unwrap();
         page.items.len() + usize::try_from(page.metadata.remaining_item_count.unwrap_or(0)).unwrap()
@@ -175,7 +142,10 @@ fn measure(cluster: &ControlPlane, size: Size, program: &Path, subcommand: &[&st
 }
 
 fn delete_pods_and_events(cluster: &ControlPlane) {
-    for api in [api(cluster, "Pod", "pods"), api(cluster, "Event", "events")] {
+    for api in [
+        cluster.api("v1", "Pod", "pods", Some("default")),
+        cluster.api("v1", "Event", "events", Some("default")),
+    ] {
         let at_once = DeleteParams::default().grace_period(0);
         cluster.runtime().block_on_within(BULK_DEADLINE, async {
             let objects = api.list(&ListParams::default()).await.unwrap();
@@ -201,14 +171,15 @@ fn serve_binds_a_backlog_with_few_descriptors_and_logs_no_pod() {
 #[ignore = "benchmark: needs a dist build and a real control plane"]
 fn benchmark_serve_against_kube_scheduler() {
     let mut schedulers: Vec<(&str, _, &[&str])> = vec![
-        ("schedscope serve", dist_build(), &["serve"]),
+        ("schedscope serve", measured_program(), &["serve"]),
         ("kube-scheduler", controlplane().to_owned(), &["kube-scheduler"]),
     ];
     if std::env::var_os("SCHEDSCOPE_SCHEDULER_1_34").is_some() {
         schedulers.push(("kube-scheduler v1.34", kube_scheduler_1_34(), &[]));
     }
     let cluster = ControlPlane::start(Options::default());
-    create_nodes(&cluster, WHOLE);
+    let (size, rounds) = if is_smoke_test() { (SMALL, 1) } else { (WHOLE, ROUNDS) };
+    create_nodes(&cluster, size);
     let print = |name: &str, turn: &str, it: &Measurement| {
         let Measurement { rate, seconds, cpu_seconds, peak_mib, peak_descriptors } = it;
         eprintln!(
@@ -217,13 +188,13 @@ fn benchmark_serve_against_kube_scheduler() {
     };
     eprintln!("SCHEDULER             TURN    PODS/S  SECONDS  CPU SECONDS  PEAK MIB  DESCRIPTORS");
     let mut results = vec![Vec::new(); schedulers.len()];
-    for round in 0..ROUNDS {
+    for round in 0..rounds {
         // Each round starts with another scheduler.
         for index in (0..schedulers.len()).map(|i| (i + round) % schedulers.len()) {
             let (name, program, subcommand) = &schedulers[index];
             delete_pods_and_events(&cluster);
-            create_pods(&cluster, WHOLE);
-            let (measured, _) = measure(&cluster, WHOLE, program, subcommand);
+            create_pods(&cluster, size);
+            let (measured, _) = measure(&cluster, size, program, subcommand);
             print(name, &(round + 1).to_string(), &measured);
             results[index].push(measured);
         }
@@ -234,6 +205,10 @@ fn benchmark_serve_against_kube_scheduler() {
     }
     let (ours, others) = medians.split_first().unwrap();
     assert!(ours.peak_descriptors < MAX_DESCRIPTORS);
+    if is_smoke_test() {
+        return;
+    }
+
     for theirs in others {
         assert!(ours.rate >= theirs.rate && ours.cpu_seconds <= theirs.cpu_seconds / 2.0);
         assert!(ours.peak_mib < theirs.peak_mib);

@@ -57,8 +57,8 @@ impl Fixtures {
             command.args(arguments.split(' ')).current_dir(&files).env("KUBECONFIG", &kubeconfig);
             command
         };
-        let serve =
-            "sandbox -f cluster.yaml --serve-api --no-console --no-scheduler --kubeconfig-out ../kubeconfig";
+        // Without a scheduler, its pods would become overdue during the test, which makes a what-if inconclusive.
+        let serve = "sandbox -f cluster.yaml --serve-api --no-console --kubeconfig-out ../kubeconfig";
         let server = command(serve).spawn().unwrap();
         server.wait_for_line("the address, which follows the kubeconfig", |_| true);
         for arguments in ["dump -o cluster.tar.gz", "run -f cluster.yaml --record session.rec"] {

@@ -71,7 +71,6 @@ fn check_console_command(line: &str) -> anyhow::Result<()> {
             | CommandLineError::NodeNotFound { .. }
             | CommandLineError::UnknownPlugin { .. }
             | CommandLineError::NotSelected { .. }
-            | CommandLineError::SingleBranch
             | CommandLineError::NoControllers
             | CommandLineError::NotLive,
         ) => Ok(()),

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::dist_build;
+use crate::support::benchmark::{is_smoke_test, measured_program};
 use crate::support::process::Command;
 use crate::support::pty::PtyCommand;
 use crate::support::timing::time;
@@ -28,8 +28,11 @@ const ROUNDS: usize = 9;
 
 /// Returns the manifest of the large cluster.
 fn large() -> String {
+    let n_nodes = if is_smoke_test() { 50 } else { 5000 };
+    let n_running = n_nodes / 5;
+
     let mut text = String::from(r#"{"apiVersion": "v1", "kind": "List", "items": [null"#);
-    for i in 0..5000 {
+    for i in 0..n_nodes {
         let _ = write!(
             text,
             r#",{{"apiVersion": "v1", "kind": "Node", "metadata": {{"name": "node-{i:05}", "labels": {{
@@ -38,11 +41,11 @@ fn large() -> String {
             i % 3
         );
     }
-    for i in 0..6000 {
-        let (name, node) = if i < 1000 {
+    for i in 0..n_running + n_nodes {
+        let (name, node) = if i < n_running {
             (format!("running-{i:05}"), format!(r#", "nodeName": "node-{i:05}""#))
         } else {
-            (format!("pending-{:05}", i - 1000), String::new())
+            (format!("pending-{:05}", i - n_running), String::new())
         };
         let _ = write!(
             text,
@@ -68,7 +71,7 @@ fn starts(args: &[&str]) -> (Vec<Duration>, u64, u64) {
     let mut times = Vec::new();
     let (mut at_start, mut after) = (0, 0);
     for _ in 0..ROUNDS {
-        let mut terminal = PtyCommand::with_program(&dist_build(), args).start();
+        let mut terminal = PtyCommand::with_program(&measured_program(), args).start();
         terminal.wait_console();
         times.push(terminal.time_to_first_frame());
         at_start = memory_mib(terminal.pid(), "VmHWM");
@@ -125,7 +128,7 @@ fn benchmark_cycles_per_second_of_run_on_the_large_cluster() {
     let mut attempts = 0;
     for _ in 0..3 {
         let mut stdout = Vec::new();
-        let mut command = Command::new(dist_build());
+        let mut command = Command::new(measured_program());
         command.args(["run", "-o", "json", "-f"]).arg(&file);
         times.push(time(|| stdout = command.output().unwrap().stdout));
         let report: Value = serde_json::from_slice(&stdout).unwrap();

@@ -93,7 +93,7 @@ impl Console {
         self.apply(effects);
     }
 
-    fn apply(&mut self, effects: Vec<ShellEffect>) {
+    pub fn apply(&mut self, effects: Vec<ShellEffect>) {
         for effect in effects {
             let command = match effect {
                 ShellEffect::Session(command) => command,

@@ -1,7 +1,4 @@
-//! Fuzzes recordings: the reader and the replayed scheduler never panic and stay within the documented memory
-//! limits.
-
-use std::io::Write as _;
+//! Fuzzes recordings: the reader and the replayed scheduler never panic.
 
 use proptest::prelude::*;
 use schedscope_debugger::Debugger;
@@ -12,11 +9,10 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::session::Session;
 use super::{checked, read};
-use crate::support::process::{Command, program};
 use crate::support::sweep::Sweep;
 
 /// Returns a recording with many kinds of inputs.
-fn varied_recording() -> &'static str {
+pub fn varied_recording() -> &'static str {
     static TEXT: std::sync::OnceLock<String> = std::sync::OnceLock::new();
     TEXT.get_or_init(|| {
         let mut session = Session::new(7, Compression::None);
@@ -290,76 +286,4 @@ fn flipped_bit_in_any_header_byte_is_located() {
         };
         assert_eq!(location, schedscope_recording::Location::Byte(at as u64), "byte {at}");
     }
-}
-
-/// Runs `replay --check` with an address space limit in KiB and returns the exit code and stderr. Exceeding
-/// the limit kills the process.
-#[cfg(target_os = "linux")]
-fn check_within(kib: u64, name: &str, bytes: &[u8]) -> (Option<i32>, String) {
-    let directory = tempfile::tempdir().unwrap();
-    let file = directory.path().join(name);
-    std::fs::File::create(&file).unwrap().write_all(bytes).unwrap();
-    let output = Command::new("sh")
-        .arg("-c")
-        .arg(format!("ulimit -v {kib} && exec \"$0\" replay --check \"$1\""))
-        .arg(program())
-        .arg(&file)
-        .output()
-        .unwrap();
-    (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
-}
-
-/// Returns the baseline address space of the program in KiB: its binary, thread stacks and heaps.
-#[cfg(target_os = "linux")]
-fn baseline_kib() -> u64 {
-    std::fs::metadata(program()).unwrap().len() / 1024 + (256 << 10)
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-#[ignore = "slow"]
-fn decompression_bomb_is_rejected_within_the_memory_limit() {
-    let header = varied_recording().lines().next().unwrap();
-    // One endless line, and countless empty lines. Each compresses to a few hundred KiB.
-    let endless = vec![b'a'; 64 << 20];
-    let many = b"\n".repeat(64 << 20);
-    for (block, name) in [(&endless, "endless.rec.zst"), (&many, "many.rec.zst")] {
-        let mut encoder = zstd::Encoder::new(Vec::new(), 3).unwrap();
-        encoder.write_all(header.as_bytes()).unwrap();
-        encoder.write_all(b"\n").unwrap();
-        for _ in 0..24 {
-            encoder.write_all(block).unwrap();
-        }
-        let bomb = encoder.finish().unwrap();
-        assert!(bomb.len() < 1 << 20, "{} bytes", bomb.len());
-        // Allow three times the maximum line length.
-        let (code, stderr) = check_within(baseline_kib() + 3 * (64 << 10), name, &bomb);
-        assert_eq!(code, Some(4), "{name}: {stderr}");
-        assert!(stderr.contains("line 2 is damaged"), "{stderr}");
-    }
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-fn memory_for_a_large_line_is_proportional_to_its_length() {
-    let mut bodies = bodies(varied_recording());
-    let labels: Vec<String> = (0..200_000).map(|n| format!("\"{n:x}\":\"\"")).collect();
-    let object = format!(
-        "{{\"t\":\"1767225600.000000001\",\"in\":\"added\",\"object\":{{\"apiVersion\":\"v1\",\"kind\":\"Node\",\
-         \"metadata\":{{\"name\":\"n\",\"uid\":\"u\",\"labels\":{{{}}}}}}}",
-        labels.join(",")
-    );
-    let kib = object.len() as u64 / 1024;
-    bodies.truncate(1);
-    bodies.push(object.into_bytes());
-    let (code, stderr) = check_within(baseline_kib() + 64 * kib, "wide.rec", &with_checksums(&bodies));
-    assert_eq!(code, Some(1), "{stderr}");
-    assert!(stderr.contains("it is truncated"), "{stderr}");
-    // Deep nesting does not overflow the stack.
-    let deep =
-        format!("{{\"t\":\"1767225600.000000001\",\"in\":\"added\",\"object\":{}", "[".repeat(1_000_000));
-    bodies.truncate(1);
-    bodies.push(deep.into_bytes());
-    let (code, stderr) = check_within(baseline_kib() + (64 << 10), "deep.rec", &with_checksums(&bodies));
-    assert_eq!(code, Some(4), "{stderr}");
 }

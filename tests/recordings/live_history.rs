@@ -14,7 +14,8 @@ use schedscope_sandbox::testkit::sandboxes::{node, pod};
 use schedscope_scheduler::view::View;
 use schedscope_session::live::history::{HistoryCommand, HistoryView};
 use schedscope_session::{
-    AnalysisCommand, BackTo, EditorCommand, NavigateCommand, RecordCommand, RecordTo, Responder, RunCommand,
+    AnalysisCommand, BackTo, Backend, EditorCommand, NavigateCommand, RecordCommand, RecordTo, Responder,
+    RunCommand, Unsaved,
 };
 use schedscope_tui::export::format::export_command;
 use schedscope_tui::export::{ExportRequest, Format, Range};
@@ -22,6 +23,7 @@ use schedscope_tui::theme::{ColorDepth, Theme};
 
 use super::checked;
 use super::live_cluster::Cluster;
+use super::player::open_replay;
 use crate::support::timing::time;
 
 fn counts_of(view: &View) -> (u64, usize, usize) {
@@ -366,6 +368,33 @@ fn note_at_a_past_position_is_saved_with_the_whole_history() {
     let (report, outcome) = checked(&std::fs::read(path).unwrap());
     assert!(outcome.is_ok(), "{outcome:?}");
     assert_eq!((report.inputs, report.marks), (5, 1));
+}
+
+#[test]
+fn forks_are_saved_with_the_cluster_also_if_their_start_is_no_longer_retained() {
+    let mut cluster = Cluster::new(&(node("a", "4") + &node("b", "4") + &pod("big", "64", "", "")), 2 << 20);
+    for (node, pods) in [("a", 0..100), ("b", 100..101)] {
+        cluster.send(NavigateCommand::Fork);
+        cluster.send(Edit::Cordon(node.into()));
+        cluster.send_to_history(HistoryCommand::ShowLive);
+        cluster.churn(pods);
+    }
+    assert_eq!(cluster.send_to_history(HistoryCommand::CountUnsavedNote).unsaved.n_changes, 2);
+
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("last.rec");
+    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone())));
+
+    assert_eq!(view.unsaved, Unsaved::default());
+    let parents: Vec<Option<usize>> = view.branches.iter().map(|branch| branch.parent).collect();
+    assert_eq!(parents, [None, None, Some(0)]);
+
+    let bytes = std::fs::read(path).unwrap();
+    assert!(checked(&bytes).1.is_ok());
+    let mut replay = open_replay(&bytes, true);
+    replay.command(NavigateCommand::ToEnd);
+    assert_eq!(replay.position().n_branches, 3);
+    assert_eq!(replay.target().scheduler().digest(), cluster.engine.scheduler().digest());
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod browser;
 mod bundled;
+mod compare;
 mod console;
 mod corruption;
 mod custom_plugin;
@@ -15,6 +16,7 @@ pub mod index;
 mod leaks;
 mod live_cluster;
 mod live_history;
+mod memory_limits;
 mod notes;
 mod observed_console;
 mod outages;
@@ -25,8 +27,10 @@ mod recorder;
 mod redaction;
 mod replay;
 mod round_trip;
+mod save;
 mod session;
 mod snapshots;
+mod undo;
 mod what_if;
 
 use std::io::{self, Write};

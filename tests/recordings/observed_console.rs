@@ -368,7 +368,22 @@ fn a_fork_keeps_the_ages_of_pods() {
 fn markdown_calls_every_cycle_a_prediction() {
     let text = super::export::report(&recording(observed_cluster()), 5, Range::default());
     assert_has(&text, &["every cycle is a prediction", "## Cycle 2: default/odd, predicted for large"]);
-    assert!(!text.contains("bound to") && !text.contains("Event"), "{text}");
+    let is_about_cycle = |line: &&str| !line.contains("In the cluster");
+    assert!(text.lines().filter(is_about_cycle).all(|line| !line.contains("bound to")), "{text}");
+    assert!(!text.contains("Event"), "{text}");
+}
+
+#[test]
+fn markdown_has_the_real_node_beside_the_predicted_one() {
+    let text = super::export::report(&recording(observed_cluster()), 5, Range::default());
+    assert_has(
+        &text,
+        &[
+            "In the cluster:** default/odd was bound to small",
+            "predicted for large; the cluster bound it to small",
+        ],
+    );
+    assert_has(&text, &["default/db-0 was bound to large"]);
 }
 
 /// Continues [`observed_cluster`] with changes that would send `db-0` elsewhere now.

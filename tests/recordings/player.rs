@@ -360,7 +360,7 @@ fn timeline_counts_cycles_and_lists_markers() {
 }
 
 /// Returns a sandbox that can be recorded.
-fn session_with_recording_control(manifest: &str) -> SandboxBackend {
+pub fn session_with_recording_control(manifest: &str) -> SandboxBackend {
     let mut backend = SandboxBackend::new(super::session::with_input_log(manifest, InputLog::default()));
     backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
     backend
@@ -431,7 +431,7 @@ fn canceled_save_leaves_no_file() {
 }
 
 #[test]
-fn saved_history_starts_at_the_oldest_retained_position_and_ends_at_the_current_one() {
+fn saved_history_starts_at_the_oldest_retained_position_and_ends_with_the_branch() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("last.rec");
     let mut backend =
@@ -445,6 +445,9 @@ fn saved_history_starts_at_the_oldest_retained_position_and_ends_at_the_current_
         backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(60))));
         backend.command(Edit::DeletePod(NamespacedName::new("default", &*name)));
     }
+    let end = digest(&backend);
+    let last_cycle = backend.target().scheduler().counts().cycles;
+    backend.command(NavigateCommand::Seek(SeekTo::At(last_cycle.to_string().parse().unwrap())));
     backend.command(NavigateCommand::Back(BackTo::Cycle));
     let before = digest(&backend);
     backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
@@ -452,11 +455,11 @@ fn saved_history_starts_at_the_oldest_retained_position_and_ends_at_the_current_
     assert_eq!(digest(&backend), before, "the session is unchanged");
     let bytes = std::fs::read(path).unwrap();
     let (report, outcome) = checked(&bytes);
-    assert!(outcome.is_ok() && report.end.is_some() && report.marks == 29, "{outcome:?} {report:?}");
+    assert!(outcome.is_ok() && report.end.is_some() && report.marks == 30, "{outcome:?} {report:?}");
     let mut replay = open_replay(&bytes, true);
     assert_eq!(digest(&replay), start);
     replay.command(NavigateCommand::ToEnd);
-    assert_eq!(digest(&replay), before);
+    assert_eq!(digest(&replay), end);
 }
 
 fn parse_condition(text: &str) -> Condition {

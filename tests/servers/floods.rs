@@ -53,12 +53,14 @@ fn flood(
     server: &Process,
     client: &Client,
     name: &str,
-    connect: impl FnMut() -> TcpStream,
+    mut connect: impl FnMut() -> TcpStream,
 ) -> Vec<TcpStream> {
-    let mut connections: Vec<TcpStream> = std::iter::repeat_with(connect).take(FLOOD).collect();
-    assert_healthy(server, client, name);
-    // No timeout is this short, so the server must have shed the connection.
+    // No timeout of the server is this short. macOS refuses to set one after the server has shed the connection.
+    let mut connections = vec![connect()];
     connections[0].set_read_timeout(Some(PROBE_TIMEOUT)).unwrap();
+    connections.extend(std::iter::repeat_with(connect).take(FLOOD - 1));
+
+    assert_healthy(server, client, name);
     assert!(read_to_close(&mut connections[0]), "{name}: the oldest connection is still open");
     connections
 }

@@ -5,8 +5,8 @@ use std::io::Read as _;
 use serde_json::{Value, json};
 
 use schedscope_cluster::connect::{self, Connection};
-use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::heartbeat::Heartbeat;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::read_only::ReadOnlyClient;
 use schedscope_cluster::write_gate::WriteGate;
 use schedscope_recording::RecordingReader;
@@ -65,8 +65,8 @@ fn bind(sandbox: &Sandbox, pod: &str) {
 
 async fn client_of(sandbox: &Sandbox) -> kube::Client {
     let connection = Connection { kubeconfig: Some(sandbox.kubeconfig()), ..Connection::default() };
-    let (config, _) = connect::configure(&connection).await.unwrap();
-    connect::client(config, &connection, &Terminal::default()).await.unwrap()
+    let (config, _) = connect::configure(&connection).unwrap();
+    connect::client(config, &connection, &Login::default()).await.unwrap()
 }
 
 fn json_request(method: &str, path: &str, body: &Value) -> http::Request<Vec<u8>> {
@@ -229,12 +229,14 @@ fn live_output_has_every_decision_and_does_not_wait_for_a_prediction_at_exit() {
 }
 
 /// Returns the sum of the samples of a metric.
+#[cfg(target_os = "linux")]
 fn sum(metrics: &str, name: &str) -> f64 {
     let samples = metrics.lines().filter(|line| line.starts_with(name));
     samples.map(|line| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap()).sum()
 }
 
 /// Creates, binds and deletes the pods with these numbers.
+#[cfg(target_os = "linux")]
 async fn churn(sandbox: &Sandbox, numbers: std::ops::Range<u32>) {
     let client = client_of(sandbox).await;
     for name in numbers.map(|number| format!("p{number}")) {

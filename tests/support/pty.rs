@@ -328,7 +328,7 @@ impl Terminal {
         let is_shown = |shared: &Shared| !shared.is_updating() && condition(shared.emulator.screen());
         let is_pending = |shared: &mut Shared| !shared.is_closed && !is_shown(shared);
         let seconds = std::env::var("SCHEDSCOPE_SCREEN_SECONDS").ok().map(|it| it.parse().unwrap());
-        let deadline = seconds.map_or(DEADLINE, std::time::Duration::from_secs);
+        let deadline = seconds.map_or(DEADLINE, Duration::from_secs);
         let (shared, result) = self.shared.1.wait_timeout_while(self.lock(), deadline, is_pending).unwrap();
         if result.timed_out() || (shared.is_closed && !is_shown(&shared)) {
             let screen = shared.emulator.screen().contents();
@@ -343,6 +343,22 @@ impl Terminal {
     #[track_caller]
     pub fn wait_text(&self, text: &str) -> &Self {
         self.wait(&format!("{text:?}"), |screen| screen.contents().contains(text))
+    }
+
+    /// Waits until the dialog whose border starts with `top` shows a text. Where its lines break can depend on the length of
+    /// the temporary directory's path.
+    #[track_caller]
+    pub fn wait_in_dialog(&self, top: &str, text: &str) -> &Self {
+        self.wait(text, |screen| {
+            let contents = screen.contents();
+            let mut lines = contents.lines().skip_while(|line| !line.contains(top));
+            let Some((margin, _)) = lines.next().and_then(|line| line.split_once(top)) else { return false };
+
+            let left = margin.chars().count() + 1;
+            let shown: String =
+                lines.flat_map(|line| line.chars().skip(left).take_while(|sign| *sign != '│')).collect();
+            shown.replace(' ', "").contains(&text.replace(' ', ""))
+        })
     }
 
     /// Waits until the screen does not show a text.
@@ -381,6 +397,7 @@ impl Terminal {
     }
 
     /// Returns the time from just before the program started to its first complete frame.
+    #[cfg(target_os = "linux")]
     pub fn time_to_first_frame(&self) -> Duration {
         let shared = self.lock();
         shared.emulator.callbacks().first_frame.unwrap() - shared.first_byte.unwrap()
@@ -395,6 +412,20 @@ impl Terminal {
     #[track_caller]
     pub fn wait_exit(&self) -> u32 {
         self.wait_for_number("<exit ")
+    }
+
+    /// Quits the console, also if that loses changes, and returns the exit code.
+    #[track_caller]
+    pub fn quit_without_saving(&mut self) -> u32 {
+        let asks = |terminal: &Self| terminal.text().contains("Quit without saving?");
+        let has_exited = |terminal: &Self| String::from_utf8_lossy(&terminal.bytes()).contains("<exit ");
+
+        self.send("q");
+        self.wait_until("an exit or a question", || asks(self) || has_exited(self));
+        if asks(self) {
+            self.send("y");
+        }
+        self.wait_exit()
     }
 
     /// Types the keys and waits for the next frame. Every key causes one, but the session may respond later.
@@ -592,40 +623,42 @@ fn read_all(mut reader: Box<dyn Read + Send>, shared: &(Mutex<Shared>, Condvar))
 
 /// Sends a signal to a process.
 pub fn kill(signal: &str, pid: u32) {
-    assert!(try_kill(signal, pid), "kill -s {signal} {pid}");
-}
-
-/// Sends a signal to a process, and returns whether it was delivered.
-fn try_kill(signal: &str, pid: u32) -> bool {
     // Use the shell builtin, because a `kill` binary may not be installed.
-    Command::new("sh").args(["-c", &format!("kill -s {signal} {pid}")]).output().unwrap().status.success()
+    let command = format!("kill -s {signal} {pid}");
+    assert!(Command::new("sh").args(["-c", &command]).output().unwrap().status.success(), "{command}");
 }
 
 /// Returns whether a process exists and has not exited.
 pub fn is_running(pid: u32) -> bool {
-    if cfg!(target_os = "linux") {
-        return state(pid).is_some_and(|state| state != 'Z' && state != 'X');
-    }
-    try_kill("0", pid)
+    state(pid).is_some_and(|state| state != 'Z' && state != 'X')
 }
 
 /// Returns the state of a process: R (running), S (sleeping), T (stopped) or Z (zombie).
 pub fn state(pid: u32) -> Option<char> {
-    stat_fields(pid)?.first()?.chars().next()
+    // Many Linux containers have no `ps`.
+    if cfg!(target_os = "linux") {
+        return stat_fields(pid)?.first()?.chars().next();
+    }
+
+    let output = Command::new("ps").args(["-o", "stat=", "-p", &pid.to_string()]).output().unwrap();
+    String::from_utf8_lossy(&output.stdout).trim().chars().next()
 }
 
 /// Returns the parent process ID.
+#[cfg(target_os = "linux")]
 pub fn parent(pid: u32) -> Option<u32> {
     stat_fields(pid)?.get(1)?.parse().ok()
 }
 
 /// Returns the CPU time used so far, in clock ticks.
+#[cfg(target_os = "linux")]
 pub fn cpu_ticks(pid: u32) -> u64 {
     let fields = stat_fields(pid).unwrap();
     [11, 12].iter().map(|at| fields[*at].parse::<u64>().unwrap()).sum()
 }
 
 /// Returns the total number of voluntary and involuntary context switches of the process's threads.
+#[cfg(target_os = "linux")]
 pub fn wake_ups(pid: u32) -> u64 {
     let tasks = std::fs::read_dir(format!("/proc/{pid}/task")).unwrap();
     tasks

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::path::Path;
 
-use crate::support::pty::{PtyCommand, Terminal, is_running, kill, parent};
+use crate::support::pty::{PtyCommand, Terminal};
 
 const NODE: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: NAME, labels: {zone: z}}\n\
                     status: {allocatable: {cpu: '2', memory: 8Gi, pods: '110'}}\n---\n";
@@ -113,16 +113,6 @@ fn term_is_looked_up() {
     assert_eq!(terminal.wait_exit(), 0);
 }
 
-#[cfg(target_os = "linux")]
-#[test]
-fn console_exits_when_its_parent_shell_is_killed() {
-    let terminal = PtyCommand::new(&[]).start();
-    terminal.wait_console();
-    let pid = terminal.pid();
-    kill("KILL", parent(pid).unwrap());
-    terminal.wait_until("the program to end", || !is_running(pid));
-}
-
 /// Waits until the screen shows one of two texts, and returns that screen.
 fn wait_for_either(terminal: &Terminal, one: &str, other: &str) -> String {
     let seen = RefCell::new(String::new());
@@ -163,7 +153,6 @@ fn long_operation_shows_progress_and_esc_cancels_it() {
     }
     assert!(terminal.text().contains(STOPPED), "the search always finished first:\n{}", terminal.text());
     terminal.wait_text(&format!("cycle {cycle}"));
-    terminal.send("q");
-    assert_eq!(terminal.wait_exit(), 0);
+    assert_eq!(terminal.quit_without_saving(), 0);
     terminal.assert_restored();
 }

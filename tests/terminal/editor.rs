@@ -80,7 +80,13 @@ impl Fixture {
     #[track_caller]
     fn assert_kept(&self, terminal: &Terminal, text: &str) {
         let [file] = self.temporary_files().try_into().unwrap();
-        terminal.wait_text(file.file_name().unwrap().to_str().unwrap());
+        let name = file.file_name().unwrap().to_str().unwrap();
+        if terminal.screen().alternate_screen() {
+            terminal.wait_in_dialog("╭ edit ", name);
+        } else {
+            terminal.wait_text(name);
+        }
+
         assert!(fs::read_to_string(file).unwrap().contains(text));
     }
 }
@@ -99,8 +105,7 @@ fn wait_in_console(terminal: &Terminal, text: &str) {
 #[track_caller]
 fn quit(mut terminal: Terminal) {
     terminal.assert_taken();
-    terminal.send("q");
-    assert_eq!(terminal.wait_exit(), 0);
+    assert_eq!(terminal.quit_without_saving(), 0);
     terminal.assert_restored();
 }
 
@@ -200,7 +205,6 @@ fn control_c_ends_the_editor_and_not_the_console() {
     terminal.send("echo code $? end\n").wait_text("code 0 end");
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn control_z_suspends_the_editor_together_with_the_console() {
     let fixture = Fixture::new(r#"echo "<editor $$>"; read pool; change memroy "$pool""#);

@@ -159,3 +159,15 @@ fn console_exits_when_its_parent_script_is_killed() {
     terminal.wait("the first screen", |screen| !screen.alternate_screen() && !screen.hide_cursor());
     terminal.assert_restored();
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn console_exits_when_its_parent_shell_is_killed() {
+    use crate::support::pty::{kill, parent};
+
+    let terminal = PtyCommand::new(&[]).start();
+    terminal.wait_console();
+    let pid = terminal.pid();
+    kill("KILL", parent(pid).unwrap());
+    terminal.wait_until("the program to end", || !is_running(pid));
+}

@@ -130,8 +130,7 @@ fn console_sanitizes_hostile_manifests() {
     terminal.escape().send(":cordon node").send("\t\r").redraw();
     check(&terminal);
     check(terminal.sync());
-    terminal.send("q");
-    assert_eq!(terminal.wait_exit(), 0);
+    assert_eq!(terminal.quit_without_saving(), 0);
     terminal.assert_restored();
     let text = String::from_utf8_lossy(&terminal.bytes()).into_owned();
     assert!(!text.contains("\x1b]"), "an operating system command was sent");

@@ -59,7 +59,7 @@ fn prompts_and_results_are_printed_in_full() {
     let lines = ["delete node a-1", "no", "delete pod shop/nope", "whatif drain zz", "whatif drain b-2"];
     let (printed, code) = plain(&["sandbox"], &lines);
     assert_eq!(code, Some(0), "{printed}");
-    assert!(printed.contains("Undo with :back.\n"), "{printed}");
+    assert!(printed.contains("Revert it with :undo.\n"), "{printed}");
     assert!(printed.contains("pod shop/nope not found"), "{printed}");
     assert!(printed.contains("nodes \"zz\" not found"), "{printed}");
     assert!(printed.contains("what if: drain b-2") && printed.contains("shop/cart-3: b-2 -> "), "{printed}");
@@ -102,6 +102,17 @@ fn interactive_plain_mode_prompts_and_exits_on_a_signal() {
     terminal.send("cycle\r").wait_text("Cycle 1, shop/search-3");
     terminal.signal("TERM");
     assert_eq!(terminal.wait_exit(), 143);
+}
+
+#[test]
+fn the_end_of_typed_input_asks_before_a_change_is_lost() {
+    let mut terminal = PtyCommand::new(&["sandbox", "--plain"]).env("TERM", "dumb").start();
+    terminal.wait_text("Type help for the commands");
+    terminal.send("cordon c-2\r\x04").wait_text("1 change would be lost");
+    terminal.send("no\rcycle\r").wait_text("Cycle 1, shop/search-3");
+
+    terminal.send("\x04\x04");
+    assert_eq!(terminal.wait_exit(), 0);
 }
 
 #[test]

@@ -30,6 +30,8 @@ fn startup_error(directory: &TempDir) -> (String, Option<i32>) {
     (String::from_utf8_lossy(&output.stderr).into_owned(), output.status.code())
 }
 
+const ERROR_DIALOG: &str = "╭ settings ";
+
 #[test]
 fn a_theme_that_changes_on_disk_changes_on_the_screen() {
     let directory = settings(&[
@@ -54,8 +56,8 @@ fn keymap_is_reloaded_and_an_invalid_one_is_ignored() {
     terminal.wait_console();
     terminal.send("Y").wait_text("cycle 1");
     fs::write(directory.path().join("keys.toml"), "[[stepper]]\non = \"Y\"\nrun = \"cylce\"\n").unwrap();
-    terminal.wait_text("keys.toml:3:7: unknown command \"cylce\"");
-    terminal.send("\x1b").wait_gone("unknown command");
+    terminal.wait_in_dialog(ERROR_DIALOG, "keys.toml:3:7: unknown command \"cylce\"");
+    terminal.send("\x1b").wait_gone(ERROR_DIALOG);
     terminal.send("Y").wait_text("cycle 2");
     fs::write(directory.path().join("keys.toml"), "[[stepper]]\non = \"K\"\nrun = \"cycle\"\n").unwrap();
     terminal.wait_text("Reloaded settings");
@@ -72,8 +74,8 @@ fn settings_directory_created_after_startup_is_picked_up() {
     fs::create_dir_all(config.join("schedscope")).unwrap();
     terminal.wait_text("Reloaded settings");
     fs::write(config.join("schedscope/keys.toml"), "[[stepper]]\non = \"Y\"\nrun = \"cylce\"\n").unwrap();
-    terminal.wait_text("unknown command");
-    terminal.send("\x1b").wait_gone("unknown command");
+    terminal.wait_in_dialog(ERROR_DIALOG, "unknown command");
+    terminal.send("\x1b").wait_gone(ERROR_DIALOG);
 }
 
 #[test]

@@ -97,8 +97,7 @@ fn a_manifest_is_read_from_standard_input_and_keys_from_the_terminal() {
     terminal.wait_console().wait_text("nodes 1 ").wait_text("stdin");
     terminal.send(":create pod p cpu=1\r").wait_text("pending 1");
     terminal.send("n").wait_text("bound 1");
-    terminal.send("q");
-    assert_eq!(terminal.wait_exit(), 0);
+    assert_eq!(terminal.quit_without_saving(), 0);
     terminal.assert_restored();
 }
 

@@ -39,13 +39,11 @@ fn stops_and_continues(action: impl FnOnce(&mut Terminal)) {
     terminal.assert_restored();
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn sigtstp_stops_and_sigcont_continues() {
     stops_and_continues(|terminal| terminal.signal("TSTP"));
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn control_z_stops_and_sigcont_continues() {
     stops_and_continues(|terminal| {
@@ -53,7 +51,6 @@ fn control_z_stops_and_sigcont_continues() {
     });
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn screen_is_redrawn_after_sigstop_and_sigcont() {
     let mut terminal = console();

@@ -58,8 +58,7 @@ fn an_operator_finds_why_a_pod_is_pending_and_what_would_fix_it() {
     assert!(copied.starts_with("kubectl label node ") && copied.ends_with(" disk=nvme"), "{copied}");
     // Apply the fix in the sandbox, which binds the pod.
     terminal.send("\r").wait_gone("fixes for").wait_text("bound 1");
-    terminal.send("q");
-    assert_eq!(terminal.wait_exit(), 0);
+    assert_eq!(terminal.quit_without_saving(), 0);
     terminal.assert_restored();
 }
 

@@ -54,7 +54,7 @@ pub fn criterion_results(evidence: &PreemptionEvidence) -> Vec<CriterionResult> 
         evidence.candidates.iter().filter_map(numbered).collect();
 
     let mut results = Vec::new();
-    let mut is_decided = decided == Criterion::OnlyCandidate;
+    let mut is_decided = matches!(decided, Criterion::OnlyCandidate | Criterion::Operator);
     for criterion in CRITERIA {
         if is_decided {
             let role = CriterionRole::NotEvaluated;
@@ -105,7 +105,7 @@ fn value(criterion: Criterion, numbers: &CandidateNumbers) -> i128 {
         Criterion::MinNumVictims => -(numbers.n_victims as i128),
         // A pod without a start time counts as starting now, which is the latest.
         Criterion::LatestStartTime => numbers.started.map_or(i128::MAX, |at| i128::from(at.as_nanos())),
-        Criterion::OnlyCandidate | Criterion::Random => 0,
+        Criterion::OnlyCandidate | Criterion::Random | Criterion::Operator => 0,
     }
 }
 
@@ -120,7 +120,7 @@ fn format_value(criterion: Criterion, numbers: &CandidateNumbers) -> String {
         Criterion::LatestStartTime => {
             numbers.started.map_or_else(|| "not started".to_owned(), Time::to_rfc3339)
         }
-        Criterion::OnlyCandidate | Criterion::Random => String::new(),
+        Criterion::OnlyCandidate | Criterion::Random | Criterion::Operator => String::new(),
     }
 }
 

@@ -315,8 +315,8 @@ fn mark_delayed(run: &JointRun, gone: &[Arc<Pod>], entries: &mut [&mut Diagnosed
 
 /// Corrects the reasons of the fitting pods for which the scheduler has already selected a node.
 fn mark_assumed(base: &Sandbox, entries: &mut [DiagnosedPod<'_>]) {
-    let nodes: BTreeMap<_, _> =
-        base.scheduler().assumed_pods().map(|pod| (pod.uid(), &pod.spec.node_name)).collect();
+    let assumed = base.scheduler().assumed_pods().map(|pod| (pod.uid(), &pod.spec.node_name));
+    let nodes: BTreeMap<_, _> = assumed.chain(base.inventory().own_bindings.iter().flatten()).collect();
     for entry in entries.iter_mut().filter(|it| it.reason.is_schedulable() || it.reason.simply_fits()) {
         if let Some(&node) = nodes.get(entry.pod.uid()) {
             entry.reason = Arc::new(PendingReason::Assumed(node.clone()));

@@ -62,15 +62,16 @@ fn event(kind: &str, name: &str, reason: &str, message: &str) -> Value {
 
 /// Runs a query on a dump with the nodes `a` and `b`, which have 2 CPUs each.
 fn run(query: PendingQuery, objects: &[Value]) -> PendingReport {
+    query.run(&cluster_with(objects), &JobHandle::default()).unwrap()
+}
+
+fn cluster_with(objects: &[Value]) -> schedscope_sandbox::Sandbox {
     let lease = object("coordination.k8s.io/v1", "Lease", "l", &json!({"spec": {"renewTime": NOW}}));
     let documents: Vec<String> = objects.iter().chain([&lease]).map(Value::to_string).collect();
     let text = node("a", "2") + &node("b", "2") + &documents.join("\n---\n");
     let loaded = load(&[Source { name: "test".to_owned(), text: text.clone() }]).unwrap();
     let input = ClusterInput::new(&loaded.objects, loaded.controller_objects, true);
-    let sandbox = sandbox(&text)
-        .with_inventory(loaded.inventory)
-        .with_controllers(Controllers::new(1).with_input(input));
-    query.run(&sandbox, &JobHandle::default()).unwrap()
+    sandbox(&text).with_inventory(loaded.inventory).with_controllers(Controllers::new(1).with_input(input))
 }
 
 fn rows(report: &PendingReport) -> Vec<String> {
@@ -231,6 +232,20 @@ fn scheduler_is_down_if_it_attempted_nothing_since_a_pod_that_fits_was_created()
 }
 
 #[test]
+fn the_active_scheduler_does_not_suspect_itself_and_knows_what_it_is_binding() {
+    let old = pod("p", &json!({"metadata": {"creationTimestamp": HOUR_AGO, "uid": "p"}}));
+    let cause = |own_bindings| {
+        let mut cluster = cluster_with(std::slice::from_ref(&old));
+        cluster.inventory_mut().own_bindings = own_bindings;
+        PendingQuery::default().run(&cluster, &JobHandle::default()).unwrap().groups[0].reason.to_string()
+    };
+
+    assert!(cause(None).contains("has attempted no pod"));
+    assert_eq!(cause(Some([].into())), "Fits, and is not scheduled yet");
+    assert_eq!(cause(Some([("p".into(), "b".into())].into())), "Assumed on b, and not bound yet");
+}
+
+#[test]
 fn the_holder_of_the_lease_is_named_if_it_attempts_no_pod() {
     const CONSOLE: &str = "schedscope_ann@pc_1f";
     let lease = |name: &str, holder: &str, renewed: &str| {
@@ -276,7 +291,11 @@ fn held_pod_names_its_operator_until_it_is_released() {
         [pod("p", &json!({"status": {"conditions": [condition]}})), declined]
     };
 
-    assert_cause(&with_reason("HeldByOperator"), "held", "Held in schedscope: ann@pc declined its plan");
+    assert_cause(
+        &with_reason("HeldByOperator"),
+        "held",
+        "Held in schedscope, according to its condition: ann@pc declined its plan",
+    );
     assert_rows(&with_reason("ReleasedByOperator"), &["pod/p 1/1 fits"]);
 }
 

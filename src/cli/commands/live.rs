@@ -11,9 +11,9 @@ use schedscope_api::label::NameFormat;
 use schedscope_api::text::clean;
 use schedscope_cluster::absence::GiveWay;
 use schedscope_cluster::agreement::Comparison;
-use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_cluster::line_queue::DropCause;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::mutation_log::{DefaultAudit, OperatorSettings};
 use schedscope_cluster::read_only::ReadOnly;
 use schedscope_session::flight::FlightRecorder;
@@ -55,8 +55,8 @@ pub struct LiveArgs {
     /// Recording flags.
     #[command(flatten)]
     pub record: RecordArgs,
-    /// Watch this namespace for the kinds that are forbidden cluster-wide; the view is then partial and cannot
-    /// be armed
+    /// Watch this namespace instead of the context's for the kinds that are forbidden cluster-wide; the view is
+    /// then partial and cannot be armed
     #[arg(short = 'n', long, value_name = "NAMESPACE", conflicts_with = "operate")]
     pub namespace: Option<String>,
     /// Act as the scheduler for the configured profiles: bind pods, report their status and preempt
@@ -114,9 +114,9 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     request.select_any(program)?;
 
     let network = runtime("network")?;
-    let terminal = Terminal::default();
+    let login = Login::default();
     let (setup, provenance) =
-        network.block_on(prepare(args, &request, program, &terminal, heartbeat.clone()))?;
+        network.block_on(prepare(args, &request, program, &login, heartbeat.clone()))?;
     let flight = setup.flight.clone();
 
     if let Some(format) = args.output {
@@ -131,7 +131,7 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
 
     schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     console::start_log(&args.console, &options.log)?;
-    terminal.take();
+    login.give_terminal_to_console();
     let (session, thread) = spawn(setup, network).context("starting the session")?;
     let reason = schedscope_tui::run(session, options).map_err(|error| console::with_hint(&error));
 
@@ -235,12 +235,12 @@ async fn prepare(
     args: &LiveArgs,
     request: &ConfigRequest,
     program: &Program,
-    terminal: &Terminal,
+    login: &Login,
     heartbeat: Heartbeat,
 ) -> anyhow::Result<(LiveSetup, Provenance)> {
     let absence = args.stall.absence_policy(GiveWay::Disarm)?;
     let connection = connection::from_args(&args.connection);
-    let (cluster, client) = Cluster::connect(&connection, terminal).await?;
+    let (cluster, client) = Cluster::connect(&connection, login).await?;
 
     let schedulers = if args.operate {
         LiveSchedulers::default()
@@ -273,6 +273,8 @@ async fn prepare(
     let path = directories::state_file("audit.jsonl", &directories::environment);
     let default_audit = Some(DefaultAudit { path, rotation: args.audit.rotation() });
 
+    let namespace =
+        args.namespace.as_deref().unwrap_or(cluster.client.as_client().default_namespace()).to_owned();
     let plan = SessionPlan {
         config,
         inventory,
@@ -281,7 +283,7 @@ async fn prepare(
         writes,
         operator: OperatorSettings { default_audit, absence, ..operator },
         allows_extenders: args.profiles.allow_extenders,
-        fallback_namespace: args.namespace.as_deref(),
+        fallback_namespace: (!args.operate).then_some(&*namespace),
         is_running: !args.paused,
         heartbeat,
         history: &args.history,

@@ -9,8 +9,8 @@ use schedscope_analysis::pending::document::{workload_table, write_faults, write
 use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReason, PendingReport};
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{Duration, Selector, Str, Time};
-use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::list::ClusterPoller;
+use schedscope_cluster::login::Login;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::config::view::yaml_documents;
@@ -112,7 +112,7 @@ fn watch(args: &PendingArgs, query: &PendingQuery, program: &Program) -> anyhow:
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let flags = connection::from_args(&args.target.connection);
     let (client, target) = runtime
-        .block_on(connection::open(&flags, &Terminal::default()))
+        .block_on(connection::open(&flags, &Login::default()))
         .map_err(analysis_target::name_other_sources)?;
     let kubectl = connection::kubectl_flags(&flags, &target);
     let options = dump::read_options(&client, args.target.namespace.as_deref(), true, program);

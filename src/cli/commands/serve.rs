@@ -20,9 +20,9 @@ use schedscope_api::{KubernetesVersion, ObjectStore};
 use schedscope_cluster::absence::GiveWay;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::connect::Connection;
-use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::ElectionOptions;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::metrics::families::Metric;
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
@@ -111,9 +111,9 @@ pub(super) fn run(
     let connection = Connection {
         kubeconfig: Some(kubeconfig).filter(|path| !path.as_os_str().is_empty()),
         server: args.master.clone(),
-        ..Connection::default()
+        ..connection::from_environment()
     };
-    let (cluster, client) = network.block_on(Cluster::connect(&connection, &Terminal::default()))?;
+    let (cluster, client) = network.block_on(Cluster::connect(&connection, &Login::default()))?;
 
     let (version, configuration, inventory, alternatives) = if args.observe {
         let schedulers = network.block_on(LiveSchedulers::read(&cluster.client, None, &request, program))?;

@@ -12,9 +12,9 @@ use schedscope_cluster::alternatives::Alternative;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::connect::{self, Connection, ConnectionInfo};
 use schedscope_cluster::engine::Engine;
-use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::heartbeat::Heartbeat;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::metrics::meter::SchedulerMeter;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_cluster::read_only::{ReadOnly, ReadOnlyClient};
@@ -42,17 +42,18 @@ pub(super) fn runtime(name: &str) -> anyhow::Result<Runtime> {
 pub(super) struct Cluster {
     pub client: ReadOnlyClient,
     pub target: ConnectionInfo,
+    pub login: Login,
     /// The versions that the cluster reports.
     pub versions: Inventory,
 }
 
 impl Cluster {
     /// Connects to a cluster. Also returns the unrestricted client, which only a [`WriteAccess`] keeps.
-    pub async fn connect(connection: &Connection, terminal: &Terminal) -> anyhow::Result<(Self, Client)> {
-        let (unrestricted, target) = connection::open(connection, terminal).await?;
+    pub async fn connect(connection: &Connection, login: &Login) -> anyhow::Result<(Self, Client)> {
+        let (unrestricted, target) = connection::open(connection, login).await?;
         let client = ReadOnlyClient::new(unrestricted.clone());
         let versions = read_versions(client.as_client()).await;
-        Ok((Self { client, target, versions }, unrestricted))
+        Ok((Self { client, target, login: login.clone(), versions }, unrestricted))
     }
 }
 
@@ -108,6 +109,7 @@ impl SessionPlan<'_> {
             kinds,
             fallback_namespace: self.fallback_namespace.map(Into::into),
             target: cluster.target,
+            login: cluster.login,
             qps: f64::from(limits.qps),
             burst: u32::try_from(limits.burst).unwrap_or(100),
             host: connect::host_name(),

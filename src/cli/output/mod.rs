@@ -8,7 +8,10 @@ pub(crate) mod report;
 pub(crate) mod totals;
 
 use std::io::{IsTerminal as _, Write as _, stderr, stdout};
-use std::os::fd::AsFd;
+#[cfg(unix)]
+use std::os::fd::AsFd as Stream;
+#[cfg(windows)]
+use std::os::windows::io::AsHandle as Stream;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context as _;
@@ -27,7 +30,7 @@ use crate::cli::output::queued_output::Output;
 const MIN_COLUMNS: usize = 20;
 
 /// Returns the width of the terminal to which a stream is connected. Text for a file or a pipe is not wrapped.
-pub(crate) fn columns_of(stream: impl AsFd) -> Option<usize> {
+pub(crate) fn columns_of(stream: impl Stream) -> Option<usize> {
     let (terminal_size::Width(columns), _) = terminal_size::terminal_size_of(stream)?;
     Some(usize::from(columns).max(MIN_COLUMNS))
 }

@@ -6,23 +6,24 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use schedscope_api::control_plane::OWN_HOLDER_PREFIX;
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Kind, Url};
-use schedscope_cluster::connect::{self, Connection, ConnectionInfo};
-use schedscope_cluster::exec_auth::Terminal;
+use schedscope_cluster::connect::{self, Connection, ConnectionInfo, ProxyVariables};
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::ElectionOptions;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{Gate, SchedulerConfig};
 
+use crate::cli::directories;
 use crate::cli::flags::{AuditLogArgs, ConnectionArgs};
 
 /// Connects to the cluster and checks that it responds.
 pub(crate) async fn open(
     connection: &Connection,
-    terminal: &Terminal,
+    login: &Login,
 ) -> anyhow::Result<(kube::Client, ConnectionInfo)> {
-    let (config, target) = connect::configure(connection).await?;
-    let client = connect::client(config, connection, terminal).await?;
+    let (config, target) = connect::configure(connection)?;
+    let client = connect::client(config, connection, login).await?;
     connect::check_connection(&client, &target).await?;
     Ok((client, target))
 }
@@ -153,5 +154,16 @@ pub(crate) fn from_args(args: &ConnectionArgs) -> Connection {
         tls_server_name: args.tls_server_name.clone(),
         is_insecure: args.insecure_skip_tls_verify,
         request_timeout: args.request_timeout,
+        ..from_environment()
+    }
+}
+
+/// Returns the connection that the environment selects without any flag.
+pub(crate) fn from_environment() -> Connection {
+    let list = std::env::var_os("KUBECONFIG").unwrap_or_default();
+    Connection {
+        kubeconfig_list: std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect(),
+        proxies: ProxyVariables::read(directories::environment),
+        ..Connection::default()
     }
 }

@@ -4,8 +4,8 @@ use schedscope_api::dump::{ClusterDump, DumpMetadata, ListOutcome, SchedulerPod}
 use schedscope_api::inventory::UnusedSetting;
 use schedscope_api::manifest::{Loaded, Source};
 use schedscope_cluster::connect::ConnectionInfo;
-use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::list::{ReadOptions, ReadScope, read_cluster};
+use schedscope_cluster::login::Login;
 use schedscope_scheduler::config::{Gate, PortedGates, Release};
 
 use crate::cli::flags::{ConnectionArgs, InputArgs};
@@ -24,7 +24,7 @@ pub(crate) fn read(
 ) -> anyhow::Result<(ClusterDump, ConnectionInfo, String)> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let (client, target) = connection::open(&connection::from_args(args), &Terminal::default()).await?;
+        let (client, target) = connection::open(&connection::from_args(args), &Login::default()).await?;
         let mut options = read_options(&client, namespace, stays_in_memory, program);
         options.has_all_messages |= keeps_messages;
         Ok((read_cluster(&client, &options).await?, target, options.namespace))

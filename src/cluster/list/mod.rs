@@ -34,6 +34,7 @@ use requests::Form;
 pub use requests::RequestError;
 pub use rows::{EventRow, EventRows, PodRows, read_event_rows, read_pod_rows};
 pub use schedulers::read_schedulers;
+pub(crate) use schedulers::scheduler_without_election;
 
 /// The workloads that are not a [`Kind`], and what scales them, as API version, kind and resource.
 const WORKLOADS: &[(&str, &str, &str)] = &[

@@ -43,6 +43,28 @@ pub async fn read_schedulers(client: &Client) -> ClusterDump {
     })
 }
 
+/// Returns a pod of a namespace that runs the cluster's kube-scheduler with `--leader-elect=false`, as `NAMESPACE/NAME`.
+/// Returns `None` too if the pods cannot be listed.
+pub(crate) async fn scheduler_without_election(client: &Client, namespace: &str) -> Option<String> {
+    let pods = tokio::time::timeout(TIMEOUT, list_candidates(client, namespace)).await.ok()?.ok()?;
+    let pod = pods.iter().find(|pod| skips_election(pod))?;
+    Some(format!("{namespace}/{}", text(&pod["metadata"]["name"])))
+}
+
+fn skips_election(pod: &Value) -> bool {
+    let is_match = |container: &Value| {
+        let arguments = || items(&container["command"]).chain(items(&container["args"])).map(text);
+        let has_word = |word: &str| arguments().flat_map(str::split_whitespace).any(|it| it == word);
+
+        // With a configuration, a second scheduler serves other names. `serve` may be this very process.
+        let is_default = scheduler_flags(text(&container["image"]), arguments()).is_some_and(|flags| {
+            !flags.contains_key("config") || pod["metadata"]["labels"]["component"] == "kube-scheduler"
+        });
+        is_default && has_word("--leader-elect=false") && !has_word("serve")
+    };
+    pod["status"]["phase"] == "Running" && items(&pod["spec"]["containers"]).any(is_match)
+}
+
 /// Lists the first page of a namespace's pods and, if there are more, those with the usual labels of a scheduler.
 async fn list_candidates(client: &Client, namespace: &str) -> Result<Vec<Value>, RequestError> {
     let path = requests::path("v1", Some(namespace), "pods", None);
@@ -213,6 +235,25 @@ mod tests {
         let flags = BTreeMap::from([("feature-gates".to_owned(), "A=true,B=false".to_owned())]);
         assert_eq!(settings(&json!({"command": ["sh", "-c", script]}), &Value::Null), [(flags, None)]);
         assert_eq!(settings(&json!({"command": ["web", "--config=/a"]}), &Value::Null), []);
+    }
+
+    #[test]
+    fn only_the_default_scheduler_without_election_is_a_rival() {
+        let is_rival = |phase: &str, command: &str| {
+            let container = json!({"command": command.split(' ').collect::<Vec<_>>()});
+            skips_election(&json!({"spec": {"containers": [container]}, "status": {"phase": phase}}))
+        };
+
+        assert!(is_rival("Running", "kube-scheduler --leader-elect=false"));
+        assert!(!is_rival("Failed", "kube-scheduler --leader-elect=false"));
+        for command in [
+            "kube-scheduler --leader-elect=true",
+            "kube-scheduler --config=second.yaml --leader-elect=false",
+            "kube-controller-manager --leader-elect=false",
+            "schedscope serve --leader-elect=false",
+        ] {
+            assert!(!is_rival("Running", command), "{command}");
+        }
     }
 
     #[test]

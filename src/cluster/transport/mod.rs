@@ -9,8 +9,10 @@ mod connection;
 mod dialer;
 mod gzip;
 mod pool;
+pub(crate) mod proxy;
 #[cfg(test)]
 mod tests;
+mod tls;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,6 +28,7 @@ use self::connection::HealthCheck;
 pub(crate) use self::connection::TransportError;
 use self::dialer::Dialer;
 use self::pool::Pool;
+pub(crate) use self::tls::{certificates_in, decode};
 
 /// The `User-Agent` of every request. The API server writes it to its audit log, and derives the field manager from it.
 pub(crate) const CLIENT_NAME: &str = concat!("schedscope/", env!("CARGO_PKG_VERSION"));

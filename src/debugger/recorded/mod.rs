@@ -46,6 +46,8 @@ pub enum Ending {
 pub struct RecordedBranch {
     /// The parent branch and the position, in input groups, of the fork.
     pub parent: Option<(usize, usize)>,
+    /// The mark with which a saved session starts each branch but the first.
+    pub label: Option<Mark>,
     /// The branch's input groups.
     pub groups: Vec<Arc<InputGroup>>,
 }
@@ -67,6 +69,8 @@ pub struct RecordedSession {
     pub header: Header,
     /// Branches, in order of creation.
     pub branches: Vec<RecordedBranch>,
+    /// The index of the branch on which the recording ends.
+    pub final_branch: usize,
     /// Markers, notes and changes. Those at one position are in file order.
     pub marks: Vec<PlacedMark>,
     /// How the recording ends.
@@ -139,12 +143,13 @@ impl RecordedSession {
         }
         grouper.close();
 
+        let final_branch = grouper.final_branch();
         let InputGrouper { branches, marks, number: n_inputs, .. } = grouper;
         let ending = match (ending, session_end) {
             (Ending::Complete(_), Some(reason)) => Ending::Complete(reason),
             (ending, _) => ending,
         };
-        Ok(Self { header: header.clone(), branches, marks, ending, n_inputs })
+        Ok(Self { header: header.clone(), branches, final_branch, marks, ending, n_inputs })
     }
 
     /// Writes all branches and marks, and returns the number of inputs. Nothing is executed, so the copy has the
@@ -169,6 +174,9 @@ impl RecordedSession {
             if let Some(fork) = branch.parent {
                 writer.rewind(inputs_at.get(&fork).copied().unwrap_or(0))?;
             }
+            if let Some(label) = &branch.label {
+                writer.mark(label)?;
+            }
 
             let mut groups = branch.groups.iter();
             for position in branch.start()..=branch.end() {
@@ -182,6 +190,13 @@ impl RecordedSession {
                     writer.record(record.get().map_err(io::Error::other)?)?;
                 }
             }
+        }
+
+        let final_end = self.branches.get(self.final_branch).map(|branch| (self.final_branch, branch.end()));
+        if let Some(input) = final_end.and_then(|end| inputs_at.get(&end))
+            && (1..writer.inputs()).contains(input)
+        {
+            writer.rewind(*input)?;
         }
 
         match &self.ending {
@@ -226,7 +241,7 @@ impl RecordedSession {
             history.add_recorded_branch(parent, entries);
         }
 
-        let last = BranchId(self.branches.len().saturating_sub(1));
+        let last = BranchId(self.final_branch);
         let first = history.entry_of(last, 0).and_then(|entry| entry.op.input_group());
         let is_loading =
             first.is_some_and(|group| matches!(group.kind, InputGroupKind::Load | InputGroupKind::Restore));
@@ -256,7 +271,7 @@ impl InputGrouper {
         Self {
             rewind_targets,
             positions: BTreeMap::from([(0, (0, 0))]),
-            branches: vec![RecordedBranch { parent: None, groups: Vec::new() }],
+            branches: vec![RecordedBranch { parent: None, label: None, groups: Vec::new() }],
             ..Self::default()
         }
     }
@@ -287,10 +302,26 @@ impl InputGrouper {
                     placed.branch = self.branches.len();
                 }
             }
-            self.branches.push(RecordedBranch { parent: Some(parent), groups: Vec::new() });
+            self.branches.push(RecordedBranch { parent: Some(parent), label: None, groups: Vec::new() });
         }
         let kind = if self.position().1 == 0 { kind.at_start() } else { kind.after_start() };
         self.open = Some(InputGroup { number: self.number, at, kind, records: Vec::new() });
+    }
+
+    fn begin_labeled_branch(&mut self, label: Mark) {
+        let parent = Some(self.position());
+        self.close();
+        self.pending_rewind = None;
+        self.branches.push(RecordedBranch { parent, label: Some(label), groups: Vec::new() });
+    }
+
+    /// Returns the branch to whose end a final rewind has returned, or else the last one.
+    fn final_branch(&self) -> usize {
+        let is_at_end =
+            |(branch, at): &(usize, usize)| self.branches.get(*branch).is_some_and(|it| it.end() == *at);
+        self.pending_rewind
+            .filter(is_at_end)
+            .map_or(self.branches.len().saturating_sub(1), |(branch, _)| branch)
     }
 
     fn continues_with_cycle(&self, (branch, position): (usize, usize)) -> bool {
@@ -327,6 +358,9 @@ impl InputGrouper {
                 gap = snapshot.gap_marker().map(|text| (snapshot.at, text));
             }
             LazyRecord::Decoded(Record::Digest { .. } | Record::Snapshot(_)) => {}
+            LazyRecord::Decoded(Record::Mark(mark)) if mark.kind == MarkKind::Branch => {
+                return self.begin_labeled_branch(mark.clone());
+            }
             LazyRecord::Decoded(Record::Mark(mark)) => return self.mark(mark.clone(), false),
             LazyRecord::Decoded(Record::Rewind { input }) => {
                 self.pending_rewind = None;

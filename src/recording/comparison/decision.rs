@@ -1,6 +1,6 @@
 //! What a comparison keeps of a scheduling cycle: the results for the nodes that the two runs selected.
 
-use schedscope_api::Str;
+use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, SelectionReason};
 
 /// The scores of a node in a scheduling cycle.
@@ -39,6 +39,24 @@ pub enum NodeResult {
     NodeAbsent,
 }
 
+/// The preemption that a scheduling cycle selected.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Preemption {
+    /// The nominated node.
+    pub node: Str,
+    /// The pods to evict, sorted by name.
+    pub victims: Vec<NamespacedName>,
+}
+
+impl Preemption {
+    fn of(trace: &CycleTrace) -> Option<Self> {
+        let node = trace.preemption()?.selected.clone()?;
+        let mut victims: Vec<NamespacedName> = trace.victims().map(|victim| victim.pod.key()).collect();
+        victims.sort();
+        Some(Self { node, victims })
+    }
+}
+
 /// The decision of one scheduling cycle. The selection and the results are known only if the cycle was traced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CycleDecision {
@@ -48,6 +66,8 @@ pub struct CycleDecision {
     pub is_predicted: bool,
     /// The selected node, if any.
     pub node: Option<Str>,
+    /// Set if no node was feasible, and the pod preempted others.
+    pub preemption: Option<Preemption>,
     /// Why the node was selected.
     pub selection: Option<SelectionReason>,
     /// The result for the pod's node in this run.
@@ -63,10 +83,16 @@ impl CycleDecision {
             cycle: trace.number,
             is_predicted: false,
             node: trace.selection.as_ref().map(|selection| selection.host.clone()),
+            preemption: Preemption::of(trace),
             selection: trace.selection.as_ref().map(|selection| selection.reason),
             own_node: own_node.map(|node| node_result(trace, node)),
             other_node: other_node.map(|node| node_result(trace, node)),
         }
+    }
+
+    /// Returns the node that was selected or nominated.
+    pub fn chosen_node(&self) -> Option<&Str> {
+        self.node.as_ref().or(self.preemption.as_ref().map(|preemption| &preemption.node))
     }
 
     /// Returns the scores of the own node and of the other node, if both were feasible.

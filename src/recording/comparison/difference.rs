@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use schedscope_api::{NamespacedName, Str};
+use schedscope_scheduler::config::plugin_names::DEFAULT_PREEMPTION;
 use schedscope_scheduler::trace::SelectionReason;
 
 use super::decision::{CycleDecision, NodeResult, NodeScoreSummary};
@@ -45,13 +46,7 @@ impl RunDifference {
             if a.contains(pod) && b.contains(pod) && a.node(pod) == b.node(pod) {
                 difference.n_equal += 1;
             } else {
-                let ends = runs.map(|run| run.final_state(pod));
-                difference.pods.push(PodDifference {
-                    pod: pod.clone(),
-                    ends,
-                    attempt: 1,
-                    decisions: [None, None],
-                });
+                difference.pods.push(PodDifference::new(pod, runs));
             }
         }
 
@@ -78,6 +73,19 @@ pub struct PodDifference {
     pub attempt: usize,
     /// The cycles that explain the difference. `None` if the run has no such cycle.
     pub decisions: [Option<CycleDecision>; 2],
+    /// Set if the pod is known to be a victim in only one run.
+    pub preempted: Option<Preempted>,
+}
+
+/// The eviction of a pod by a preemption.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Preempted {
+    /// The run in which it happened.
+    pub side: usize,
+    /// The preemptor.
+    pub by: NamespacedName,
+    /// The number of the preemptor's cycle.
+    pub cycle: u64,
 }
 
 /// Why a pod was placed differently.
@@ -114,22 +122,50 @@ pub struct ScoreShift<'a> {
 }
 
 impl PodDifference {
+    /// Creates the difference of a pod's final states, without decisions.
+    pub fn new(pod: &NamespacedName, runs: [&RunOutcome; 2]) -> Self {
+        let ends = runs.map(|run| run.final_state(pod));
+        Self { pod: pod.clone(), ends, attempt: 1, decisions: [None, None], preempted: None }
+    }
+
+    /// Returns the number of the cycle by which both runs have decided, if any cycle explains the difference.
+    pub fn cycle(&self) -> Option<u64> {
+        let own = || self.decisions.iter().flatten().map(|decision| decision.cycle).max();
+        self.preempted.as_ref().map(|preempted| preempted.cycle).or_else(own)
+    }
+
     /// Returns the node that the pod was bound to in a run.
     pub fn final_node(&self, side: usize) -> Option<&Str> {
         self.ends.get(side)?.as_ref()?.node.as_ref()
     }
 
-    /// Returns the node that a run's decision selected, or else the pod's final node.
+    /// Returns the node that a run's decision selected or nominated, or else the pod's final node.
     pub fn node(&self, side: usize) -> Option<&Str> {
         let decision = self.decisions.get(side)?.as_ref();
-        decision.and_then(|decision| decision.node.as_ref()).or_else(|| self.final_node(side))
+        decision.and_then(CycleDecision::chosen_node).or_else(|| self.final_node(side))
+    }
+
+    /// Returns a run's result for the other run's node, unless the same plugin rejects that node in both. That is the
+    /// case for the node of a preemption, which is full.
+    pub fn result_for_other_node(&self, side: usize) -> Option<&NodeResult> {
+        let result = self.decisions.get(side)?.as_ref()?.other_node.as_ref()?;
+        let in_other_run = self.decisions[1 - side].as_ref().and_then(|decision| decision.own_node.as_ref());
+
+        match (result, in_other_run) {
+            (NodeResult::Rejected { plugin, .. }, Some(NodeResult::Rejected { plugin: other, .. }))
+                if plugin == other =>
+            {
+                None
+            }
+            _ => Some(result),
+        }
     }
 
     /// Returns at least one cause, the most significant first.
     pub fn causes(&self) -> Vec<DifferenceCause<'_>> {
         let mut causes = Vec::new();
-        for decision in self.decisions.iter().flatten() {
-            match &decision.other_node {
+        for side in [0, 1] {
+            match self.result_for_other_node(side) {
                 Some(NodeResult::Rejected { plugin, .. }) => causes.push(DifferenceCause::Plugin(plugin)),
                 Some(NodeResult::NodeAbsent) => causes.push(DifferenceCause::NodeAbsent),
                 _ => {}
@@ -138,6 +174,13 @@ impl PodDifference {
 
         causes.extend(self.score_shifts().into_iter().map(|shift| DifferenceCause::Plugin(shift.plugin)));
         causes.dedup();
+
+        if let [Some(a), Some(b)] = &self.decisions
+            && causes.is_empty()
+            && a.preemption != b.preemption
+        {
+            causes.push(DifferenceCause::Plugin(DEFAULT_PREEMPTION));
+        }
 
         if causes.is_empty() {
             let has_tie =
@@ -191,7 +234,13 @@ mod tests {
                 ..CycleDecision::default()
             })
         });
-        PodDifference { pod: NamespacedName::default(), ends: [None, None], attempt: 1, decisions }
+        PodDifference {
+            pod: NamespacedName::default(),
+            ends: [None, None],
+            attempt: 1,
+            decisions,
+            preempted: None,
+        }
     }
 
     #[test]

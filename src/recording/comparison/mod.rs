@@ -9,8 +9,8 @@ mod outcome;
 mod recordings;
 mod workloads;
 
-pub use decision::{CycleDecision, NodeResult, NodeScoreSummary};
-pub use difference::{DifferenceCause, PodDifference, RunDifference, ScoreShift};
+pub use decision::{CycleDecision, NodeResult, NodeScoreSummary, Preemption};
+pub use difference::{DifferenceCause, PodDifference, Preempted, RunDifference, ScoreShift};
 pub use outcome::{NodeLoad, PodFinalState, RunOutcome, Waits};
 pub use recordings::compare;
 pub use workloads::{ReplicaPairs, WorkloadDifference};

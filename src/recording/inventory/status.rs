@@ -104,6 +104,8 @@ impl RecordedStatus {
             workloads_created: _,
             // Without the workloads, the pods of these Events could not be restored.
             lifecycle: _,
+            // This is set only on a copy for a diagnosis.
+            own_bindings: _,
         } = inventory.clone();
 
         for (key, pod) in &mut pending_pods {

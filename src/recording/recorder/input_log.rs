@@ -79,6 +79,19 @@ impl InputLog {
         }
     }
 
+    /// Starts a branch at this log's position, where `scheduler` is. `gap` is set if a gap follows the last input.
+    pub fn begin_branch(&mut self, at: Time, name: &str, scheduler: &Scheduler, gap: Option<Gap>) {
+        self.logged_position = self.position;
+        self.inputs_since_digest = 0;
+
+        let input = self.position.saturating_sub(self.unrecorded);
+        self.write(|| Message::Rewind { input });
+        self.write(|| Message::Mark(Mark::new(at, MarkKind::Branch, name)));
+        if input == 0 || gap.is_some() {
+            self.resume(at, scheduler, gap);
+        }
+    }
+
     /// Ends the recording with a final digest. Later messages are not written.
     pub fn finish(&mut self, scheduler: &Scheduler, reason: &str) {
         self.log_rewind(scheduler);
@@ -168,11 +181,10 @@ impl SharedInputLog {
         Self { position: log.inputs, log: Arc::new(Mutex::new(log)), is_active: true }
     }
 
-    /// Returns an active handle at the end of the same log.
+    /// Returns an active handle at the same position.
     #[must_use]
-    pub fn at_end(&self) -> Self {
-        let position = self.log.lock().unwrap_or_else(PoisonError::into_inner).inputs;
-        Self { log: Arc::clone(&self.log), position, is_active: true }
+    pub fn activated(&self) -> Self {
+        Self { is_active: true, ..self.clone() }
     }
 
     /// Locks the log and moves it to this handle's position.

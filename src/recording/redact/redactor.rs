@@ -555,7 +555,7 @@ impl RedactionVerifier {
                 format!("marker {}", self.n_markers)
             }
             MarkKind::Note => return None,
-            MarkKind::Change => "redacted".to_owned(),
+            MarkKind::Change | MarkKind::Branch => "redacted".to_owned(),
         };
         Some(Mark { phases: mark.phases, ..Mark::new(mark.at, mark.kind, &text) })
     }

@@ -262,7 +262,7 @@ impl Edit {
     }
 
     /// Like [`Self::past_tense`], for a recording that others will read: it has no directories.
-    pub(crate) fn recorded_text(&self, outcome: &EditOutcome) -> String {
+    pub fn recorded_text(&self, outcome: &EditOutcome) -> String {
         let file_name = |path: &str| path.rsplit(['/', '\\']).next().unwrap_or_default().to_owned();
 
         match (self, outcome) {

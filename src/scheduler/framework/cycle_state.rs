@@ -53,6 +53,8 @@ pub struct CycleState {
     pub skip_all_post_filter_plugins: bool,
     /// Whether PostFilter is running, so that a call of Filter belongs to a dry run of preemption.
     pub(crate) is_in_post_filter: bool,
+    /// The node on which preemption is to make room, if the operator has picked one.
+    pub(crate) picked_candidate: Option<Str>,
     /// Whether the details that only a trace shows are omitted. Does not affect scheduling.
     pub skip_evidence: bool,
     /// Whether plugin durations are measured (`recordPluginMetrics`). Does not affect scheduling.
@@ -259,6 +261,7 @@ saved_struct!(CycleState {
     parallel_pre_bind_plugins, skip_pre_bind_plugins, pod_group_cycle, write_results;
     entries: Vec::new(),
     is_in_post_filter: false,
+    picked_candidate: None,
     skip_filter_plugins: BTreeSet::new(),
     skip_filter_bits: 0,
     skip_score_plugins: BTreeSet::new(),

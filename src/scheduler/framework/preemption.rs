@@ -61,6 +61,8 @@ pub enum Criterion {
     LatestStartTime,
     /// All criteria tied, and the tie was broken at random.
     Random,
+    /// The operator picked the candidate, so no criterion was applied. kube-scheduler has no counterpart.
+    Operator,
 }
 
 impl Criterion {
@@ -74,6 +76,7 @@ impl Criterion {
             Self::MinNumVictims => "fewest victims",
             Self::LatestStartTime => "latest start of the most important victims",
             Self::Random => "tie broken at random",
+            Self::Operator => "the operator's pick",
         }
     }
 }

@@ -5,6 +5,7 @@
 
 mod change;
 mod check;
+mod other_nodes;
 
 use std::sync::Arc;
 
@@ -13,6 +14,7 @@ use schedscope_api::{NamespacedName, Uid};
 
 pub use self::change::PlannedChange;
 pub use self::check::Outdated;
+pub use self::other_nodes::OtherNode;
 use crate::Scheduler;
 use crate::abort::unsent_bindings;
 use crate::cycle::Cycle;
@@ -22,6 +24,7 @@ use crate::input::{Command, Input};
 use crate::pod_group_trace::GroupStep;
 use crate::preemption_run::PreemptionRun;
 use crate::tasks::TaskMode;
+use crate::trace::Phase;
 
 /// The decision of one scheduling cycle, for a pod or a whole pod group.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -76,6 +79,20 @@ impl Plan {
         let pods = scheduled.iter().map(|pod| (pod.key(), pod.uid().clone())).collect();
         let group = scheduler.group.as_ref().map(|group| group.key());
         (!changes.is_empty()).then_some(Self { cycle, pods, operation, group, changes, is_partial })
+    }
+
+    /// Returns whether the cycle that the next step starts or continues can still come to evict a pod.
+    pub fn may_evict(scheduler: &Scheduler) -> bool {
+        match &scheduler.cycle {
+            _ if scheduler.group.is_some() => true,
+            Some(cycle) => cycle.next <= Phase::PostFilter,
+            None => !scheduler.has_stepped_binding_cycle(),
+        }
+    }
+
+    /// Returns whether a preview of the next input can have evictions. It costs a copy of the scheduler, and this does not.
+    pub fn may_evict_next(scheduler: &Scheduler) -> bool {
+        scheduler.group.is_some() || scheduler.next_cycle_phase() == Some(Phase::PostFilter)
     }
 
     /// Checks that the plan for `input` is still this one, and that it suits the cluster as it is now. A cycle works

@@ -12,10 +12,11 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::control::{DisarmReason, Leadership};
 use schedscope_cluster::engine::Engine;
+use schedscope_cluster::foreign_bindings::ForeignBinding;
 use schedscope_cluster::leader_election::{ElectionEvent, Elector, LeaseName};
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
-use schedscope_cluster::preflight::{OwnLease, PreflightCheck, run_preflight};
+use schedscope_cluster::preflight::{OwnLease, PreflightCheck, Rival, run_preflight};
 
 use super::effects::{EffectExecutor, armed, profile_names};
 use super::headless::HeadlessEvent;
@@ -69,6 +70,8 @@ pub(super) struct Arming {
     is_paused: Arc<AtomicBool>,
     /// Whether the arming prompt has named another leader, and so has announced a standby.
     has_shown_leader: bool,
+    /// The binding that has disarmed the session. No Lease explains it, because this session was the holder.
+    rival: Option<ForeignBinding>,
     /// Set in a headless session.
     monitor: Option<UnboundedSender<HeadlessEvent>>,
     check_sender: UnboundedSender<ArmingEvent>,
@@ -94,6 +97,7 @@ impl Arming {
             watchdog,
             is_paused: Arc::default(),
             has_shown_leader: false,
+            rival: None,
             monitor,
             check_sender,
             checks,
@@ -111,8 +115,12 @@ impl Arming {
         let lease = self.election.as_ref().map(|(lease, _)| lease.clone());
         let client = self.client.clone();
         let sender = self.check_sender.clone();
+        let rival = self.rival.clone();
+        let binding = engine.foreign_binding().filter(|_| rival.is_none()).cloned();
+
         self.runtime.spawn(async move {
-            let check = run_preflight(&client, &names, lease.as_ref()).await;
+            let mut check = run_preflight(&client, &names, lease.as_ref(), binding).await;
+            check.rivals.extend(rival.map(Rival::Binding));
             // The receiver is gone if the session has ended.
             let _ = sender.send(ArmingEvent::Preflight(check, purpose));
         });
@@ -144,7 +152,10 @@ impl Arming {
         let was_leading = engine.control().leadership == Leadership::Leading;
 
         self.n_disarms += 1;
-        self.enter(Leadership::Disarmed(reason), engine, effects);
+        if let DisarmReason::OtherScheduler(binding) = &reason {
+            self.rival = Some(binding.clone());
+        }
+        self.enter(Leadership::Disarmed(reason.clone()), engine, effects);
         self.candidacy = None;
 
         Reply::Disarmed { reason, released: if was_leading { self.lease() } else { None } }
@@ -209,6 +220,7 @@ impl Arming {
 
     /// Joins the election, or starts writing if there is none.
     fn acquire_leadership(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
+        self.rival = None;
         let Some((lease, options)) = self.election.clone() else {
             self.enter(Leadership::Unguarded, engine, effects);
             return armed(engine);

@@ -20,8 +20,9 @@ use schedscope_cluster::confirmation::Resolution;
 use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::control::DisarmReason;
 use schedscope_cluster::engine::Engine;
-use schedscope_cluster::holds;
+use schedscope_cluster::holds::{self, Protection};
 use schedscope_cluster::informers::Report;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
 use schedscope_cluster::preempted_events::{EventReport, watch_preempted_events};
@@ -90,6 +91,7 @@ enum Displayed {
 pub(super) struct LiveBackend {
     engine: Engine,
     target: ConnectionInfo,
+    login: Login,
     started: Time,
     stepping: Stepping,
     absence_timer: AbsenceTimer,
@@ -198,6 +200,7 @@ impl LiveBackend {
         let mut backend = Self {
             engine,
             target,
+            login: setup.login,
             started,
             stepping: Stepping::default(),
             absence_timer: AbsenceTimer::new(log.settings().absence),
@@ -238,7 +241,7 @@ impl LiveBackend {
 
     pub(crate) fn link(&mut self) -> LiveLink {
         let writes = self.headless.is_none().then(|| self.effects.log.subscribe());
-        LiveLink { presence: self.absence_timer.presence(), writes }
+        LiveLink { presence: self.absence_timer.presence(), writes, login: self.login.clone() }
     }
 
     pub(crate) fn election_tasks(&self) -> ElectionTasks {
@@ -247,6 +250,12 @@ impl LiveBackend {
 
     /// Waits for in-flight writes, closes the flight recorder and releases the Lease.
     pub(crate) fn shut_down(mut self, runtime: &Handle) {
+        // Without a hold, the next leader would make the evictions that were never confirmed.
+        if self.engine.proposal().is_some_and(|proposal| proposal.plan.n_evictions() > 0) {
+            self.engine.abandon_proposal(&self.effects.log.settings().operator, now());
+            self.dispatch();
+        }
+
         runtime.block_on(self.effects.drain(self.engine.control().is_armed()));
         if let Some(flight) = &self.flight {
             flight.close(now(), self.engine.scheduler());
@@ -331,6 +340,11 @@ impl LiveBackend {
             match (resolution, plan.pods.first()) {
                 (Resolution::Outdated(reason), _) => self.notices.reply(&Reply::PlanOutdated(reason)),
                 (Resolution::Declined, Some((pod, _))) => self.notices.reply(&Reply::Held(pod.clone())),
+                (Resolution::Protected(Protection { victim, .. }), Some((pod, _))) => {
+                    let reply = Reply::HeldForVictim { pod: pod.clone(), victim };
+                    tracing::info!(target: "live", "{reply}");
+                    self.notices.reply(&reply);
+                }
                 _ => {}
             }
         }
@@ -359,6 +373,16 @@ impl LiveBackend {
             Some((_, Decision::Node(node), _)) => Some(node.clone()),
             _ => None,
         }
+    }
+
+    /// Returns whether a step for this pod runs the armed scheduler, and not a fork.
+    fn steps_in_cluster(&self, key: &NamespacedName) -> bool {
+        let control = self.engine.control();
+        let scheduler = self.engine.scheduler();
+        let pod = scheduler.objects().pods.get(key);
+
+        let needs_cycle = pod.is_some_and(|pod| !pod.is_assigned() || pod.has_deferred_resize());
+        control.is_armed() && control.is_paused && needs_cycle
     }
 
     /// Sends a command to the history thread, whose reply arrives with its next view.
@@ -441,6 +465,9 @@ impl LiveBackend {
                 Ok(if is_confirming { Reply::Confirming { ends_on_detach } } else { Reply::NotConfirming })
             }
             LiveCommand::Confirm { number, is_approved } => self.answer(number, is_approved),
+            LiveCommand::AbortCycle => {
+                engine.abort_cycle(now()).then_some(Reply::CycleAborted).ok_or(CommandError::NoCycleToAbort)
+            }
             LiveCommand::ReleasePod(pod) => self.release(pod),
             LiveCommand::SetOperator(operator) => {
                 effects.log.set_operator(operator);
@@ -497,6 +524,9 @@ impl LiveBackend {
             }
             Edit::Reject(pod) => edit::scheduler::reject(self.engine.scheduler(), pod)?,
             Edit::SelectNode(pod, node) => edit::scheduler::select_node(self.engine.scheduler(), pod, node)?,
+            Edit::Weight { .. } | Edit::Configure { .. } | Edit::Preset(_) | Edit::Rule(_) => {
+                return Err(CommandError::LiveConfiguration);
+            }
             _ => return Err(CommandError::LiveEdit),
         };
         let result = if self.engine.control().is_armed() { "done" } else { "withheld" };
@@ -529,6 +559,12 @@ impl LiveBackend {
 
     fn mark(&mut self, kind: MarkKind, text: String, view: Option<Box<SavedView>>) -> Reply {
         self.engine.mark(kind, &text, view);
+
+        let is_on_disk =
+            self.flight.as_ref().is_some_and(|it| it.recording().or_else(|| it.disk()).is_some());
+        if !is_on_disk && let Some(history) = &mut self.history {
+            history.send(HistoryCommand::CountUnsavedNote);
+        }
         Reply::Marked(kind, text)
     }
 
@@ -551,10 +587,25 @@ impl LiveBackend {
 
         let before = self.stepping.begin_move(&mut self.engine);
         self.engine.report(kind, report, now());
+        self.yield_to_other_scheduler();
         if let Some(headless) = &mut self.headless {
             headless.send_comparisons(&self.engine);
         }
         self.notices.reply(&self.stepping.check_breakpoints(&mut self.engine, before));
+    }
+
+    /// Disarms `live` once another scheduler has bound one of its pods. `serve` has no operator to arm it again.
+    fn yield_to_other_scheduler(&mut self) {
+        let can_yield = self.effects.log.settings().absence.give_way == GiveWay::Disarm;
+        // While its renewal is late, the session may just not know of the new leader yet.
+        if can_yield
+            && self.engine.control().is_armed()
+            && let Some(binding) = self.engine.foreign_binding()
+            && !self.awaits_renewal()
+        {
+            let reply = self.disarm(DisarmReason::OtherScheduler(binding.clone()));
+            self.notices.reply(&reply);
+        }
     }
 
     /// Marks what is derived from the informers' cache as outdated.
@@ -680,6 +731,10 @@ impl Backend for LiveBackend {
                 Displayed::Cluster,
             ) => Ok(Reply::Done),
 
+            (SessionCommand::StepPod(pod, step), Displayed::Cluster) if self.steps_in_cluster(&pod) => {
+                self.prepare_write()?;
+                self.stepping.step_pod(&mut self.engine, &pod, step)
+            }
             (SessionCommand::StepPod(pod, step), Displayed::Cluster) => {
                 // A pod with a predicted node has no next cycle, so the one that made the prediction is stepped.
                 // Arming requeues such pods.
@@ -911,8 +966,7 @@ impl Backend for LiveBackend {
 
         let now = now();
         let supplement = self.supplement();
-        let diagnoser =
-            Some(self.diagnosers.of_live(self.engine.verifier(), &self.review.inventory, supplement, now));
+        let diagnoser = Some(self.diagnosers.of_live(&self.engine, &self.review.inventory, supplement, now));
 
         // A forwarded command is complete when the history thread has replied.
         let history = self.history.as_ref().filter(|history| history.view().is_some());
@@ -929,7 +983,13 @@ impl Backend for LiveBackend {
             elapsed: now - self.started,
             next_timeout: scheduler.next_timeout_reason().map(|(at, timer)| (at - now, timer)),
             debug: self.stepping.breakpoints.view(self.stepping.stop.as_ref()),
-            live: Some(Arc::new(LiveView::new(&self.engine, &self.target, self.operator_view(), absence))),
+            live: Some(Arc::new(LiveView::new(
+                &self.engine,
+                &self.target,
+                self.operator_view(),
+                absence,
+                self.login.problem(),
+            ))),
             recorder: self.recorder_view(),
             redacts_files: self.flight.as_ref().is_some_and(|flight| flight.format().redact_with.is_some()),
             outputs: self

@@ -152,7 +152,7 @@ impl EffectExecutor {
             tracing::info!(target: "live", "{reply}");
             self.log.record_session_event("arm", "done", &reply.to_string(), now());
         } else if engine.control().is_armed() {
-            let reason = match leadership {
+            let reason = match &leadership {
                 Leadership::Disarmed(reason) => reason.to_string(),
                 _ => "the lease is lost".to_owned(),
             };

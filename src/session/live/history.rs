@@ -11,8 +11,9 @@ use std::time::Instant;
 use tokio::sync::watch;
 
 use schedscope_api::{Duration, Str};
-use schedscope_debugger::branches::{BranchComparison, BranchView};
+use schedscope_debugger::branches::BranchView;
 use schedscope_debugger::breakpoints::{Breakpoints, DebugCommand};
+use schedscope_debugger::comparison::BranchComparison;
 use schedscope_debugger::live::LiveUpdate;
 use schedscope_debugger::timeline::Timeline;
 use schedscope_debugger::{Debugger, Position};
@@ -28,7 +29,7 @@ use crate::recording::{RecordingControl, SESSION_CLOSED};
 use crate::reply::Reply;
 use crate::sandbox::explained::Explained;
 use crate::sandbox::{SandboxBackend, VIEW_INTERVAL};
-use crate::view::{AnalysisResult, ForkView, Notice, Numbered, SessionView, WhatIfView};
+use crate::view::{AnalysisResult, ForkView, Notice, Numbered, SessionView, Unsaved, WhatIfView};
 
 /// Interval at which the ring is read. Each read that finds new inputs adds a checkpoint, so a seek near the live
 /// cluster replays at most this much.
@@ -47,8 +48,10 @@ pub enum HistoryCommand {
     StartRecording(RecordTo),
     /// Stops that recording.
     StopRecording,
-    /// Saves the retained history of the live scheduler.
+    /// Saves the retained history of the live scheduler, with its forks.
     Save(RecordTo),
+    /// Counts a note or a marker that only the ring in memory has.
+    CountUnsavedNote,
 }
 
 /// The state that the history thread publishes.
@@ -72,6 +75,8 @@ pub struct HistoryView {
     pub what_if: Option<Arc<WhatIfView>>,
     /// The latest explanation of what the cluster did.
     pub explained: Option<Arc<Explained>>,
+    /// The user's work that is in no file.
+    pub unsaved: Unsaved,
     /// The latest notice.
     pub notice: Option<Notice>,
     /// The number of checkpoints and their estimated size in bytes.
@@ -112,6 +117,7 @@ impl HistoryView {
             comparison: self.comparison.clone(),
             analysis: self.analysis.clone(),
             what_if: self.what_if.clone(),
+            unsaved: self.unsaved,
             ..view
         }
     }
@@ -343,16 +349,21 @@ impl Backend for HistoryBackend {
                 let status = self.flight.stop_recording().ok_or(CommandError::NotRecording)??;
                 Ok(Reply::RecordingStopped { file: status.name, n_inputs: Some(status.stats.inputs) })
             }
-            HistoryCommand::Save(to) if self.has_past_marks => {
+            // The ring has neither forks nor marks in the past.
+            HistoryCommand::Save(to) if self.has_past_marks || self.sandbox.position().n_branches > 1 => {
                 let _job = self.job.begin("saving");
-                let debugger = &self.sandbox.debugger;
-                self.recording.save(debugger, debugger.history().end(), &to, &self.job)
+                self.sandbox.save(&to)
             }
             HistoryCommand::Save(to) => {
                 let path = self.recording.path(&to)?;
                 let _job = self.job.begin("saving");
                 let n_inputs = self.flight.save(&path, &self.job)?;
-                Ok(Reply::Saved { file: path.to_string_lossy().as_ref().into(), n_inputs })
+                self.sandbox.unsaved = Unsaved::default();
+                Ok(Reply::Saved { file: path.to_string_lossy().as_ref().into(), n_inputs, n_branches: 1 })
+            }
+            HistoryCommand::CountUnsavedNote => {
+                self.sandbox.unsaved.n_notes += 1;
+                Ok(Reply::Done)
             }
         }
     }
@@ -410,6 +421,7 @@ impl Backend for HistoryBackend {
             comparison: self.sandbox.comparison().cloned(),
             analysis: self.sandbox.analysis().cloned(),
             explained: self.sandbox.explained.clone(),
+            unsaved: self.sandbox.unsaved,
             notice: self.sandbox.notice().cloned(),
             checkpoints: (debugger.history().n_checkpoints(), debugger.history().checkpoint_bytes()),
         }

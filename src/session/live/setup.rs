@@ -10,6 +10,7 @@ use schedscope_cluster::engine::Engine;
 use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
+use schedscope_cluster::login::Login;
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_cluster::read_only::{ReadOnly, ReadOnlyClient};
@@ -52,6 +53,8 @@ pub struct LiveSetup {
     pub fallback_namespace: Option<Str>,
     /// The description of the cluster, for display.
     pub target: ConnectionInfo,
+    /// The state of the credential plugin.
+    pub login: Login,
     /// The API rate limit, in requests per second.
     pub qps: f64,
     /// The burst size of the rate limit.

@@ -2,9 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use schedscope_api::NamespacedName;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::Engine;
 use schedscope_debugger::breakpoints::{Breakpoints, SchedulerProgress, Stop};
+use schedscope_debugger::{Readiness, StepSize, readiness};
 use schedscope_recording::MarkKind;
 use schedscope_scheduler::input::Command;
 
@@ -60,6 +62,36 @@ impl Stepping {
         self.stops_at_outcome = run_state == RunState::RunningToOutcome;
         self.stop = None;
         self.breakpoints.run_to(None);
+    }
+
+    /// Takes a step in the cycle of one pod, whatever its position in the queues.
+    pub fn step_pod(
+        &mut self,
+        engine: &mut Engine,
+        key: &NamespacedName,
+        size: StepSize,
+    ) -> Result<Reply, CommandError> {
+        if engine.proposal().is_some() {
+            return Err(CommandError::PlanWaiting);
+        }
+
+        let scheduler = engine.scheduler();
+        if readiness(scheduler, key)? == Readiness::Queued {
+            // Finishing that cycle would write for a pod that the operator has not selected.
+            let is_busy = scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle();
+            if is_busy && let Some(trace) = scheduler.newest_trace() {
+                return Err(CommandError::OtherCycle(trace.pod_key()));
+            }
+
+            let pod =
+                scheduler.objects().pods.get(key).ok_or_else(|| CommandError::PodNotFound(key.clone()))?;
+            let reply = self.step(engine, Command::Pop(pod.uid().clone()))?;
+            if size != StepSize::Cycle || self.stop.is_some() || !engine.scheduler().is_in_cycle() {
+                return Ok(reply);
+            }
+        }
+
+        self.step(engine, if size == StepSize::Cycle { Command::ScheduleOne } else { Command::NextPhase })
     }
 
     fn step(&mut self, engine: &mut Engine, command: Command) -> Result<Reply, CommandError> {

@@ -11,7 +11,7 @@ use schedscope_analysis::findings::is_stuck_running;
 use schedscope_analysis::fix::{Fix, FixQuery, MissingPodsReport};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName};
-use schedscope_debugger::branches::BranchComparison;
+use schedscope_debugger::comparison::{BranchComparison, ComparedCycles};
 use schedscope_debugger::{Debugger, Operation, StepSize, Target};
 use schedscope_sandbox::job::JobHandle;
 
@@ -29,6 +29,7 @@ const FIX_BIND_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) struct Analyses {
     pub result: Option<Numbered<AnalysisResult>>,
     pub comparison: Option<Numbered<BranchComparison>>,
+    compared_cycles: Option<ComparedCycles>,
 }
 
 impl Analyses {
@@ -112,7 +113,38 @@ impl Analyses {
     pub fn compare(&mut self, debugger: &Debugger, a: usize, b: usize) -> Result<Reply, CommandError> {
         let last = debugger.position().n_branches.saturating_sub(1);
         let comparison = debugger.compare_branches([a, b]).ok_or(CommandError::BranchesNotFound { last })?;
-        Ok(Reply::Compared { a, b, n_differences: store(&mut self.comparison, comparison).n_moved() })
+        Ok(self.store_comparison(comparison))
+    }
+
+    pub fn compare_with_baseline(&mut self, debugger: &Debugger) -> Result<Reply, CommandError> {
+        let comparison = debugger.compare_with_baseline().ok_or(CommandError::NothingToCompare)?;
+        Ok(self.store_comparison(comparison))
+    }
+
+    fn store_comparison(&mut self, (comparison, cycles): (BranchComparison, ComparedCycles)) -> Reply {
+        store(&mut self.comparison, comparison);
+        self.compared_cycles = Some(cycles);
+        Reply::Done
+    }
+
+    pub fn open_compared_cycle(
+        &mut self,
+        debugger: &mut Debugger,
+        pod: NamespacedName,
+        side: usize,
+    ) -> Result<Reply, CommandError> {
+        let cycles = self.compared_cycles.as_mut().ok_or(CommandError::NothingToCompare)?;
+        if cycles.open(debugger, &pod, side) {
+            Ok(Reply::Done)
+        } else {
+            Err(CommandError::NoComparedCycle(pod))
+        }
+    }
+
+    pub fn leave_compared_cycle(&mut self, debugger: &mut Debugger) {
+        if let Some(cycles) = &mut self.compared_cycles {
+            cycles.leave(debugger);
+        }
     }
 
     /// Returns a fix from the latest result, and the workload that it is for.

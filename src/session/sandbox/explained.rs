@@ -116,7 +116,8 @@ fn report(
             if let Some(pod) = bound
                 && let Some(decision) = find_simulated_decision(debugger, pod)
             {
-                return with_cycle(&decision, |cycle| explain_cycle(pod, cycle, node.as_ref())).map(Some);
+                return with_cycle(&decision, |cycle| explain_cycle(pod, cycle, None, node.as_ref()))
+                    .map(Some);
             }
 
             let mut found = FoundPod::find(&query, history)?;

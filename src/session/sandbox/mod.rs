@@ -1,6 +1,7 @@
 //! The backend of a sandbox or a replay.
 
 mod analyses;
+mod client_writes;
 pub(crate) mod explained;
 mod navigation;
 mod past_decision;
@@ -16,8 +17,8 @@ use schedscope_api::{Duration, Str};
 use schedscope_apiserver::publish::{Publisher, Ticket};
 use schedscope_apiserver::watch_cache::WatchCache;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
-use schedscope_debugger::branches::BranchComparison;
 use schedscope_debugger::breakpoints::{DebugCommand, DebugView};
+use schedscope_debugger::comparison::BranchComparison;
 use schedscope_debugger::inspect::{Inspected, Inspector};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
@@ -31,12 +32,15 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::meter::Meter;
 
 use self::analyses::Analyses;
+use self::client_writes::ClientWrites;
 use self::explained::{Explained, HistorySubject};
 use self::playback::Playback;
 use self::what_if::WhatIf;
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
-use crate::command::{AnalysisCommand, RecordCommand, RunCommand, SessionCommand, SessionPreset, Speed};
+use crate::command::{
+    AnalysisCommand, RecordCommand, RecordTo, RunCommand, SessionCommand, SessionPreset, Speed,
+};
 use crate::error::CommandError;
 use crate::export::{ExportSource, Exporter};
 use crate::input::{InputView, LoadMessages};
@@ -44,7 +48,7 @@ use crate::recording::RecordingControl;
 use crate::reply::Reply;
 use crate::scan::Scan;
 use crate::view::{
-    AnalysisResult, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView,
+    AnalysisResult, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView, Unsaved,
     WhatIfView,
 };
 
@@ -70,6 +74,7 @@ pub struct SandboxBackend {
     notices: Notices,
     note_view: Option<Arc<SavedView>>,
     recording: RecordingControl,
+    pub(crate) unsaved: Unsaved,
     inspector: Inspector,
     diagnosers: Diagnosers,
     analyses: Analyses,
@@ -83,6 +88,7 @@ pub struct SandboxBackend {
     scan: Option<Scan>,
     /// Set while the sandbox is served as a Kubernetes API.
     publisher: Option<Publisher>,
+    writes: ClientWrites,
     /// Number of controller events that have been logged.
     n_logged: u64,
 }
@@ -119,6 +125,7 @@ impl SandboxBackend {
             notices,
             note_view: saved_view(&opening),
             recording: RecordingControl::default(),
+            unsaved: Unsaved::default(),
             inspector: Inspector::default(),
             diagnosers: Diagnosers::default(),
             analyses: Analyses::default(),
@@ -129,6 +136,7 @@ impl SandboxBackend {
             latencies: None,
             scan: None,
             publisher: None,
+            writes: ClientWrites::default(),
             n_logged: 0,
         }
     }
@@ -258,7 +266,9 @@ impl SandboxBackend {
     /// `true`, so if the machine cannot sustain the speed, simulated time advances as fast as possible.
     pub fn tick(&mut self, wall: Duration, should_yield: impl FnMut() -> bool) {
         if self.playback.is_running() {
-            self.notices.reply(&self.playback.tick(&mut self.debugger, wall, should_yield));
+            let from = self.debugger.place().position;
+            let reply = self.playback.tick(&mut self.debugger, wall, should_yield);
+            self.notices.reply(&navigation::with_repeated_changes(&self.debugger, from, reply));
             log_internal_errors(self.debugger.target_mut().scheduler_mut());
         }
     }
@@ -324,7 +334,9 @@ impl SandboxBackend {
         }
 
         let start = self.debugger.begin_move();
-        let result = self.debugger.apply(Operation::Request(Arc::clone(request)));
+        let n_changes = self.debugger.n_changes();
+        let result = self.writes.apply(&mut self.debugger, request, Instant::now());
+        self.count_unsaved(0, self.debugger.n_changes() - n_changes);
         self.publish();
         let (OperationResult::Responded(result), Some(publisher)) = (result, &self.publisher) else {
             return ticket.reject("unexpected response from the sandbox");
@@ -376,7 +388,7 @@ impl SandboxBackend {
             self.debugger.validate_edit(&edit)?;
         }
 
-        let OperationResult::Edited(result) = self.debugger.apply(Operation::Edit(edit)) else {
+        let OperationResult::Edited(result) = self.debugger.change(&Operation::Edit(edit)) else {
             return Ok(Reply::Done);
         };
         if self.debugger.check_breakpoints(start) {
@@ -408,7 +420,13 @@ impl SandboxBackend {
         match command {
             RecordCommand::Start(_) if self.recorder_view().is_some() => Err(CommandError::AlreadyRecording),
             RecordCommand::Start(to) => {
-                self.check_recordable()?;
+                if self.debugger.sandbox().is_none() {
+                    return Err(CommandError::ReplayNotRecordable);
+                }
+                if !self.is_savable() {
+                    return Err(CommandError::NotRecordable);
+                }
+
                 // Only new operations are recorded, so the stored ones after this position must not be followed.
                 if self.debugger.is_past() {
                     self.debugger.fork();
@@ -418,13 +436,7 @@ impl SandboxBackend {
                 let mut log = sandbox.input_log().ok_or(CommandError::NotRecordable)?;
                 self.recording.start(&mut log, self.debugger.history().machine(), &to)
             }
-            RecordCommand::Save(to) => {
-                if let Some(recorded) = self.debugger.annotated_recording() {
-                    return self.recording.save_copy(&recorded, &to, &self.job);
-                }
-                self.check_recordable()?;
-                self.recording.save(&self.debugger, self.debugger.place().n_started(), &to, &self.job)
-            }
+            RecordCommand::Save(to) => self.save(&to),
             RecordCommand::Export(exporter) => self.export(&exporter),
             RecordCommand::Stop => {
                 let sandbox = self.debugger.sandbox().ok_or(CommandError::NotRecording)?;
@@ -436,12 +448,40 @@ impl SandboxBackend {
         }
     }
 
+    /// Saves all branches.
+    pub(crate) fn save(&mut self, to: &RecordTo) -> Result<Reply, CommandError> {
+        let n_branches = self.position().n_branches;
+        let unforked = self.debugger.annotated_recording().filter(|it| it.branches.len() == n_branches);
+
+        let reply = match unforked {
+            Some(recorded) => self.recording.save_copy(&recorded, to, &self.job)?,
+            None if self.is_savable() => self.recording.save(&self.debugger, to, &self.job)?,
+            None => return Err(CommandError::NotRecordable),
+        };
+        self.unsaved = Unsaved::default();
+        Ok(reply)
+    }
+
+    /// Returns false in the sandbox of a lesson, which the session's header does not describe.
+    fn is_savable(&self) -> bool {
+        self.debugger.sandbox().is_none_or(|sandbox| sandbox.input_log().is_some())
+    }
+
+    /// Counts the user's work, unless a recording has it or the session cannot be saved anyway.
+    fn count_unsaved(&mut self, n_notes: usize, n_changes: usize) {
+        let is_recorded = || self.recorder_view().is_some_and(|recorder| recorder.failure.is_none());
+        if n_notes + n_changes > 0 && self.is_savable() && !is_recorded() {
+            self.unsaved.n_notes += n_notes;
+            self.unsaved.n_changes += n_changes;
+        }
+    }
+
     fn export(&self, exporter: &Exporter) -> Result<Reply, CommandError> {
-        let position = self.position();
-        if !position.is_recorded {
-            self.check_recordable()?;
+        if !self.is_savable() {
+            return Err(CommandError::NotRecordable);
         }
 
+        let position = self.position();
         let (recorded, branch) = match self.debugger.annotated_recording() {
             Some(recorded) => (recorded, position.branch),
             None => (self.recording.in_memory(&self.debugger)?, 0),
@@ -457,20 +497,23 @@ impl SandboxBackend {
         })
     }
 
-    /// Fails in a replay, and in the sandbox of a lesson, which the session's header does not describe.
-    fn check_recordable(&self) -> Result<(), CommandError> {
-        let sandbox = self.debugger.sandbox().ok_or(CommandError::ReplayNotRecordable)?;
-        sandbox.input_log().map(drop).ok_or(CommandError::NotRecordable)
-    }
-
     fn mark(&mut self, kind: MarkKind, text: String, view: Option<Box<SavedView>>) -> Reply {
         self.debugger.mark(kind, &text, view);
+        self.count_unsaved(1, 0);
         Reply::Marked(kind, text)
     }
 
     fn analyze(&mut self, command: AnalysisCommand) -> Result<Reply, CommandError> {
         match command {
             AnalysisCommand::Compare(a, b) => return self.analyses.compare(&self.debugger, a, b),
+            AnalysisCommand::CompareWithBaseline => {
+                return self.analyses.compare_with_baseline(&self.debugger);
+            }
+            AnalysisCommand::OpenComparedCycle(pod, side) => {
+                self.playback.pause();
+                return self.analyses.open_compared_cycle(&mut self.debugger, pod, side);
+            }
+            AnalysisCommand::LeaveComparedCycle => self.analyses.leave_compared_cycle(&mut self.debugger),
             AnalysisCommand::Fix(query) => {
                 let target = self.target().as_reported();
                 return self.analyses.find_fixes(&target, query, &self.job);
@@ -513,7 +556,6 @@ impl SandboxBackend {
         let (fix, workload) = self.analyses.fix(index)?;
         if self.position().is_recorded || self.debugger.is_past() {
             self.playback.pause();
-            self.debugger.fork();
         } else {
             // A failed edit must not create a branch.
             self.debugger.target().to_sandbox().edit(&fix.edit())?;
@@ -521,6 +563,7 @@ impl SandboxBackend {
         }
         self.edit(fix.edit())?;
         let is_bound = analyses::run_until_bound(&mut self.debugger, &workload);
+        self.debugger.extend_change(None);
         Ok(Reply::FixApplied { branch: self.position().branch, title: fix.title(), workload, is_bound })
     }
 
@@ -567,13 +610,19 @@ impl Backend for SandboxBackend {
             self.debugger.breakpoints_mut().run_to(None);
         }
         self.shows_explained_cycle = false;
+        self.writes.end();
 
         let job = job_label(&command).map(|label| self.job.begin(label));
         let reports_cancellation = matches!(
             command,
             SessionCommand::Run(RunCommand::Advance(_)) | SessionCommand::Record(RecordCommand::Save(_))
         );
+        let is_forward = matches!(command, SessionCommand::Run(_) | SessionCommand::StepPod(..));
+        let from = self.debugger.place().position;
+        let n_changes = self.debugger.n_changes();
         let mut result = self.dispatch(command);
+        // A preset starts with no changes.
+        self.count_unsaved(0, self.debugger.n_changes().saturating_sub(n_changes));
 
         // A canceled analysis keeps what it has found so far, and its reply states that.
         let has_result = matches!(result, Ok(Reply::Analyzed(_)));
@@ -587,7 +636,11 @@ impl Backend for SandboxBackend {
 
         log_internal_errors(self.debugger.target_mut().scheduler_mut());
         let position_report = navigation::report_position(&mut self.debugger);
-        result.map(|reply| position_report.unwrap_or(reply))
+        let reply = match result? {
+            reply @ (Reply::Undone { .. } | Reply::Redone { .. }) => reply,
+            reply => position_report.unwrap_or(reply),
+        };
+        Ok(if is_forward { navigation::with_repeated_changes(&self.debugger, from, reply) } else { reply })
     }
 
     fn notices(&mut self) -> &mut Notices {
@@ -647,12 +700,16 @@ impl Backend for SandboxBackend {
             elapsed: target.elapsed(),
             next_timeout: target.next_timeout().map(|(at, timer)| (at - target.now(), timer)),
             position: self.position(),
+            is_rewound: self.debugger.is_rewound(),
+            can_undo: self.debugger.can_undo(),
+            can_redo: self.debugger.can_redo(),
             timeline,
             branches: self.debugger.branch_views(),
             debug: self.debug_view(),
             replay: self.replay_view().map(Arc::new),
             explained: self.explained.clone(),
             recorder: self.recorder_view(),
+            unsaved: self.unsaved,
             redacts_files: self.recording.is_redacted(),
             controllers: target.sandbox().and_then(Sandbox::controllers_view).map(Arc::new),
             rules: target.scheduler().rules(),
@@ -707,9 +764,13 @@ fn job_label(command: &SessionCommand) -> Option<String> {
         SessionCommand::Analyze(AnalysisCommand::Capacity { pod, .. }) => {
             format!("computing the capacity for {pod}")
         }
-        SessionCommand::StepPod(pod, _) => format!("opening the cycle of {pod}"),
+        SessionCommand::StepPod(pod, _)
+        | SessionCommand::Analyze(AnalysisCommand::OpenComparedCycle(pod, _)) => {
+            format!("opening the cycle of {pod}")
+        }
         SessionCommand::Analyze(AnalysisCommand::Explain(_)) => "searching the history".to_owned(),
         SessionCommand::Analyze(AnalysisCommand::Compare(a, b)) => format!("comparing branches {a} and {b}"),
+        SessionCommand::Analyze(AnalysisCommand::CompareWithBaseline) => "comparing".to_owned(),
         SessionCommand::Debug(DebugCommand::RunBackTo(condition)) => format!("rewinding to {condition}"),
         SessionCommand::Run(RunCommand::Advance(_)) => "advancing time".to_owned(),
         SessionCommand::Record(RecordCommand::Save(_)) => "saving".to_owned(),

@@ -13,6 +13,17 @@ pub(super) fn execute(debugger: &mut Debugger, command: NavigateCommand) -> Resu
     let last_search = |debugger: &Debugger| debugger.last_search().cloned().ok_or(CommandError::NoSearch);
 
     match command {
+        NavigateCommand::Back(BackTo::Phase) if debugger.is_just_after_change(StepSize::Phase) => {
+            undo(debugger)
+        }
+        NavigateCommand::Back(BackTo::Cycle) if debugger.is_just_after_change(StepSize::Cycle) => {
+            undo(debugger)
+        }
+        NavigateCommand::Undo => undo(debugger),
+        NavigateCommand::Redo => {
+            let change = debugger.redo().ok_or(CommandError::NothingToRedo)?;
+            Ok(Reply::Redone { change, branch: debugger.position().branch })
+        }
         NavigateCommand::Back(to) => Ok(back(debugger, to)),
         NavigateCommand::ToEnd => Ok(if debugger.go_to_end() { Reply::Done } else { Reply::AtEnd }),
         NavigateCommand::ToBranch(branch) => {
@@ -30,6 +41,26 @@ pub(super) fn execute(debugger: &mut Debugger, command: NavigateCommand) -> Resu
         }
         NavigateCommand::Fork => fork(debugger),
     }
+}
+
+fn undo(debugger: &mut Debugger) -> Result<Reply, CommandError> {
+    if debugger.is_on_live_branch() {
+        return Err(CommandError::LiveUndo);
+    }
+
+    let cycles = |debugger: &Debugger| debugger.target().scheduler().counts().cycles;
+    let n_before = cycles(debugger);
+    let kept_in = debugger.position().branch;
+
+    let change = debugger.undo().ok_or(CommandError::NothingToUndo)?;
+    let n_cycles = usize::try_from(n_before.saturating_sub(cycles(debugger))).unwrap_or(usize::MAX);
+    Ok(Reply::Undone { change, n_cycles, kept_in })
+}
+
+/// Adds to the reply of a forward move the changes that it has repeated since the position `from`.
+pub(super) fn with_repeated_changes(debugger: &Debugger, from: usize, reply: Reply) -> Reply {
+    let changes = debugger.changes_since(from);
+    if changes.is_empty() { reply } else { Reply::Repeated { changes, then: Box::new(reply) } }
 }
 
 fn back(debugger: &mut Debugger, to: BackTo) -> Reply {
@@ -113,6 +144,8 @@ pub(super) fn job_label(command: &NavigateCommand) -> Option<String> {
         NavigateCommand::Back(BackTo::Change(kind, key)) => {
             format!("rewinding to the last change of {} {key}", kind.as_str().to_lowercase())
         }
+        NavigateCommand::Undo => "undoing".to_owned(),
+        NavigateCommand::Redo => "redoing".to_owned(),
         NavigateCommand::ToEnd => "seeking to the end".to_owned(),
         NavigateCommand::ToBranch(branch) => format!("going to branch {branch}"),
         NavigateCommand::Seek(SeekTo::At(position)) => format!("going to {position}"),

@@ -110,7 +110,7 @@ impl Playback {
 
     fn step(&mut self, debugger: &mut Debugger, step: StepSize) -> Reply {
         self.pause();
-        let outcome = debugger.step(step);
+        let outcome = debugger.step_manually(step);
         self.report(debugger, outcome)
     }
 
@@ -141,7 +141,7 @@ impl Playback {
         debugger.clear_stop();
         if debugger.is_past() {
             debugger.go_to_time(to);
-        } else if debugger.advance_to(to, |_| true) {
+        } else if debugger.advance_manually(to) {
             return self.pause_at_breakpoint(debugger);
         }
 

@@ -45,7 +45,7 @@ fn apply(
 
     debugger.clear_stop();
     debugger.begin_branch();
-    if let OperationResult::Edited(result) = debugger.apply(Operation::Edit(edit)) {
+    if let OperationResult::Edited(result) = debugger.change(&Operation::Edit(edit)) {
         outcome = result?;
     }
 
@@ -54,6 +54,7 @@ fn apply(
         let result = retry(debugger, &pod);
         (pod, result)
     });
+    debugger.extend_change(None);
     Ok((Reply::EditedOnBranch { outcome, branch: debugger.position().branch, retried }, pod))
 }
 

@@ -7,6 +7,8 @@ use std::thread::JoinHandle;
 use schedscope_analysis::audit::{AcceptedFinding, AuditQuery, AuditScope};
 use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_analysis::{Analysis as _, AnalysisError};
+use schedscope_api::Str;
+use schedscope_debugger::changes::summarize;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::parse::{ReadFile, parse_command};
@@ -79,11 +81,18 @@ impl WhatIf {
         let WhatIfStatus::Finished(report) = &view.status else { return Err(CommandError::WhatIfUnfinished) };
         playback.pause();
         debugger.begin_branch();
-        for edit in report.edits.iter().cloned().chain(report.growth.edits()) {
-            if let OperationResult::Edited(result) = debugger.apply(Operation::Edit(edit)) {
-                result?;
+
+        let edits = report.edits.iter().cloned().chain(report.growth.edits());
+        let mut descriptions: Vec<Str> = Vec::new();
+        for edit in edits {
+            let op = Operation::Edit(edit.clone());
+            let result = if descriptions.is_empty() { debugger.change(&op) } else { debugger.apply(op) };
+            if let OperationResult::Edited(outcome) = result {
+                descriptions.push(edit.recorded_text(&outcome?).into());
+                debugger.extend_change(Some(summarize(&descriptions).into()));
             }
         }
+
         self.audit = None;
         self.discard();
         Ok(Reply::WhatIfApplied { query: view.text.clone(), branch: debugger.position().branch })

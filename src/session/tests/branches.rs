@@ -1,5 +1,6 @@
 //! Tests for comparing branches, and for branches that start with a change of weights or configuration.
 
+use schedscope_debugger::comparison::Sides;
 use schedscope_debugger::search::SeekTo;
 use schedscope_recording::comparison::{DifferenceCause, NodeResult};
 use schedscope_sandbox::edit::Edit;
@@ -28,7 +29,7 @@ fn branches_are_compared_pod_by_pod_without_changing_them() {
     session.command(AnalysisCommand::Compare(0, 1));
     assert_eq!((digest(&session), session.position()), (second, position));
     let (number, comparison) = session.comparison().cloned().expect("a comparison");
-    assert_eq!((number, comparison.branches, comparison.diverged_at), (1, [0, 1], 0));
+    assert_eq!((number, &comparison.sides, comparison.diverged_at), (1, &Sides::Branches([0, 1]), 0));
     assert!(comparison.beyond[1] >= 5, "{:?}", comparison.beyond);
     assert!(!comparison.difference.pods.is_empty());
     for difference in &comparison.difference.pods {

@@ -1,6 +1,7 @@
 //! Integration tests of sessions.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod baseline;
 mod branches;
 mod breakpoints;
 mod editor;
@@ -13,4 +14,5 @@ mod rules;
 mod run_control;
 mod scenarios;
 mod step_pod;
+mod undo;
 mod what_if;

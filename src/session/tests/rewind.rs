@@ -194,3 +194,19 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_cycle_keeps_its_trace_however_many_operations_are_between_its_phases() {
+    let manifest = node("a", "8") + &pod("first", "1", "", "") + &pod("second", "1", "", "");
+    let mut session = SandboxBackend::new(sandbox(&manifest));
+    let advance = |session: &mut SandboxBackend| {
+        session.command(RunCommand::Advance(Advance::By(Duration::from_millis(1))));
+    };
+    session.command(RunCommand::StepPhase);
+    (0..30).for_each(|_| advance(&mut session));
+    step_cycles(&mut session, 2);
+
+    session.command(NavigateCommand::Back(BackTo::Cycle));
+
+    assert_eq!(session.target().scheduler().newest_trace().map(|trace| trace.number), Some(1));
+}

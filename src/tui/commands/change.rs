@@ -168,7 +168,7 @@ fn question(call: &Invocation<'_>, completed: &Completed) -> ParseResult<Option<
     let detail = match ignored_flags.first() {
         Some(flag) => format!("{flag}."),
         None if completed.added_node.is_some() => {
-            "This changes only the simulation. Undo with :back.".to_owned()
+            "This changes only the simulation. Revert it with :undo.".to_owned()
         }
         None => return Ok(None),
     };
@@ -184,11 +184,11 @@ fn deletion(call: &Invocation<'_>, edit: &Edit) -> ParseResult<Option<(String, S
         Edit::DeletePod(pod) => (
             "pod",
             pod.to_string(),
-            "A pod on a node terminates after its grace period. Undo with :back.".to_owned(),
+            "A pod on a node terminates after its grace period. Revert it with :undo.".to_owned(),
         ),
         Edit::DeleteNode(name) => {
             let pods = counted(call.existing_node(name)?.pods().len(), "pod");
-            ("node", name.to_string(), format!("This also deletes the {pods} on it. Undo with :back."))
+            ("node", name.to_string(), format!("This also deletes the {pods} on it. Revert it with :undo."))
         }
         Edit::DeleteWorkload { kind, key } => {
             (kind.as_str(), key.to_string(), "Its pods are also deleted.".to_owned())

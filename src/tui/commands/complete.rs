@@ -201,6 +201,7 @@ fn argument_kind(info: &CommandInfo, given: &[&str]) -> Option<Arg> {
             Some(Arg::Pod)
         }
         ("delete" | "describe" | "edit", ["node"]) | ("fault", [_]) => Some(Arg::Node),
+        ("cycle", [first]) if *first != "pick" => None,
         ("describe", ["plugin"]) => Some(Arg::Plugin),
         ("edit", ["rule"]) => Some(Arg::Rule),
         ("rule", ["filter" | "score", _, ..]) => Some(Arg::RuleField),

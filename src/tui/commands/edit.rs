@@ -2,16 +2,19 @@
 
 use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str};
+use schedscope_debugger::StepSize;
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::node_choice::NodeRefusal;
+use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::WaitingRow;
-use schedscope_session::SessionCommand;
+use schedscope_session::{BackTo, LiveCommand, NavigateCommand, SessionCommand};
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, namespaced_name, number, session};
 use super::manifest;
 use super::parsed::ParsedCommand;
 use crate::action::Action;
+use crate::panes::Subject;
 
 fn confirm(prompt: String, detail: impl Into<String>, edit: Edit) -> ParseResult {
     Ok(ParsedCommand::Confirm { prompt, detail: detail.into(), command: SessionCommand::Edit(edit) })
@@ -36,13 +39,29 @@ pub(super) fn weight(call: &Invocation<'_>) -> ParseResult {
 }
 
 pub(super) fn cycle(call: &Invocation<'_>) -> ParseResult {
-    let node = match call.args {
-        [] => return Ok(ParsedCommand::Action(Action::StepCycle)),
-        ["pick", node @ ..] => call.node_or_selected(node)?,
-        _ => return Err(call.usage()),
+    let scheduler = &call.view.scheduler;
+    let current = scheduler.cycle.as_ref().filter(|trace| trace.outcome == CycleOutcome::InProgress);
+    let is_waiting = |pod: &NamespacedName| {
+        let is_pending = scheduler.pods.get(pod).is_some_and(|pod| !pod.is_assigned());
+        is_pending && current.is_none_or(|trace| trace.pod_key() != *pod)
     };
-    let cycle = call.view.scheduler.cycle.as_ref().ok_or(NodeRefusal::WrongPhase)?;
-    session(Edit::SelectNode(cycle.pod_key(), node))
+
+    let node = match (call.args, call.selected) {
+        ([], _) => return Ok(ParsedCommand::Action(Action::StepCycle)),
+        (["abort"], _) if call.view.live.is_some() && call.view.fork_view.is_none() => {
+            return session(LiveCommand::AbortCycle);
+        }
+        (["abort"], _) => return Ok(ParsedCommand::Session(NavigateCommand::Back(BackTo::Cycle).into())),
+        (["pick"], Some(Subject::Pod(pod))) if is_waiting(pod) => {
+            return Ok(ParsedCommand::StepPod(pod.clone(), StepSize::Phase));
+        }
+        (["pick"], selected) if selected.and_then(Subject::node).is_none() => {
+            return Err(CommandLineError::NothingToPick);
+        }
+        (["pick", node @ ..], _) => call.node_or_selected(node)?,
+        (pod, _) => return Ok(ParsedCommand::StepPod(call.pod_or_selected(pod)?, StepSize::Cycle)),
+    };
+    session(Edit::SelectNode(current.ok_or(NodeRefusal::WrongPhase)?.pod_key(), node))
 }
 
 pub(super) fn permit(call: &Invocation<'_>) -> ParseResult {

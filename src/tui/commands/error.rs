@@ -59,6 +59,10 @@ pub enum CommandLineError {
     UnknownPlugin { name: String, hint: String },
     #[error("no {kind} is selected: specify one")]
     NotSelected { kind: &'static str },
+    #[error(
+        "select a queued pod to take it next, or a node in the matrix or on the map, or use :cycle pick NODE"
+    )]
+    NothingToPick,
     #[error("select a pod or a node, or use :edit config or :edit KIND NAME")]
     SelectionNotEditable,
     #[error("pod {0} not found")]
@@ -71,8 +75,6 @@ pub enum CommandLineError {
     PodNotWaiting { pod: NamespacedName, command: &'static str },
     #[error("pod {pod} is not waiting at Permit, nor is any other pod: nothing to {command}")]
     NoWaitingPods { pod: NamespacedName, command: &'static str },
-    #[error("there is only one branch: go back and make a change to create another")]
-    SingleBranch,
     #[error("no simulated controllers are running; start them with `:controllers on`")]
     NoControllers,
     #[error("this requires a live cluster: run schedscope live")]

@@ -92,18 +92,12 @@ pub(super) fn branch(call: &Invocation<'_>) -> ParseResult {
     session(NavigateCommand::ToBranch(number(call.single()?, BRANCH_NUMBER)?))
 }
 
-/// Without arguments, compares the current branch with its parent.
 pub(super) fn compare(call: &Invocation<'_>) -> ParseResult {
-    let branches = &call.view.branches;
-    let current = call.view.position.branch;
-    let (a, b) = match (call.args, branches.get(current).and_then(|branch| branch.parent)) {
-        ([], Some(parent)) => (parent, current),
-        ([], None) if branches.len() <= 1 => return Err(CommandLineError::SingleBranch),
-        ([], None) => (current, 1),
-        ([a, b], _) => (number(a, BRANCH_NUMBER)?, number(b, BRANCH_NUMBER)?),
+    session(match call.args {
+        [] => AnalysisCommand::CompareWithBaseline,
+        [a, b] => AnalysisCommand::Compare(number(a, BRANCH_NUMBER)?, number(b, BRANCH_NUMBER)?),
         _ => return Err(call.usage()),
-    };
-    session(AnalysisCommand::Compare(a, b))
+    })
 }
 
 pub(super) fn goto(call: &Invocation<'_>) -> ParseResult {
@@ -151,13 +145,21 @@ pub(super) fn mark(call: &Invocation<'_>) -> ParseResult {
 
 pub(super) fn record(call: &Invocation<'_>) -> ParseResult {
     let stops = call.args == ["stop"] || (call.args.is_empty() && call.view.recorder.is_some());
-    session(if stops { RecordCommand::Stop } else { RecordCommand::Start(destination(call)) })
+    session(if stops { RecordCommand::Stop } else { RecordCommand::Start(destination(call)?) })
 }
 
 pub(super) fn save_last(call: &Invocation<'_>) -> ParseResult {
-    session(RecordCommand::Save(destination(call)))
+    session(RecordCommand::Save(destination(call)?))
 }
 
-fn destination(call: &Invocation<'_>) -> RecordTo {
-    call.optional_text().map_or(RecordTo::AnyFile, |path| RecordTo::File(typed_path(&path)))
+fn destination(call: &Invocation<'_>) -> ParseResult<RecordTo> {
+    /// Extensions that promise another format.
+    const MISLEADING: [&str; 6] = ["cast", "html", "md", "svg", "yaml", "yml"];
+
+    let Some(name) = call.optional_text() else { return Ok(RecordTo::AnyFile) };
+    let path = typed_path(&name);
+    if path.extension().is_some_and(|extension| MISLEADING.iter().any(|it| extension == *it)) {
+        return Err(invalid(&name, "the name of a recording: use .rec or .rec.zst, or :export for a page"));
+    }
+    Ok(RecordTo::File(path))
 }

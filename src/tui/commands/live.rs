@@ -31,6 +31,11 @@ pub(super) fn disarm(call: &Invocation<'_>) -> ParseResult {
     session(LiveCommand::Disarm)
 }
 
+pub(super) fn login(call: &Invocation<'_>) -> ParseResult {
+    require_live(call)?;
+    Ok(ParsedCommand::Login)
+}
+
 pub(super) fn confirm(call: &Invocation<'_>) -> ParseResult {
     require_live(call)?;
     match call.args {

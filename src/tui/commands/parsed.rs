@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use schedscope_api::NamespacedName;
+use schedscope_debugger::StepSize;
 use schedscope_sandbox::edit::EditTarget;
 use schedscope_session::SessionCommand;
 
@@ -39,6 +41,10 @@ pub enum ParsedCommand {
     },
     /// Reads the file at this path and applies it to the session.
     LoadFile(FileKind, String),
+    /// Run the credential plugin on the terminal.
+    Login,
+    /// Take a step in the cycle of this pod, and show it.
+    StepPod(NamespacedName, StepSize),
     /// Opens the user's editor.
     Edit(EditTarget),
     /// Groups the nodes of the map.

@@ -140,6 +140,7 @@ impl Asciicast<'_> {
                 MarkKind::Marker => "marker",
                 MarkKind::Note => "note",
                 MarkKind::Change => "change",
+                MarkKind::Branch => "branch",
             };
             self.event("m", &format!("{kind}: {}", clean(&placed.mark.text)))?;
         }

@@ -8,8 +8,9 @@ use std::sync::Arc;
 use schedscope_analysis::document::{Block, Column, Detail, Document, Paragraph, Table};
 use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
-use schedscope_api::{Str, Time};
+use schedscope_api::{NamespacedName, Str, Time, Uid};
 use schedscope_recording::{Mark, MarkKind};
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::framework::{Code, Status};
@@ -52,6 +53,7 @@ pub(super) fn markdown(
         cycles: None,
         seen: 0,
         summary: Vec::new(),
+        real_bindings: RealBindings::default(),
     };
     report.header(playback)?;
 
@@ -82,8 +84,51 @@ struct Report<'a> {
     cycles: Option<u64>,
     /// The number of the last cycle seen, before or within the range.
     seen: u64,
-    /// The number, the time, the pod and the outcome of each cycle.
-    summary: Vec<[String; 4]>,
+    /// The number of each cycle, with its time, its pod and its outcome.
+    summary: Vec<(u64, [String; 3])>,
+    real_bindings: RealBindings,
+}
+
+/// Finds the nodes to which the cluster's scheduler has bound the pods of predicted cycles.
+#[derive(Default)]
+struct RealBindings {
+    /// The pods that have no node yet, each with the number of its last predicted cycle.
+    open: BTreeMap<NamespacedName, (Uid, u64)>,
+    /// The nodes, by the numbers of these cycles.
+    nodes: BTreeMap<u64, Str>,
+    /// The number of pods without a node at the last search. A binding changes it.
+    n_unassigned: usize,
+}
+
+impl RealBindings {
+    fn follow(&mut self, cycle: &InProgressCycle) {
+        let trace = &cycle.trace;
+        if cycle.is_predicted {
+            self.open.insert(trace.pod_key(), (trace.pod_info.uid().clone(), trace.number));
+        } else {
+            self.open.remove(&trace.pod_key());
+        }
+    }
+
+    /// Returns the pods that were bound since the last call, with their nodes.
+    fn search(&mut self, scheduler: &Scheduler) -> Vec<(NamespacedName, Str)> {
+        let pods = &scheduler.objects().pods;
+        let n_unassigned = pods.unassigned().len();
+        if std::mem::replace(&mut self.n_unassigned, n_unassigned) == n_unassigned {
+            return Vec::new();
+        }
+
+        let mut bound = Vec::new();
+        self.open.retain(|key, (uid, cycle)| {
+            let Some(pod) = pods.get(key).filter(|pod| pod.uid() == uid) else { return false };
+            if pod.is_assigned() {
+                self.nodes.insert(*cycle, pod.spec.node_name.clone());
+                bound.push((key.clone(), pod.spec.node_name.clone()));
+            }
+            !pod.is_assigned()
+        });
+        bound
+    }
 }
 
 impl Report<'_> {
@@ -127,6 +172,13 @@ impl Report<'_> {
             self.follow_cycle(&scheduler.view(), previous.is_none(), player.debugger().is_mid_cycle())?;
         }
 
+        for (pod, node) in self.real_bindings.search(scheduler) {
+            let text =
+                format!("{pod} was bound to {node} at {}", human_duration(scheduler.now() - self.start));
+            self.asides
+                .push_back((None, Block::Aside { label: "In the cluster", paragraph: Paragraph::new(text) }));
+        }
+
         let trace = self.in_progress.as_ref().map(|cycle| &cycle.trace);
         let phase = trace.filter(|trace| trace.next.is_some()).map(|trace| trace.phase);
         for placed in player.marks() {
@@ -151,7 +203,11 @@ impl Report<'_> {
         // Skip cycles that finished before the range, except the one that the range starts with.
         let begins_before = is_first && view.counts.cycles > number;
         if number > self.seen && !begins_before {
-            self.in_progress = Some(in_progress(trace, view));
+            let cycle = in_progress(trace, view);
+            if self.in_progress.is_none() {
+                self.real_bindings.follow(&cycle);
+            }
+            self.in_progress = Some(cycle);
         }
 
         let is_final = self.in_progress.as_ref().is_some_and(|in_progress| in_progress.outcome.is_final());
@@ -193,7 +249,7 @@ impl Report<'_> {
         write_asides(&mut out, &mut self.asides, None);
 
         self.seen = trace.number;
-        self.summary.push([trace.number.to_string(), at, pod, result]);
+        self.summary.push((trace.number, [at, pod, result]));
         self.write(&out)
     }
 
@@ -203,7 +259,19 @@ impl Report<'_> {
         let mut out = Document::new(Detail::Full);
         out.heading_at(2, format!("Summary: {}", explain::counted(self.summary.len(), "cycle")));
         if !self.summary.is_empty() {
-            out.table(Table::new(["Cycle", "At", "Pod", "Outcome"].map(Column::word), self.summary));
+            let rows = self.summary.into_iter().map(|(number, [at, pod, mut outcome])| {
+                outcome.extend(
+                    self.real_bindings
+                        .nodes
+                        .get(&number)
+                        .map(|node| format!("; the cluster bound it to {node}")),
+                );
+                [number.to_string(), at, pod, outcome]
+            });
+            out.table(Table::new(
+                ["Cycle", "At", "Pod", "Outcome"].map(Column::word),
+                rows.collect::<Vec<_>>(),
+            ));
         }
         self.out.write_all(out.to_markdown().as_bytes())
     }
@@ -238,6 +306,7 @@ fn aside(mark: &Mark, start: Time, phase: Option<Phase>) -> Block {
         MarkKind::Marker => ("Marker", format!("{} at {}", mark.text, human_duration(mark.at - start))),
         MarkKind::Note => ("Note", mark.text.to_string()),
         MarkKind::Change => ("Change", mark.text.to_string()),
+        MarkKind::Branch => ("Branch", mark.text.to_string()),
     };
     text.extend(phase.map(|phase| format!(" (after {phase})")));
     Block::Aside { label, paragraph: Paragraph::new(text) }

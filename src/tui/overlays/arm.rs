@@ -82,9 +82,9 @@ impl Arm {
 
         match &operator.preflight {
             None => lines.push(("others", "querying the API server".to_owned(), Role::Muted)),
-            Some(preflight) if !preflight.holders.is_empty() => {
-                for holder in &preflight.holders {
-                    lines.push(("others", holder.to_string(), Role::Danger));
+            Some(preflight) if !preflight.rivals.is_empty() => {
+                for rival in &preflight.rivals {
+                    lines.push(("others", rival.to_string(), Role::Danger));
                 }
                 let text = if self.is_forced {
                     "Both would bind the same pods. Overridden by :arm anyway."
@@ -115,7 +115,7 @@ fn describe_others(preflight: &PreflightCheck, live: &LiveView) -> (String, Role
         }
         (_, Some((lease, error)), _) => format!("unknown: {lease}: {error}"),
         (_, _, Some(last)) => format!(
-            "another scheduler decided on {} at {}. It has stopped, or runs without a known lease.",
+            "another scheduler decided on {} at {}. There is no sign that it still runs.",
             last.pod,
             time_of_day(last.at)
         ),
@@ -148,6 +148,10 @@ impl Overlay for Arm {
             }
             _ => OverlayOutcome::Ignored,
         }
+    }
+
+    fn awaits_first_character(&self) -> bool {
+        self.editor.is_empty()
     }
 
     fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {

@@ -1,131 +1,219 @@
-//! Compares two branches: lists the pods that were placed differently and explains the selected one.
+//! Shows a comparison: lists the pods that were placed differently, and explains the selected one or opens its cycles.
+
+mod sentences;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use schedscope_api::NamespacedName;
-use schedscope_api::summary::counted;
-use schedscope_debugger::branches::BranchComparison;
-use schedscope_recording::comparison::{
-    DifferenceCause, NodeResult, PodDifference, ScoreShift, WorkloadDifference,
-};
+use schedscope_debugger::comparison::{BranchComparison, Sides};
+use schedscope_recording::comparison::{DifferenceCause, PodDifference};
+use schedscope_session::{AnalysisCommand, NavigateCommand, SessionCommand, SessionView};
 
-use super::{Contents, Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_table, put_wrapped};
+use self::sentences::{cause, explanation, labels, names, summary, title, workload_lines};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, clear, dialog, put_hints, put_table, put_wrapped};
 use crate::action::{Action, Context};
 use crate::panes::Cx;
 use crate::theme::Role;
 use crate::widgets::grid::{GridColumn, Row, cell};
-use crate::widgets::table::{Item, Table};
-use crate::widgets::text;
+use crate::widgets::table::{Item, Rows, Table};
+use crate::widgets::{frame, text};
 
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
-const COLUMNS: [GridColumn; 5] = [
-    GridColumn::name("POD"),
-    GridColumn::name("FIRST"),
-    GridColumn::name("SECOND"),
-    GridColumn::right("ATTEMPT").optional(1),
-    GridColumn::text("CAUSE").optional(1),
-];
 /// Rows reserved for the explanation of the selected pod.
-const REASONS: u16 = 6;
-/// Maximum number of Score plugins in an explanation.
-const MAX_SHIFTS: usize = 3;
+const REASONS: u16 = 5;
 /// Maximum number of workloads above the table.
 const MAX_WORKLOADS: usize = 3;
+/// The height below an opened cycle: the frame, the hints and three lines of the explanation.
+const DOCKED_HEIGHT: u16 = 6;
 
-/// The branch comparison overlay.
+/// The comparison overlay.
 #[derive(Default)]
 pub struct CompareOverlay {
     table: Table<NamespacedName>,
+    opened: Option<OpenedCycle>,
 }
 
-impl Item for &PodDifference {
+/// The cycle of the selected pod that the panes show.
+struct OpenedCycle {
+    side: usize,
+    /// The branch from which it was opened.
+    from: usize,
+    /// The command that returns there.
+    leave: SessionCommand,
+}
+
+struct ComparedPod<'c> {
+    difference: &'c PodDifference,
+    comparison: &'c BranchComparison,
+}
+
+impl ComparedPod<'_> {
+    /// A victim has the cycles of its preemptor.
+    fn has_cycle(&self, side: usize) -> bool {
+        self.difference.preempted.is_some() || self.difference.decisions[side].is_some()
+    }
+
+    fn has_any_cycle(&self) -> bool {
+        self.has_cycle(0) || self.has_cycle(1)
+    }
+}
+
+impl Item for ComparedPod<'_> {
     type Key = NamespacedName;
 
     fn key(&self) -> NamespacedName {
-        self.pod.clone()
+        self.difference.pod.clone()
     }
 
     fn row(&self, cx: &Cx<'_>) -> Row {
+        let Self { difference, comparison } = *self;
         let styled = |text: &str, role| cell(text, cx.theme.style(role));
-        let [a, b] = self.ends.each_ref().map(|end| match end.as_ref().map(|end| &end.node) {
+
+        let is_preempted = |side| difference.preempted.as_ref().is_some_and(|it| it.side == side);
+        let [a, b] = [0, 1].map(|side| match difference.ends[side].as_ref().map(|end| &end.node) {
             Some(Some(node)) => styled(node, Role::Text),
             Some(None) => styled("pending", Role::StatusUnschedulable),
+            None if is_preempted(side) => styled("preempted", Role::StatusUnschedulable),
             None => styled("absent", Role::Muted),
         });
 
-        let causes = self.causes();
-        let is_indirect = matches!(causes[..], [DifferenceCause::TieBreak | DifferenceCause::EarlierCycles]);
-        let causes: Vec<String> = causes.iter().map(ToString::to_string).collect();
-        let cause = match self.ends {
-            [Some(_), Some(_)] => {
-                styled(&causes.join(", "), if is_indirect { Role::Muted } else { Role::Text })
+        let cycle = match difference.cycle() {
+            Some(cycle) if comparison.is_future(difference) => {
+                styled(&format!("{cycle} (future)"), Role::Muted)
             }
-            [Some(_), None] => styled("deleted or replaced", Role::Muted),
-            [None, _] => styled("new pod", Role::Muted),
+            Some(cycle) => styled(&cycle.to_string(), Role::Number),
+            None => styled("-", Role::Muted),
         };
 
-        let attempt = styled(&self.attempt.to_string(), Role::Number);
-        Row::new(vec![styled(&self.pod.to_string(), Role::Name), a, b, attempt, cause])
+        let is_indirect = difference.preempted.is_none()
+            && matches!(
+                difference.causes()[..],
+                [DifferenceCause::TieBreak | DifferenceCause::EarlierCycles]
+            );
+        let cause = styled(
+            &cause(difference, &names(comparison)),
+            if is_indirect { Role::Muted } else { Role::Text },
+        );
+        Row::new(vec![styled(&difference.pod.to_string(), Role::Name), a, b, cycle, cause])
     }
 }
 
-/// Returns one sentence for each plugin result that differs, the most significant first.
-fn explanation(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
-    let mut lines = Vec::new();
-    for (side, (decision, name)) in difference.decisions.iter().zip(names).enumerate() {
-        let Some(decision) = decision else { continue };
-        let Some(other) = difference.node(1 - side) else { continue };
-        lines.push(match &decision.other_node {
-            Some(NodeResult::Rejected { plugin, reason }) => {
-                format!("{name}: {plugin} rejects {other}: {reason}")
-            }
-            Some(NodeResult::NodeAbsent) => format!("{name}: {other} does not exist"),
-            Some(NodeResult::Excluded) => format!("{name}: PreFilter excludes {other}"),
-            Some(NodeResult::NotEvaluated) => {
-                format!("{name}: {other} was not evaluated, enough feasible nodes were found")
-            }
-            Some(NodeResult::Feasible(_)) | None => continue,
-        });
-    }
-
-    if let Some(scores) = difference.scores()
-        && let Some(first) = difference.node(0)
-        && let Some(second) = difference.node(1)
-    {
-        let [a, b] = names;
-        for ScoreShift { plugin, margins: [in_a, in_b] } in
-            difference.score_shifts().into_iter().take(MAX_SHIFTS)
-        {
-            lines.push(format!("{plugin}: {first} against {second} is {in_a:+} in {a}, {in_b:+} in {b}"));
-        }
-
-        let totals = scores.map(|[first, second]| Some(format!("{} and {}", first.total?, second.total?)));
-        if let [Some(in_a), Some(in_b)] = totals {
-            lines.push(format!("totals of {first} and {second}: {in_a} in {a}, {in_b} in {b}"));
-        }
-    }
-
-    for ((decision, end), name) in difference.decisions.iter().zip(&difference.ends).zip(names) {
-        if decision.is_none() {
-            lines.push(match end.as_ref().map(|end| &end.node) {
-                Some(Some(node)) => format!("{name}: the pod is on {node} without a further attempt"),
-                Some(None) => format!("{name}: the pod is not retried"),
-                None => format!("{name}: the pod does not exist"),
-            });
-        }
-    }
-
-    lines
+/// Returns the pods of the table, starting with that of the first difference.
+fn pods(comparison: &BranchComparison) -> impl Iterator<Item = ComparedPod<'_>> {
+    let first = comparison.first.as_ref();
+    let others =
+        comparison.difference.pods.iter().filter(move |it| first.is_none_or(|first| first.pod != it.pod));
+    first.into_iter().chain(others).map(move |difference| ComparedPod { difference, comparison })
 }
 
-fn names(comparison: &BranchComparison) -> [String; 2] {
-    comparison.branches.map(|branch| format!("branch {branch}"))
+const fn columns(comparison: &BranchComparison) -> [GridColumn; 5] {
+    let [first, second] = match comparison.sides {
+        Sides::Branches(_) => ["FIRST", "SECOND"],
+        Sides::Experiment { .. } => ["BASELINE", "EXPERIMENT"],
+    };
+    [
+        GridColumn::name("POD"),
+        GridColumn::name(first),
+        GridColumn::name(second),
+        GridColumn::right("CYCLE").optional(1),
+        GridColumn::text("CAUSE").optional(1),
+    ]
 }
 
-fn title([first, second]: &[String; 2]) -> String {
-    format!("{first} (first) and {second} (second)")
+impl CompareOverlay {
+    fn rows<'c>(&mut self, comparison: &'c BranchComparison, cx: &OverlayCx<'_>) -> Rows<ComparedPod<'c>> {
+        cx.with_pane_cx(|cx| self.table.arrange(pods(comparison), cx))
+    }
+
+    /// Opens the pod's cycle on the first side that has one, and then on each side in turn.
+    fn open_next(&mut self, pod: &ComparedPod<'_>, view: &SessionView) -> OverlayOutcome {
+        let next = self.opened.as_ref().map_or(0, |opened| 1 - opened.side);
+        let Some(side) = [next, 1 - next].into_iter().find(|side| pod.has_cycle(*side)) else {
+            return OverlayOutcome::Ignored;
+        };
+
+        let is_at_cluster = view.live.is_some() && view.fork_view.is_none();
+        let leave = if is_at_cluster {
+            NavigateCommand::ToBranch(0).into()
+        } else {
+            AnalysisCommand::LeaveComparedCycle.into()
+        };
+        self.opened.get_or_insert(OpenedCycle { side, from: view.position.branch, leave }).side = side;
+        OverlayOutcome::ShowCycle(AnalysisCommand::OpenComparedCycle(pod.key(), side).into())
+    }
+
+    fn render_list(
+        &mut self,
+        screen: Rect,
+        buf: &mut Buffer,
+        comparison: &BranchComparison,
+        cx: &OverlayCx<'_>,
+    ) {
+        let rows = self.rows(comparison, cx);
+        let width = screen.width.saturating_sub(6);
+        let summary = [summary(comparison), workload_lines(comparison, MAX_WORKLOADS)].concat().join("\n");
+        let n_summary = text::length(text::wrap(&summary, usize::from(width)).len()).min(screen.height / 3);
+
+        let n_rows = text::length(rows.n_all());
+        let n_below = if n_rows == 0 { 2 } else { n_rows.saturating_add(REASONS + 5) };
+        let size = (width + 2, n_summary.saturating_add(n_below));
+        let inner = dialog(screen, size, 30, &Line::from(title(comparison)), buf, cx);
+        if inner.height < 3 {
+            return;
+        }
+        put_wrapped(
+            Rect { height: n_summary.min(inner.height - 1), ..inner },
+            buf,
+            &summary,
+            0,
+            Role::Text,
+            cx,
+        );
+
+        let can_open = self.table.selected(&rows).is_some_and(ComparedPod::has_any_cycle);
+        let hints = [(Action::Accept, "open the cycle on each side"), (Action::Close, "close")];
+        let last_line = Rect { y: inner.bottom() - 1, height: 1, ..inner };
+        put_hints(last_line, buf, &hints[usize::from(!can_open)..], CONTEXTS, cx);
+
+        let Some(available) = inner.height.checked_sub(n_summary + 3) else { return };
+        let n_reasons = REASONS.min(available / 2);
+        let table = Rect { y: inner.y + n_summary + 1, height: available - n_reasons, ..inner };
+        put_table(table, buf, &mut self.table, (&columns(comparison), &rows), "", cx);
+
+        if let Some(ComparedPod { difference, .. }) = self.table.selected(&rows) {
+            let mut lines = explanation(difference, &names(comparison));
+            let has_attempt = difference.preempted.is_none() && difference.cycle().is_some();
+            let attempt =
+                if has_attempt { format!(", attempt {}", difference.attempt) } else { String::new() };
+            lines.insert(0, format!("{}{attempt}", difference.pod));
+
+            let area = Rect { y: table.bottom() + 1, height: n_reasons, ..inner };
+            put_wrapped(area, buf, &lines.join("\n"), 0, Role::Text, cx);
+        }
+    }
+}
+
+/// Draws the explanation of a pod below its cycle on one side.
+fn render_docked(area: Rect, buf: &mut Buffer, pod: &ComparedPod<'_>, side: usize, cx: &OverlayCx<'_>) {
+    let names = names(pod.comparison);
+    let title = format!("above: {} in {}", pod.difference.pod, names[side]);
+
+    clear(area, buf, cx);
+    let title = Line::styled(title, cx.theme.style(Role::TitleFocused));
+    let inner = frame::frame(area, buf, &title, cx.theme.style(Role::OverlayBorder), cx.glyphs);
+    if inner.is_empty() {
+        return;
+    }
+
+    let lines = Rect::new(inner.x + 1, inner.y, inner.width.saturating_sub(2), inner.height - 1);
+    put_wrapped(lines, buf, &explanation(pod.difference, &names).join("\n"), 0, Role::Text, cx);
+
+    let other = format!("show {}", names[1 - side]);
+    let hints = [(Action::Accept, &*other), (Action::Close, "back to the list"), (Action::Stay, "stay here")];
+    let last_line = Rect { y: lines.bottom(), height: 1, ..lines };
+    put_hints(last_line, buf, &hints[usize::from(!pod.has_cycle(1 - side))..], CONTEXTS, cx);
 }
 
 impl Overlay for CompareOverlay {
@@ -134,124 +222,66 @@ impl Overlay for CompareOverlay {
     }
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
-        if matches!(action, Action::Close | Action::Accept) {
-            return OverlayOutcome::Close;
-        }
         let Some((_, comparison)) = &cx.view.comparison else { return OverlayOutcome::Close };
-        let rows = cx.with_pane_cx(|cx| self.table.arrange(&comparison.difference.pods, cx));
-        if self.table.handle(action, &rows) {
-            return OverlayOutcome::Changed;
+        let rows = self.rows(comparison, cx);
+
+        match (action, &self.opened) {
+            (Action::Accept, _) => match self.table.selected(&rows) {
+                Some(pod) => self.open_next(pod, cx.view),
+                None => OverlayOutcome::Close,
+            },
+            (Action::Close, _) => self
+                .opened
+                .take()
+                .map_or(OverlayOutcome::Close, |opened| OverlayOutcome::SendCommand(opened.leave)),
+            (Action::Stay, Some(OpenedCycle { from, .. })) => {
+                let here = cx.view.position.branch;
+                OverlayOutcome::Warn(format!(
+                    "now on branch {here}; :branch {from} returns to the end of yours"
+                ))
+            }
+            (_, None) if self.table.handle(action, &rows) => OverlayOutcome::Changed,
+            _ => OverlayOutcome::Ignored,
         }
-        OverlayOutcome::Ignored
+    }
+
+    fn docked_height(&self, screen: Rect, _view: &SessionView) -> u16 {
+        if self.opened.is_some() { DOCKED_HEIGHT.min(screen.height / 2) } else { 0 }
     }
 
     fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
         let Some((_, comparison)) = &cx.view.comparison else { return Contents::from_lines("compare", "") };
         let names = names(comparison);
+        let [a, b] = labels(comparison);
 
-        Contents::new(title(&names), |out| {
-            out.paragraph(summary(comparison));
+        Contents::new(title(comparison), |out| {
+            for paragraph in summary(comparison) {
+                out.paragraph(paragraph);
+            }
             out.items(1, workload_lines(comparison, usize::MAX));
-            for difference in &comparison.difference.pods {
-                let row = cx.with_pane_cx(|cx| difference.row(cx));
+
+            for compared in pods(comparison) {
+                let row = cx.with_pane_cx(|cx| compared.row(cx));
                 let cells: Vec<String> = row.cells.iter().map(|cell| cell.line.to_string()).collect();
-                if let [pod, first, second, attempt, cause] = &cells[..] {
-                    out.paragraph(format!(
-                        "{pod}: first {first}, second {second}, attempt {attempt}: {cause}"
-                    ));
+                if let [pod, first, second, cycle, cause] = &cells[..] {
+                    out.paragraph(format!("{pod}: {a} {first}, {b} {second}, cycle {cycle}: {cause}"));
                 }
-                out.items(1, explanation(difference, &names));
+                out.items(1, explanation(compared.difference, &names));
             }
         })
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let Some((_, comparison)) = &cx.view.comparison else { return };
-        let rows = cx.with_pane_cx(|cx| self.table.arrange(&comparison.difference.pods, cx));
-        let names = names(comparison);
+        let Some(side) = self.opened.as_ref().map(|opened| opened.side) else {
+            return self.render_list(screen, buf, comparison, cx);
+        };
 
-        let width = screen.width.saturating_sub(6);
-        let n_rows = text::length(comparison.difference.pods.len()).max(1);
-        let title = Line::from(title(&names));
-        let workloads = workload_lines(comparison, MAX_WORKLOADS);
-        let n_workloads = text::length(workloads.len());
-        let height = n_workloads.saturating_add(if comparison.difference.pods.is_empty() {
-            4
-        } else {
-            n_rows.saturating_add(REASONS + 6)
-        });
-        let size = (width + 2, height);
-        let inner = dialog(screen, size, 30, &title, buf, cx);
-        if inner.height < 3 {
-            return;
-        }
-
-        let summary = [vec![summary(comparison)], workloads].concat().join("\n");
-        let max_lines = 3 + n_workloads;
-        let n_summary = put_wrapped(
-            Rect { height: inner.height.min(max_lines), ..inner },
-            buf,
-            &summary,
-            0,
-            Role::Text,
-            cx,
-        );
-        let top = u16::try_from(n_summary).unwrap_or(1).min(max_lines) + 1;
-
-        let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
-        put_hints(hints, buf, &[(Action::Close, "close")], CONTEXTS, cx);
-
-        let Some(available) = inner.height.checked_sub(top + 2) else { return };
-        let n_reasons = REASONS.min(available / 2);
-        let table = Rect { y: inner.y + top, height: available - n_reasons, ..inner };
-        put_table(table, buf, &mut self.table, (&COLUMNS, &rows), "", cx);
-
-        if let Some(difference) = self.table.selected(&rows) {
-            let area = Rect { y: table.bottom() + 1, height: n_reasons, ..inner };
-            let lines = explanation(difference, &names);
-            let attempt = format!("{}, attempt {}", difference.pod, difference.attempt);
-            let body = if lines.is_empty() {
-                format!(
-                    "{attempt}: the plugin results are identical; a random tie-break or another pod decided"
-                )
-            } else {
-                format!("{attempt}\n{}", lines.join("\n"))
-            };
-            put_wrapped(area, buf, &body, 0, Role::Text, cx);
+        let screen = screen.intersection(buf.area);
+        let height = self.docked_height(screen, cx.view);
+        let rows = self.rows(comparison, cx);
+        if let Some(pod) = self.table.selected(&rows) {
+            render_docked(Rect { y: screen.bottom() - height, height, ..screen }, buf, pod, side, cx);
         }
     }
-}
-
-/// Returns a line for each of the first `limit` workloads that are spread differently.
-fn workload_lines(comparison: &BranchComparison, limit: usize) -> Vec<String> {
-    let workloads = &comparison.difference.workloads;
-
-    let mut lines = Vec::new();
-    for WorkloadDifference { workload, distributions } in workloads.iter().take(limit) {
-        if let [first, second] = &distributions[..] {
-            lines.push(format!(
-                "{workload} in {}, by node: first {first}, second {second}",
-                workload.key.namespace
-            ));
-        }
-    }
-
-    if workloads.len() > limit {
-        lines.push(format!("and {}", counted(workloads.len() - limit, "more workload")));
-    }
-    lines
-}
-
-fn summary(comparison: &BranchComparison) -> String {
-    let BranchComparison { n_tie_breaks, bound: [bound_a, bound_b], .. } = comparison;
-    let n = comparison.n_moved();
-    let total = counted(comparison.n_common(), "pod");
-    let apart = [
-        (*n_tie_breaks, "on an equally good node, by a random tie-break"),
-        (comparison.n_unpaired(), "in only one branch"),
-    ];
-    let apart = apart.into_iter().filter(|(n, _)| *n > 0);
-    let apart: Vec<String> = apart.map(|(n, why)| format!("{} {why}", counted(n, "pod"))).collect();
-    let apart = if apart.is_empty() { String::new() } else { format!(" Not counted: {}.", apart.join("; ")) };
-    format!("{n} of {total} placed differently; newly bound: first {bound_a}, second {bound_b}.{apart}")
 }

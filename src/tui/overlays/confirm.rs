@@ -42,6 +42,10 @@ impl Overlay for Confirm {
         }
     }
 
+    fn is_message(&self, title: &str) -> bool {
+        self.question == title
+    }
+
     fn contents(&mut self, _cx: &OverlayCx<'_>) -> Contents {
         Contents::new("confirm", |out| {
             out.paragraph(&self.question);

@@ -49,7 +49,7 @@ const LEFT: [Group; 2] = [
     (
         "SELECTED ITEM",
         &[
-            (&[Action::Open, Action::PickNode], "open, pick the node"),
+            (&[Action::Open, Action::Pick], "open, pick node or pod"),
             (&[Action::Explain, Action::Fix], "explain, find a fix"),
             (&[Action::Describe, Action::Yaml], "describe, YAML"),
             (&[Action::Edit], "edit and retry"),
@@ -79,9 +79,9 @@ const RIGHT: [Group; 2] = [
     (
         "GENERAL",
         &[
+            (&[Action::Undo, Action::Redo, Action::Compare], "undo, redo, compare"),
             (&[Action::OpenPalette], "all other commands"),
-            (&[Action::OpenHelp], "help"),
-            (&[Action::Quit], "quit"),
+            (&[Action::OpenHelp, Action::Quit], "help, quit"),
             (&[Action::Suspend, Action::Redraw], "suspend, redraw"),
         ],
     ),

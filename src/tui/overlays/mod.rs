@@ -129,6 +129,8 @@ pub enum OverlayOutcome {
     GoTo(Subject),
     /// Send a command to the session and keep the overlay open.
     SendCommand(SessionCommand),
+    /// Like `SendCommand`, and show the cycle that the command goes to.
+    ShowCycle(SessionCommand),
     /// Set or clear the focused pane's filter and keep the overlay open.
     Filter(Option<String>),
     /// Forward an action to the focused pane and keep the overlay open.
@@ -227,6 +229,21 @@ pub trait Overlay {
 
     /// Returns the action that accepts the displayed plan, if the overlay is the prompt for one.
     fn plan_action(&self) -> Option<Action> {
+        None
+    }
+
+    /// Takes the answer that the overlay has held back, if it is due at `now`.
+    fn take_answer(&mut self, _now: Duration) -> Option<SessionCommand> {
+        None
+    }
+
+    /// Returns whether the overlay is a question whose text input is still empty, so that `:` and `?` are no part of it.
+    fn awaits_first_character(&self) -> bool {
+        false
+    }
+
+    /// Returns what the overlay's keys do, unless the general help covers them.
+    fn help(&self, _cx: &OverlayCx<'_>) -> Option<Contents> {
         None
     }
 

@@ -20,6 +20,7 @@ use schedscope_analysis::explain::PodLocation;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName};
 use schedscope_scheduler::view::{QueueRow, View};
+use schedscope_session::ForkView;
 
 use super::find::{Haystack, RowVersion, VisibleRows};
 use super::{Content, Cx, Outcome, Pane, PaneId, Subject, predicted};
@@ -495,8 +496,11 @@ impl QueuesPane {
         if self.table.query.find.is_on() {
             return table::no_match(cx);
         }
-        input::why_unknown(cx.view, Kind::Pod)
-            .unwrap_or_else(|| "No pod is queued. :create pod adds one.".to_owned())
+
+        let is_cluster = cx.view.live.is_some() && cx.view.fork_view != Some(ForkView::Fork);
+        let message =
+            if is_cluster { "No pod is queued." } else { "No pod is queued. :create pod adds one." };
+        input::why_unknown(cx.view, Kind::Pod).unwrap_or_else(|| message.to_owned())
     }
 
     fn render_list(&mut self, area: Rect, buf: &mut Buffer, rows: &Rows, cx: &Cx<'_>) {

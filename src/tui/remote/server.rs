@@ -14,6 +14,7 @@ use crossterm::clipboard::CopyToClipboard;
 use crossterm::event::Event;
 use crossterm::execute;
 use crossterm::style::force_color_output;
+use crossterm::terminal::{Clear, ClearType};
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::Rect;
 use ratatui::{TerminalOptions, Viewport};
@@ -372,6 +373,11 @@ fn area(size: (u16, u16)) -> Rect {
     Rect::new(0, 0, size.0.clamp(1, MAX_SIZE), size.1.clamp(1, MAX_SIZE))
 }
 
+fn terminal(output: &Output, area: Rect) -> io::Result<ratatui::Terminal<CrosstermBackend<Output>>> {
+    let options = TerminalOptions { viewport: Viewport::Fixed(area) };
+    ratatui::Terminal::with_options(CrosstermBackend::new(output.clone()), options)
+}
+
 impl<'a> Console<'a> {
     fn new(
         shell: Shell,
@@ -381,12 +387,9 @@ impl<'a> Console<'a> {
         consoles: &'a Mutex<Consoles>,
     ) -> io::Result<Self> {
         let output = Output::default();
-        let options = TerminalOptions { viewport: Viewport::Fixed(area(hello.size)) };
-        let backend = CrosstermBackend::new(output.clone());
-
         let mut console = Self {
             shell,
-            terminal: ratatui::Terminal::with_options(backend, options)?,
+            terminal: terminal(&output, area(hello.size))?,
             output,
             id,
             name: hello.name.clone(),
@@ -432,6 +435,10 @@ impl<'a> Console<'a> {
 
         loop {
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
+            for query in self.shell.take_queries() {
+                self.apply_effect(query)?;
+            }
+
             if self.is_dirty && Instant::now() >= self.limiter.next_frame() {
                 self.limiter.record_frame(Instant::now());
                 self.is_dirty = false;
@@ -479,9 +486,6 @@ impl<'a> Console<'a> {
                     let view = Arc::clone(&views.borrow_and_update());
                     self.limiter.record_view(self.shell.view(), &view, Instant::now());
                     self.shell.on_view(view);
-                    for query in self.shell.take_queries() {
-                        self.apply_effect(query)?;
-                    }
                     self.is_dirty = true;
                 }
                 Ok(()) = jobs.changed() => {
@@ -499,6 +503,13 @@ impl<'a> Console<'a> {
         }
     }
 
+    /// Makes the next frame draw all of `area`. ratatui's `resize` would ask for the size of this process's own terminal,
+    /// and fail if it has none.
+    fn clear(&mut self, area: Rect) -> io::Result<()> {
+        self.terminal = terminal(&self.output, area)?;
+        execute!(self.output, Clear(ClearType::All))
+    }
+
     fn sync_pending_reply(&mut self) {
         let n_sent = lock(self.session).n_sent();
         self.shell.set_awaiting_reply(self.shell.view().n_processed < n_sent);
@@ -509,7 +520,7 @@ impl<'a> Console<'a> {
         self.is_dirty |= self.shell.set_now(self.started.elapsed());
         self.sync_pending_reply();
         if let Event::Resize(columns, rows) = event {
-            self.terminal.resize(area((columns, rows)))?;
+            self.clear(area((columns, rows)))?;
         }
         if input::is_from_user(&event) && self.session_role() == SessionRole::Operator {
             lock(self.session).record_presence();
@@ -536,10 +547,13 @@ impl<'a> Console<'a> {
                 let text = "an attached console cannot open an editor: use schedscope live";
                 self.shell.notify(NoticeLevel::Error, text);
             }
+            ShellEffect::Login => {
+                self.shell.notify(NoticeLevel::Error, "an attached console cannot log in for serve")
+            }
             ShellEffect::Copy(text) => execute!(self.output, CopyToClipboard::to_clipboard_from(text))?,
             ShellEffect::Redraw => {
                 let area = self.terminal.get_frame().area();
-                self.terminal.resize(area)?;
+                self.clear(area)?;
             }
             ShellEffect::Mouse(_) => {
                 self.shell.notify(NoticeLevel::Warning, "attach again, with or without --no-mouse")

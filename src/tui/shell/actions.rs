@@ -12,6 +12,8 @@ pub(super) fn session_command(action: Action) -> Option<SessionCommand> {
         Action::StepPhase => SessionCommand::Run(RunCommand::StepPhase),
         Action::Faster => SessionCommand::Run(RunCommand::Faster),
         Action::Slower => SessionCommand::Run(RunCommand::Slower),
+        Action::Undo => SessionCommand::Navigate(NavigateCommand::Undo),
+        Action::Redo => SessionCommand::Navigate(NavigateCommand::Redo),
         Action::Fork => SessionCommand::Navigate(NavigateCommand::Fork),
         _ => return None,
     })

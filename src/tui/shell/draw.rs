@@ -57,7 +57,7 @@ pub(super) fn draw(
     let main = Rect { height: main.height - n_docked, ..main };
 
     let n_watches = watches::height(main, view);
-    let banners = live::banners(view, &appearance.keymap, docked > 0);
+    let banners = live::banners(view, &appearance.keymap, docked > 0, screen.width);
     let n_banners =
         u16::try_from(banners.len()).unwrap_or(0).min(main.height.saturating_sub(MIN_HEIGHT + n_watches));
     let main = Rect { height: main.height - n_watches - n_banners, ..main };
@@ -114,7 +114,7 @@ pub(super) fn draw(
             pod: workspace.pod.as_ref(),
             can_escape: workspace.can_escape(),
             can_return_to_cluster: model.can_return_to_cluster(),
-            steps_selected_pod: workspace.arrangement.is_in_table && !live::steps_cluster(&model.view),
+            steps_selected_pod: workspace.arrangement.is_in_table,
             may_write: live::may_write(view),
         };
         let footer = Rect { y: footer.y + n_watches + n_banners, ..footer };

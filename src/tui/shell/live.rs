@@ -9,10 +9,13 @@ use schedscope_session::SessionView;
 use super::appearance::ActiveAppearance;
 use crate::action::{Action, Context};
 use crate::keymap::Keymap;
-use crate::mode::absence_warning;
+use crate::login;
+use crate::mode::{absence_warning, why_disarmed};
 use crate::overlays::plan_prompt::summary;
 use crate::theme::Role;
 use crate::widgets::text;
+
+const MAX_LOGIN_LINES: usize = 8;
 
 /// Returns whether the session writes to its cluster.
 pub(super) fn is_armed(view: &SessionView) -> bool {
@@ -24,17 +27,19 @@ pub(super) fn may_write(view: &SessionView) -> bool {
     view.live.as_ref().is_some_and(|live| live.control.may_write())
 }
 
-/// Returns whether the step keys run the armed scheduler in every pane. Otherwise a table steps its pod in a fork.
-pub(super) fn steps_cluster(view: &SessionView) -> bool {
-    view.fork_view.is_none()
-        && view.live.as_ref().is_some_and(|live| live.control.is_armed() && live.control.is_paused)
-}
-
 /// Returns the warnings to show above the footer, one line each.
-pub(super) fn banners(view: &SessionView, keymap: &Keymap, is_plan_shown: bool) -> Vec<String> {
+pub(super) fn banners(view: &SessionView, keymap: &Keymap, is_plan_shown: bool, width: u16) -> Vec<String> {
     let Some(live) = &view.live else { return Vec::new() };
 
-    let mut banners = Vec::from_iter(live.absence.map(|absence| absence_warning(absence, "a key")));
+    let mut banners = Vec::from_iter(live.absence.and_then(|absence| absence_warning(absence, "a key")));
+    banners.extend(why_disarmed(live));
+    // A URL or a code must be shown in full.
+    let login_problem = live.login_problem.iter().flat_map(login::describe);
+    banners.extend(
+        login_problem
+            .flat_map(|line| text::wrap(&line, usize::from(width.saturating_sub(2)).max(1)))
+            .take(MAX_LOGIN_LINES),
+    );
     if live.target.is_insecure {
         banners.push(format!(
             "TLS IS NOT VERIFIED: an attacker on the path to {} can read and modify all traffic",

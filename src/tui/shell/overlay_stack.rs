@@ -9,6 +9,8 @@ use schedscope_session::{AnalysisResult, NoticeLevel, SessionView};
 
 use super::model::new_notice;
 use crate::action::{Action, Context};
+use crate::keymap::Key;
+use crate::keymap::key::Code;
 use crate::overlays::audit::AuditOverlay;
 use crate::overlays::compare::CompareOverlay;
 use crate::overlays::fixes::{self, FixesOverlay};
@@ -16,6 +18,9 @@ use crate::overlays::message::Message;
 use crate::overlays::what_if::WhatIfOverlay;
 use crate::overlays::{Contents, Overlay, OverlayCx};
 use crate::panes::map::finished_audit;
+
+/// The pause that ends a typed text.
+const TEXT_PAUSE: Duration = Duration::from_millis(1_500);
 
 /// The input that an overlay expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,27 +36,31 @@ pub(crate) enum ExpectedInput {
 }
 
 #[derive(Default)]
-pub(super) struct OverlayStack(Vec<Box<dyn Overlay>>);
+pub(super) struct OverlayStack {
+    stack: Vec<Box<dyn Overlay>>,
+    /// Until when the keys belong to a text that was typed at the open question.
+    text_until: Duration,
+}
 
 impl OverlayStack {
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.stack.is_empty()
     }
 
     pub(super) fn top_mut(&mut self) -> Option<&mut (dyn Overlay + 'static)> {
-        self.0.last_mut().map(Box::as_mut)
+        self.stack.last_mut().map(Box::as_mut)
     }
 
     pub(super) fn contexts(&self) -> Option<&'static [Context]> {
-        self.0.last().map(|overlay| overlay.contexts())
+        self.stack.last().map(|overlay| overlay.contexts())
     }
 
     pub(super) fn hints(&self) -> Option<&'static [(Action, &'static str)]> {
-        self.0.last().map(|overlay| overlay.hints())
+        self.stack.last().map(|overlay| overlay.hints())
     }
 
     pub(super) fn expected_input(&self) -> Option<ExpectedInput> {
-        let overlay = self.0.last()?;
+        let overlay = self.stack.last()?;
         if let Some(action) = overlay.plan_action() {
             return Some(ExpectedInput::Plan(action));
         }
@@ -63,16 +72,36 @@ impl OverlayStack {
         })
     }
 
+    /// Returns whether the top overlay is answered with a single key.
+    pub(super) fn is_question(&self) -> bool {
+        matches!(self.contexts(), Some([Context::Confirm | Context::PlanPrompt, ..]))
+    }
+
+    pub(super) fn awaits_first_character(&self) -> bool {
+        self.stack.last().is_some_and(|overlay| overlay.awaits_first_character())
+    }
+
+    /// Records a key, and returns whether it belongs to a text that is typed at a question. A text starts with a character
+    /// that has no binding.
+    pub(super) fn is_typed_text(&mut self, key: Key, is_bound: bool, now: Duration) -> bool {
+        let is_character = key.typed().is_some();
+        let continues_text = now < self.text_until && (is_character || key == Key::plain(Code::Enter));
+        let is_text = self.is_question() && (is_character && !is_bound || continues_text);
+
+        self.text_until = if is_text { now + TEXT_PAUSE } else { Duration::ZERO };
+        is_text
+    }
+
     pub(super) fn deadline(&self) -> Option<Duration> {
-        self.0.last()?.deadline()
+        self.stack.last()?.deadline()
     }
 
     pub(super) fn docked_height(&self, screen: Rect, view: &SessionView) -> u16 {
-        self.0.last().map_or(0, |overlay| overlay.docked_height(screen, view))
+        self.stack.iter().map(|overlay| overlay.docked_height(screen, view)).max().unwrap_or(0)
     }
 
     pub(super) fn push(&mut self, overlay: Box<dyn Overlay>) {
-        self.0.push(overlay);
+        self.stack.push(overlay);
     }
 
     pub(super) fn open(&mut self, overlay: impl Overlay + 'static) {
@@ -84,15 +113,18 @@ impl OverlayStack {
     }
 
     pub(super) fn close(&mut self) {
-        self.0.pop();
+        self.stack.pop();
     }
 
-    pub(super) fn close_message(&mut self, title: &str) {
-        self.0.retain(|overlay| !overlay.is_message(title));
+    /// Returns whether the message was open.
+    pub(super) fn close_message(&mut self, title: &str) -> bool {
+        let n_before = self.stack.len();
+        self.stack.retain(|overlay| !overlay.is_message(title));
+        self.stack.len() < n_before
     }
 
     pub(super) fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        for overlay in &mut self.0 {
+        for overlay in &mut self.stack {
             overlay.render(area, buf, cx);
         }
     }
@@ -127,7 +159,7 @@ impl OverlayStack {
             self.open_message("command failed", &notice.text);
         }
 
-        self.0.retain(|overlay| !overlay.is_obsolete(new));
+        self.stack.retain(|overlay| !overlay.is_obsolete(new));
         if old.failure.is_none()
             && let Some(failure) = &new.failure
         {

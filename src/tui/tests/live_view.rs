@@ -13,7 +13,7 @@ use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::mutation_log::OperatorView;
 use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::view::{InformerRow, LiveView};
-use schedscope_scheduler::plan::{Plan, PlannedChange};
+use schedscope_scheduler::plan::{OtherNode, Plan, PlannedChange};
 use schedscope_scheduler::view::Counts;
 use schedscope_session::SessionView;
 
@@ -63,6 +63,7 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
         n_unscheduled: 4,
         held: Vec::new(),
         absence: None,
+        login_problem: None,
         proposal: is_armed.then(|| {
             let changes = vec![
                 PlannedChange::Bind { pod: pod("asks"), uid: name("uid"), node: name("node-1") },
@@ -71,6 +72,11 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
             Proposal {
                 number: 7,
                 plan: Arc::new(Plan { changes, ..Plan::default() }),
+                other_nodes: Arc::new([OtherNode {
+                    node: name("node-2"),
+                    total: Some(412),
+                    evictions: Vec::new(),
+                }]),
                 since: Time::from_secs(16),
             }
         }),

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use schedscope_api::{Duration, NamespacedName, Str};
-use schedscope_debugger::branches::{BranchComparison, BranchView};
+use schedscope_debugger::branches::BranchView;
 use schedscope_debugger::breakpoints::{BreakpointView, DebugCommand, DebugView, WatchView};
+use schedscope_debugger::comparison::{BranchComparison, Sides};
 use schedscope_recording::comparison::{
     CycleDecision, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference,
 };
@@ -82,6 +83,7 @@ pub fn comparison() -> BranchComparison {
         pod: NamespacedName::new("shop", "web-1"),
         ends: [end(Some("a-1")), end(Some("b-2"))],
         attempt: 1,
+        preempted: None,
         decisions: [
             decision(4, "a-1", NodeResult::Feasible(scores(80, 100)), NodeResult::Feasible(scores(60, 100))),
             decision(
@@ -100,15 +102,19 @@ pub fn comparison() -> BranchComparison {
         pod: NamespacedName::new("shop", "web-2"),
         ends: [end(Some("a-1")), end(None)],
         attempt: 2,
+        preempted: None,
         decisions: [
             decision(9, "a-1", NodeResult::Feasible(scores(80, 100)), NodeResult::NodeAbsent),
             Some(CycleDecision { cycle: 9, other_node: Some(rejected), ..CycleDecision::default() }),
         ],
     };
     BranchComparison {
-        branches: [0, 2],
+        sides: Sides::Branches([0, 2]),
+        digests: [1, 2],
         diverged_at: 24,
         beyond: [0, 5],
+        present_cycle: 4,
+        first: Some(by_score.clone()),
         difference: RunDifference {
             n_equal: 18,
             pods: vec![by_score, by_filter],
@@ -116,7 +122,6 @@ pub fn comparison() -> BranchComparison {
         },
         n_tie_breaks: 0,
         bound: [20, 19],
-        failed: [3, 6],
     }
 }
 

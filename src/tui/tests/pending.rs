@@ -148,7 +148,7 @@ fn the_page_of_a_pod_that_fits_only_alone_starts_with_the_cause_of_its_row() {
         first_line.contains("Once the Pending pods ahead of it are scheduled: Insufficient cpu"),
         "{page}"
     );
-    assert!(page.lines().last().unwrap().contains("n schedule it"), "{page}");
+    assert!(page.lines().last().unwrap().contains("n schedule default/second"), "{page}");
 }
 
 #[test]
@@ -284,7 +284,7 @@ fn the_load_summary_does_not_displace_the_keys() {
     assert!(text.contains("Loaded 1 node, 3 pods (3 pending) from a.yaml"), "{text}");
     let footer = text.lines().last().unwrap();
     assert!(
-        ["s step this pod", "enter cause", "f fix", "e edit"].iter().all(|hint| footer.contains(hint)),
+        ["s step it", "enter cause", "f fix", "e edit"].iter().all(|hint| footer.contains(hint)),
         "{text}"
     );
 }

@@ -16,8 +16,11 @@ struct Console {
 
 impl Console {
     fn new() -> Self {
-        let manifest = node("a", "16") + &node("b", "4") + &node("c", "1") + &pod("web", "2", "", "");
-        let mut session = SandboxBackend::new(sandbox(&manifest));
+        Self::of(&(node("a", "16") + &node("b", "4") + &node("c", "1") + &pod("web", "2", "", "")))
+    }
+
+    fn of(manifest: &str) -> Self {
+        let mut session = SandboxBackend::new(sandbox(manifest));
         Self { shell: dark_shell(session.view(0)), session }
     }
 
@@ -73,4 +76,25 @@ fn a_node_can_be_picked_after_each_phase_from_filter_to_reserve() {
         console.press(":goto_start n n");
         assert_eq!(console.node(), node, "the history repeats the pick after {phase}");
     }
+}
+
+#[test]
+fn any_queued_pod_is_taken_next_from_the_queues_or_by_name() {
+    for keys in ["2 j p n", ":cycle_web"] {
+        let mut console =
+            Console::of(&(node("a", "2") + &pod("first", "2", "", "") + &pod("web", "2", "", "")));
+        console.press(keys);
+        assert_eq!(console.node(), "a", "after {keys}");
+    }
+}
+
+#[test]
+fn the_candidate_for_preemption_is_picked_before_post_filter() {
+    let victims =
+        pod("cheap", "2", "", ", nodeName: a") + &pod("dear", "2", "", ", nodeName: b, priority: 5");
+    let mut console =
+        Console::of(&(node("a", "2") + &node("b", "2") + &victims + &pod("web", "2", "", ", priority: 9")));
+
+    console.expect("2 s s s :cycle_pick_b", "continues with node b");
+    console.expect("n", "nominated to b");
 }

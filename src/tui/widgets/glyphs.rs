@@ -201,6 +201,7 @@ pub(crate) fn fit_to_small_font(buf: &mut Buffer) {
 }
 
 /// Like `fit_to_small_font`, for remotely rendered output that includes escape sequences.
+#[cfg(unix)]
 pub(crate) fn fitted_to_small_font(drawn: &str) -> String {
     drawn.split_inclusive(|_| true).map(|sign| in_small_font(sign).unwrap_or(sign)).collect()
 }

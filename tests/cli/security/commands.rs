@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 
 use proptest::prelude::*;
+use proptest::test_runner::FileFailurePersistence;
 use serde_json::{Value, json};
 
 use crate::cli::{TestDir, text};
@@ -230,7 +231,9 @@ fn hostile_text() -> impl Strategy<Value = String> {
 #[ignore = "slow"]
 fn arbitrary_text_never_changes_the_arguments() {
     let sweep = Sweep::one_in(6);
-    proptest!(sweep.proptest(96), |(hostile in proptest::array::uniform11(hostile_text()), cluster in 0..7_usize)| {
+    let regressions = FileFailurePersistence::Direct("tests/proptest-regressions/commands.txt");
+    let config = ProptestConfig { failure_persistence: Some(Box::new(regressions)), ..sweep.proptest(96) };
+    proptest!(config, |(hostile in proptest::array::uniform11(hostile_text()), cluster in 0..7_usize)| {
         let texts = Texts::new(|field| hostile[FIELDS.iter().position(|known| *known == field).unwrap()].clone());
         // The name of the pod is an argument of the program.
         prop_assume!(!texts.get("pod").contains(['/', '\0']));

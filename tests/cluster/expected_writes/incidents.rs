@@ -68,9 +68,9 @@ fn wait_for_plan(operator: &mut Operator<'_>, create: fn(&mut Operator<'_>) -> S
     operator.enter(":run\r");
 
     loop {
-        let screen = operator.terminal.wait_text("to review").text();
-        let banner = screen.lines().find(|line| line.contains("to review")).unwrap();
-        if banner.split([' ', '/']).any(|word| word == name) {
+        let prompt = operator.review();
+        operator.terminal.escape();
+        if prompt.split([' ', '/', '?']).any(|word| word == name) {
             return name;
         }
         operator.act(Operator::accept);
@@ -197,7 +197,7 @@ fn no_plan_is_accepted_while_the_connection_is_cut() {
 
         operator.proxy.set_offline(true);
         operator.terminal.wait_text("stale");
-        operator.terminal.send("y").escape().wait_text("observes only");
+        operator.terminal.send("y").escape().wait_text("Disarmed, because the Lease was lost");
         operator.check_writes();
 
         operator.proxy.set_offline(false);

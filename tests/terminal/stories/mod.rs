@@ -45,8 +45,7 @@ impl Story {
 
     /// Quits, and returns the number of inputs before that.
     fn finish(mut self) -> usize {
-        self.terminal.send("q");
-        assert_eq!(self.terminal.wait_exit(), 0);
+        assert_eq!(self.terminal.quit_without_saving(), 0);
         self.n_inputs
     }
 }

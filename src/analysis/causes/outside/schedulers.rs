@@ -39,10 +39,12 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     }
     let inventory = cluster.inventory;
     let created = inventory.pending_pod(pod)?.created;
-    let cause = provisioning(objects, pod)
-        .or_else(|| binding_failure(inventory, pod))
-        .or_else(|| paused_leader(cluster, pod))
-        .or_else(|| unattempted(cluster, pod, created?));
+    // A scheduler need not infer its own state from its silence.
+    let silence = || match inventory.own_bindings {
+        Some(_) => None,
+        None => paused_leader(cluster, pod).or_else(|| unattempted(cluster, pod, created?)),
+    };
+    let cause = provisioning(objects, pod).or_else(|| binding_failure(inventory, pod)).or_else(silence);
     let Some(cause) = cause else { return not_retried(cluster, pod) };
     // A pod that fits nowhere would stay Pending anyway, which is the better answer.
     let evaluation = cluster.scheduler.evaluate_fully(&Arc::new(pod.clone()), None)?;

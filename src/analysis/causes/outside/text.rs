@@ -20,7 +20,9 @@ impl Display for OutsideCause {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Gated { gates } => gated(f, gates),
-            Self::Held { message } => write!(f, "Held in schedscope: {}", clause(message)),
+            Self::Held { message } => {
+                write!(f, "Held in schedscope, according to its condition: {}", clause(message))
+            }
             Self::SchedulerMissing { name, nearest } => {
                 write!(
                     f,

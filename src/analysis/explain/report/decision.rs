@@ -1,6 +1,6 @@
 //! Builds the explanation report for a scheduling cycle of a recording.
 
-use schedscope_api::Str;
+use schedscope_api::{Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
@@ -25,10 +25,12 @@ pub struct RecordedCycle<'a> {
     pub preemption: Option<&'a CycleTrace>,
 }
 
-/// Explains a recorded cycle. `bound_to` is the pod's last node. If `node` is given, also evaluates the pod against it.
+/// Explains a recorded cycle. `bound_to` is the pod's last node, and `bound_at` the time of that binding, if it is known.
+/// If `node` is given, also evaluates the pod against it.
 pub(super) fn explain_decision(
     recorded: &RecordedCycle<'_>,
     bound_to: Option<&Str>,
+    bound_at: Option<Time>,
     node: Option<&Str>,
 ) -> Result<Explanation, AnalysisError> {
     let RecordedCycle { scheduler, sandbox, trace, preemption } = *recorded;
@@ -61,6 +63,9 @@ pub(super) fn explain_decision(
             ("waiting-at-permit", PodStatus::WaitingAtPermit, headline)
         }
         (_, Some(node)) if is_bound => {
+            // A cycle that is stepped, or waits at Permit, binds long after its start.
+            let at = bound_at.unwrap_or(trace.started).to_rfc3339();
+            let when = format!("in cycle {} at {at}", trace.number);
             ("bound", PodStatus::Placed, format!("Pod {key} was bound to {node} {when}"))
         }
         (_, Some(node)) => {

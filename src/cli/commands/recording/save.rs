@@ -11,7 +11,7 @@ use schedscope_api::summary::counted;
 use schedscope_api::time::human_duration;
 use schedscope_cluster::connect;
 use schedscope_cluster::download::Download;
-use schedscope_cluster::exec_auth::Terminal;
+use schedscope_cluster::login::Login;
 use schedscope_recording::recorder::{new_file, remove_partial_file};
 use schedscope_recording::{Compression, JoinError, JoinReport, Part, join};
 use schedscope_session::flight::{SAVED, history_paths, open_segments};
@@ -163,8 +163,8 @@ fn request_over_https(args: &SaveArgs) -> anyhow::Result<Transfer> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let connection = connection::from_args(&args.connection);
     let client = runtime.block_on(async {
-        let (config, _) = connect::configure(&connection).await?;
-        connect::client(config, &connection, &Terminal::default()).await
+        let (config, _) = connect::configure(&connection)?;
+        connect::client(config, &connection, &Login::default()).await
     })?;
     let query = args.since.map(|since| format!("?since={}ms", since.as_millis())).unwrap_or_default();
     Ok(Box::new(Download::start(runtime, &client, &format!("{RECORDING_PATH}{query}"))?))

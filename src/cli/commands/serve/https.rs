@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use kube::{Client, Config};
 use schedscope_cluster::connect::{self, Connection};
-use schedscope_cluster::exec_auth::Terminal;
+use schedscope_cluster::login::Login;
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::metrics::work_queue::WorkQueue;
 use schedscope_cluster::reload::watch_files;
@@ -20,19 +20,20 @@ use schedscope_session::serving::authorities::{Authorities, AuthorityOptions, Pr
 use schedscope_session::serving::http::{Endpoints, serve};
 
 use crate::cli::commands::serve::args::ServerArgs;
+use crate::cli::sources::connection::from_environment;
 
 /// Returns a client for TokenReviews or SubjectAccessReviews, from `kubeconfig` or else the pod's service
 /// account. Returns `None` if neither is available.
 async fn review_client(kubeconfig: Option<&Path>, flag: &str) -> anyhow::Result<Option<Client>> {
-    let connection = Connection { kubeconfig: kubeconfig.map(Path::to_owned), ..Connection::default() };
+    let connection = Connection { kubeconfig: kubeconfig.map(Path::to_owned), ..from_environment() };
     let config = match kubeconfig {
-        Some(_) => connect::configure(&connection).await.with_context(|| format!("--{flag}"))?.0,
+        Some(_) => connect::configure(&connection).with_context(|| format!("--{flag}"))?.0,
         None => match Config::incluster() {
             Ok(config) => config,
             Err(_) => return Ok(None),
         },
     };
-    Ok(Some(connect::client(config, &connection, &Terminal::default()).await?))
+    Ok(Some(connect::client(config, &connection, &Login::default()).await?))
 }
 
 /// Starts the HTTPS server, unless `--secure-port` is 0.

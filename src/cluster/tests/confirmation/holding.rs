@@ -43,7 +43,7 @@ fn only_a_release_ends_a_hold_and_other_pods_go_on() {
         for (i, event) in events.iter().enumerate() {
             event(&mut cluster);
             assert!(!cluster.engine.can_run(), "event {i} in {release}");
-            assert_eq!(held(&cluster), ["urgent: ann declined its plan"]);
+            assert_eq!(held(&cluster), ["urgent: ann declined a plan to evict ns/low-a"]);
         }
 
         cluster.pod("web", "1", json!({}));
@@ -130,7 +130,7 @@ fn an_unanswered_eviction_is_held_and_an_unanswered_binding_is_retried() {
 
     cluster.wait_for_backoff();
     assert_eq!(cluster.ask(), ["bind ns/web to a"]);
-    assert_eq!(held(&cluster), ["urgent: ann did not confirm its evictions"]);
+    assert_eq!(held(&cluster), ["urgent: ann did not confirm a plan to evict ns/low-a"]);
 }
 
 #[test]
@@ -142,7 +142,10 @@ fn declining_the_second_part_of_a_plan_holds_the_whole_gang() {
     cluster.answer(true);
 
     cluster.answer(false);
-    assert_eq!(held(&cluster), ["m0: ann declined its plan", "m1: ann declined its plan"]);
+    assert_eq!(
+        held(&cluster),
+        ["m0", "m1"].map(|pod| format!("{pod}: ann declined a plan to evict ns/low-b"))
+    );
     assert_eq!(cluster.writes, ["mark low-a", "delete low-a"]);
 }
 
@@ -165,5 +168,81 @@ fn a_plan_and_a_paused_queue_wait_for_the_operator_but_a_held_pod_does_not() {
     ] {
         cluster.engine.set_leadership(leadership.clone(), cluster.now);
         assert_eq!(cluster.engine.waits_for_operator(), waits, "{leadership:?}");
+    }
+}
+
+/// Runs cycles until the scheduler is idle.
+fn run(cluster: &mut Cluster) {
+    for _ in 0..20 {
+        if !cluster.engine.can_run() {
+            return;
+        }
+        cluster.step(Command::ScheduleOne);
+    }
+    panic!("the scheduler stays busy: {:?}", cluster.writes);
+}
+
+#[test]
+fn no_plan_evicts_the_victim_of_a_declined_one_until_that_is_released() {
+    let rivals: [fn(&mut Cluster); 3] = [
+        |cluster| cluster.pod("replica", "3", json!({"priority": 9})),
+        |cluster| cluster.pod("critical", "3", json!({"priority": 99})),
+        |cluster| cluster.gang(2, "3"),
+    ];
+    let whole = "WorkloadAwarePreemption=true";
+    for gates in [vec![GANGS], vec![GANGS, SYNCHRONOUS], vec![GANGS, whole]] {
+        for (add_rival, is_confirming) in rivals.into_iter().flat_map(|it| [(it, false), (it, true)]) {
+            let mut cluster = ask_to_evict(Cluster::new(&gates.join(",")));
+            cluster.answer(false);
+            cluster.engine.set_confirming(is_confirming);
+
+            add_rival(&mut cluster);
+            run(&mut cluster);
+            assert!(cluster.engine.proposal().is_none() && held(&cluster).len() > 1, "{gates:?}");
+
+            cluster.delete_pod("urgent");
+            cluster.wait_for_backoff();
+            cluster.engine.retry_holds(cluster.now);
+            cluster.pod("late", "3", json!({"priority": 9}));
+            run(&mut cluster);
+            assert_eq!(cluster.writes, [""; 0], "{gates:?}");
+
+            cluster.engine.set_confirming(false);
+            cluster.release("late");
+            assert_eq!(held(&cluster), [""; 0]);
+            cluster.step(Command::ScheduleOne);
+            assert!(cluster.writes.contains(&"delete low-a".to_owned()), "{gates:?}");
+        }
+    }
+}
+
+#[test]
+fn a_hold_does_not_stop_other_bindings_and_evictions() {
+    let mut cluster = ask_to_evict(Cluster::new(""));
+    cluster.answer(false);
+    cluster.engine.set_confirming(false);
+
+    cluster.pod("web", "1", json!({"nodeSelector": {"name": "a"}}));
+    run(&mut cluster);
+    cluster.pod("other", "3", json!({"priority": 9, "nodeSelector": {"name": "b"}}));
+    run(&mut cluster);
+    assert_eq!(cluster.writes, ["bind web a", "mark low-b", "delete low-b"]);
+}
+
+#[test]
+fn a_new_leader_protects_only_victims_of_lower_priority_than_the_held_pod() {
+    for (priority, writes) in [(9, &[][..]), (0, &["mark low-a", "delete low-a"])] {
+        let mut cluster = Cluster::new("");
+        cluster.fill();
+        let message = "bob declined a plan to evict other/gone, ns/low-a";
+        let condition = json!({"type": "PodScheduled", "status": "False", "reason": "HeldByOperator", "message": message});
+        let spec = json!({"schedulerName": "default-scheduler", "priority": priority});
+        cluster.apply(Kind::Pod, "held", json!({"spec": spec, "status": {"conditions": [condition]}}));
+        arm_again(&mut cluster);
+
+        cluster.engine.set_confirming(false);
+        cluster.pod("replica", "3", json!({"priority": 9}));
+        run(&mut cluster);
+        assert_eq!(cluster.writes, writes);
     }
 }

@@ -4,6 +4,7 @@
 
 mod holding;
 mod resizing;
+mod rivals;
 mod stepping;
 
 use std::time::Duration;

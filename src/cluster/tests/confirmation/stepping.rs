@@ -23,7 +23,8 @@ fn step_to_the_end(cluster: &mut Cluster) {
         cluster.step(Command::NextPhase);
 
         let scheduler = cluster.engine.scheduler();
-        if !scheduler.is_in_cycle() && !scheduler.has_stepped_binding_cycle() {
+        let has_ended = !scheduler.is_in_cycle() && !scheduler.has_stepped_binding_cycle();
+        if has_ended || cluster.engine.proposal().is_some() {
             return;
         }
     }
@@ -132,9 +133,116 @@ fn in_an_unchanged_cluster_a_paused_cycle_makes_the_writes_of_a_running_one() {
             stepped.step(Command::NextPhase);
             continuation(&mut stepped);
 
-            stepped.writes.sort();
             assert_eq!(resolutions(&mut stepped), [], "workload {i}");
+            if running.writes.iter().any(|write| write.starts_with("delete")) {
+                assert_eq!(stepped.writes, [""; 0], "workload {i}");
+                assert_eq!(stepped.answer(true), Resolution::Accepted);
+            }
+
+            stepped.writes.sort();
             assert_eq!(stepped.writes, running.writes, "workload {i}");
         }
+    }
+}
+
+#[test]
+fn a_whole_cycle_in_one_step_asks_before_it_evicts_but_not_before_it_binds() {
+    for gates in ["", SYNCHRONOUS] {
+        let mut cluster = paused(gates);
+        cluster.fill();
+        cluster.pod("urgent", "3", json!({"priority": 9}));
+        assert_eq!(cluster.ask(), ["evict ns/low-a from a (NOTHING RECREATES IT)"]);
+
+        cluster.answer(true);
+        cluster.delete_pod("low-a");
+        cluster.step(Command::ScheduleOne);
+        assert_eq!(cluster.writes, ["mark low-a", "delete low-a", "bind urgent a"]);
+    }
+}
+
+#[test]
+fn a_pod_behind_a_preemptor_is_scheduled_without_it() {
+    let mut cluster = paused("");
+    cluster.fill();
+    cluster.pod("urgent", "3", json!({"priority": 9}));
+    cluster.pod("small", "100m", json!({}));
+
+    cluster.step(Command::Pop("small".into()));
+    cluster.step(Command::ScheduleOne);
+    assert_eq!(cluster.writes, ["bind small a"]);
+}
+
+#[test]
+fn a_cycle_whose_operator_has_left_does_not_wait_for_an_answer() {
+    let mut cluster = paused("");
+    cluster.fill();
+    cluster.pod("urgent", "3", json!({"priority": 9}));
+    step_until(&mut cluster, "Filter");
+
+    cluster.engine.set_paused(false);
+    cluster.engine.abandon_proposal("ann", cluster.now);
+    cluster.step(Command::ScheduleOne);
+    assert_eq!(cluster.writes, ["mark low-a", "delete low-a"]);
+}
+
+/// Returns each other node of the plan, with its evictions.
+fn other_nodes(cluster: &Cluster) -> Vec<String> {
+    let others = cluster.engine.proposal().unwrap().other_nodes.iter();
+    let lines = others.flat_map(|other| {
+        std::iter::once(other.node.to_string()).chain(other.evictions.iter().map(ToString::to_string))
+    });
+    lines.collect()
+}
+
+#[test]
+fn another_candidate_can_be_picked_and_gets_the_pod() {
+    for gates in ["", SYNCHRONOUS] {
+        let mut cluster = paused(gates);
+        cluster.fill();
+        cluster.node("cordoned", true);
+        cluster.pod("urgent", "3", json!({"priority": 9}));
+        cluster.ask();
+        assert_eq!(other_nodes(&cluster), ["b", "evict ns/low-b from b (NOTHING RECREATES IT)"]);
+
+        let refusal = cluster.pick("urgent", "cordoned").unwrap_err().to_string();
+        assert!(refusal.starts_with("node cordoned is not a candidate for preemption: "), "{refusal}");
+        cluster.pick("urgent", "b").unwrap();
+        assert_eq!(cluster.plan(), ["evict ns/low-b from b (NOTHING RECREATES IT)"]);
+        assert_eq!(other_nodes(&cluster)[0], "a");
+
+        assert_eq!(cluster.answer(true), Resolution::Accepted);
+        cluster.delete_pod("low-b");
+        cluster.step(Command::ScheduleOne);
+        assert_eq!(cluster.writes, ["mark low-b", "delete low-b", "bind urgent b"]);
+    }
+}
+
+#[test]
+fn a_binding_lists_the_other_feasible_nodes_with_the_best_first() {
+    let mut cluster = Cluster::new("");
+    cluster.node("c", false);
+    cluster.node("cordoned", true);
+    cluster.pod("load", "2", json!({"nodeName": "b"}));
+    cluster.pod("web", "1", json!({}));
+
+    assert_eq!(cluster.ask(), ["bind ns/web to a"]);
+    assert_eq!(other_nodes(&cluster), ["c", "b"]);
+}
+
+#[test]
+fn an_aborted_cycle_queues_its_pod_again_without_a_hold() {
+    for command in [Command::NextPhase, Command::ScheduleOne] {
+        let mut cluster = paused("");
+        cluster.fill();
+        cluster.pod("urgent", "3", json!({"priority": 9}));
+        assert!(!cluster.engine.abort_cycle(cluster.now));
+
+        cluster.step(command);
+        assert!(cluster.engine.abort_cycle(cluster.now));
+        cluster.settle();
+        assert_eq!(cluster.writes, [""; 0]);
+
+        cluster.step(Command::Pop("urgent".into()));
+        assert_eq!(cluster.ask().len(), 1);
     }
 }

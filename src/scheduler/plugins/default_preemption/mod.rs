@@ -21,7 +21,7 @@ pub use victims::{DisruptionBudget, DisruptionBudgets, default_start_time, selec
 
 use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
-use crate::framework::preemption::PreemptionEvidence;
+use crate::framework::preemption::{Candidate, Criterion, PreemptionEvidence};
 use crate::framework::{
     ActionType, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource, ExplainPlugin,
     FitError, Handle, HandleRequest, LabelBits, NodeToStatus, NominatingInfo, Plugin, PodInfo,
@@ -195,7 +195,11 @@ impl DefaultPreemption {
         };
 
         let default_start = default_start_time(&self.gates, handle.now);
-        let picked = pick_candidate(&evidence.candidates, default_start, handle.tie_break, handle.rng);
+        let is_picked = |it: &Candidate| state.picked_candidate.as_ref() == Some(&it.node_name);
+        let picked = match evidence.candidates.iter().position(is_picked) {
+            Some(index) => Some((index, Criterion::Operator)),
+            None => pick_candidate(&evidence.candidates, default_start, handle.tie_break, handle.rng),
+        };
         let Some((index, criterion)) = picked else {
             return (None, Status::unschedulable("no candidate node for preemption"));
         };

@@ -260,6 +260,7 @@ impl FilterPlugin for VolumeBinding {
         let Some(claims) = &data.claims else { return Status::SUCCESS };
         let Some(node) = node.node() else { return Status::SUCCESS };
 
+        // DIVERGES: kube-scheduler's Filter sees a change of storage that arrives after PreFilter; here only preemption does.
         let refresh = |volumes: &VolumeState| claims.refreshed(handle.objects, &volumes.index);
         let refreshed = if state.is_in_post_filter { handle.state(refresh).flatten() } else { None };
 

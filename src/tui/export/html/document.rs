@@ -22,15 +22,13 @@ pub(super) fn document(
     body: &str,
     script: &str,
 ) -> String {
-    // A browser hashes the text after normalizing its line ends, which depend on the checkout.
-    let style = [&theme_variables(render), include_str!("page.css"), styles].concat().replace('\r', "");
-    let script = script.replace('\r', "");
+    let style = [&theme_variables(render), include_str!("page.css"), styles].concat();
 
     let policy = format!(
         "default-src 'none'; base-uri 'none'; form-action 'none'; style-src {}; script-src {}; \
          require-trusted-types-for 'script'",
         hash_source(&style),
-        hash_source(&script),
+        hash_source(script),
     );
     format!(
         include_str!("document.html"),

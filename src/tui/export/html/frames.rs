@@ -9,7 +9,7 @@ use schedscope_debugger::{Operation, Place, PositionSpec};
 use schedscope_recording::MarkKind;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
-use schedscope_session::marks_text;
+use schedscope_session::{Reply, marks_text};
 
 use super::moves::{Arrival, Move, Note, Positions, Step};
 use super::screens::{Screen, Screens};
@@ -82,6 +82,7 @@ impl Frames {
             positions: Positions::default(),
             steps: Vec::new(),
             notes: Vec::new(),
+            repeats: Repeats::default(),
             ids: BTreeSet::new(),
             timeline: Vec::new(),
         };
@@ -130,6 +131,16 @@ fn check_length(playback: &Playback<'_>) -> Result<(), ExportError> {
     Ok(())
 }
 
+/// Copies of the frames at the ends of cycles, whose notices name the changes that the move there has passed.
+#[derive(Default)]
+struct Repeats {
+    frames: Vec<Frame>,
+    /// For a step, the index in `frames` to which the next cycle leads.
+    by_origin: BTreeMap<usize, usize>,
+    /// The steps since the end of the last cycle, each with its position in the history.
+    origins: Vec<(usize, usize)>,
+}
+
 struct Builder {
     sizes: [RenderOptions; 2],
     pacing: Pacing,
@@ -137,6 +148,7 @@ struct Builder {
     positions: Positions,
     steps: Vec<Frame>,
     notes: Vec<Frame>,
+    repeats: Repeats,
     ids: BTreeSet<String>,
     timeline: Vec<Entry>,
 }
@@ -177,10 +189,41 @@ impl Builder {
         let frame = self.frame(id, &Caption::of_marks(&marks), player, consoles)?;
         self.steps.push(frame);
 
+        if arrival == Arrival::Cycle || player.is_last() {
+            self.add_repeats(&marks, player, consoles)?;
+        }
+        self.repeats.origins.push((self.steps.len() - 1, player.debugger().place().position));
+
         for group in MarkGroup::split(&marks) {
             if group.marks.iter().any(PlacedMark::is_destination) {
                 self.add_note(&group, player, consoles)?;
             }
+        }
+        Ok(())
+    }
+
+    fn add_repeats(
+        &mut self,
+        marks: &[PlacedMark],
+        player: &mut Player<'_>,
+        consoles: &mut [OffscreenConsole; 2],
+    ) -> Result<(), ExportError> {
+        let mut n_drawn = 0;
+        for (step, position) in std::mem::take(&mut self.repeats.origins) {
+            let changes = player.debugger().changes_since(position);
+            if changes.is_empty() {
+                break;
+            }
+
+            if std::mem::replace(&mut n_drawn, changes.len()) != changes.len() {
+                let then = if marks.is_empty() { Reply::Done } else { Reply::PassingMarks(marks.to_vec()) };
+                let text = Reply::Repeated { changes, then: Box::new(then) }.to_string();
+                let id = format!("after-change-{}", self.repeats.frames.len() + 1);
+                let frame =
+                    self.frame(id, &Caption { text, ..Caption::of_marks(marks) }, player, consoles)?;
+                self.repeats.frames.push(frame);
+            }
+            self.repeats.by_origin.insert(step, self.repeats.frames.len() - 1);
         }
         Ok(())
     }
@@ -265,8 +308,14 @@ impl Builder {
     fn finish(self, earlier_changes: &[&str]) -> Frames {
         let mut frames = self.steps;
         frames.extend(self.notes);
+        let first_repeat = frames.len();
+        frames.extend(self.repeats.frames);
+
         for (index, frame) in frames.iter_mut().enumerate() {
-            frame.moves = self.positions.moves(index);
+            frame.moves = self.positions.moves(if index < first_repeat { index } else { frame.step });
+            if let Some(repeat) = self.repeats.by_origin.get(&frame.step) {
+                frame.moves.insert(Move::Cycle, first_repeat + repeat);
+            }
         }
 
         let first = frames.first().map_or("", |frame| &frame.id);

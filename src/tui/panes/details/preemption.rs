@@ -29,7 +29,7 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
             let text = if rule.text.is_empty() { name.to_owned() } else { format!("{name}: {}", rule.text) };
             page.item_in(sign, text, role);
         }
-        if matches!(criterion, Criterion::OnlyCandidate | Criterion::Random) {
+        if matches!(criterion, Criterion::OnlyCandidate | Criterion::Random | Criterion::Operator) {
             page.item_in("decided", criterion.as_str(), Role::Winner);
         }
     }

@@ -12,7 +12,7 @@ use schedscope_cluster::mutation_log::OperatorView;
 use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::view::{InformerRow, LiveView};
 use schedscope_scheduler::config::{Preset, Release};
-use schedscope_scheduler::plan::{Plan, PlannedChange};
+use schedscope_scheduler::plan::{OtherNode, Plan, PlannedChange};
 
 use super::*;
 
@@ -45,6 +45,7 @@ fn live() -> LiveView {
         n_unscheduled: 0,
         held: Vec::new(),
         absence: None,
+        login_problem: None,
         proposal: None,
         informers: vec![InformerRow {
             kind: Kind::CSINode,
@@ -138,9 +139,29 @@ fn proposing(number: u64, changes: Vec<PlannedChange>) -> SessionView {
     let plan = Arc::new(Plan { changes, ..Plan::default() });
     view(Some(LiveView {
         control: ARMED,
-        proposal: Some(Proposal { number, plan, since: Time::ZERO }),
+        proposal: Some(Proposal { number, plan, other_nodes: Arc::default(), since: Time::ZERO }),
         ..live()
     }))
+}
+
+impl Console {
+    fn wait_millis(&mut self, millis: u64) -> &mut Self {
+        self.shell.set_now(self.shell.model.now + Duration::from_millis(millis));
+        self.effects.extend(self.shell.take_queries());
+        self
+    }
+
+    /// Presses keys with a pause after each, and returns the effects.
+    fn answer(&mut self, keys: &str) -> Vec<ShellEffect> {
+        for key in keys.split(' ') {
+            self.press(key).wait_millis(400);
+        }
+        self.take_effects()
+    }
+}
+
+fn answered(number: u64, is_approved: bool) -> Vec<ShellEffect> {
+    live_command(LiveCommand::Confirm { number, is_approved })
 }
 
 #[test]
@@ -148,11 +169,11 @@ fn a_long_plan_is_accepted_only_after_all_of_it_was_shown() {
     let mut console = Console::with_view(asking(7, 30));
     console.command("confirm");
     let mut shown = console.screen(80, 24);
-    assert_eq!(console.press("y y y y y y").take_effects(), [], "keys typed ahead skip no page");
+    assert_eq!(console.answer("y y y y y y"), [], "keys typed ahead skip no page");
     let answer = (0..30).find_map(|_| {
         console.shell.notify(NoticeLevel::Info, "A notice covers no line of the plan.");
         shown += &console.screen(80, 24);
-        Some(console.press("y").take_effects()).filter(|effects| !effects.is_empty())
+        Some(console.answer("y")).filter(|effects| !effects.is_empty())
     });
     assert_eq!(answer, Some(live_command(LiveCommand::Confirm { number: 7, is_approved: true })));
     assert!((0..30).all(|i| shown.contains(&format!("bind shop/p{i} to n1"))), "{shown}");
@@ -169,38 +190,35 @@ fn confirmation_requires_the_prompt_and_applies_to_the_shown_plan() {
     assert_eq!(console.shell.focused(), PaneId::Matrix);
     console.screen(80, 24);
     console.shell.on_view(Arc::new(asking(8, 2)));
-    assert_eq!(
-        console.press("y").take_effects(),
-        live_command(LiveCommand::Confirm { number: 7, is_approved: true })
-    );
-    assert_eq!(
-        console.press("n").take_effects(),
-        live_command(LiveCommand::Confirm { number: 7, is_approved: false })
-    );
+    assert_eq!(console.answer("y"), answered(7, true));
+    assert_eq!(console.answer("n"), answered(7, false));
     console.shell.on_view(Arc::new(view(Some(live()))));
     assert!(!console.shell.has_overlay(), "no bind is pending");
 }
 
 #[test]
 fn a_plan_that_replaces_another_is_accepted_only_after_it_was_shown_for_a_second() {
-    let mut console = Console::with_view(asking(7, 1));
-    console.command("confirm").screen(80, 24);
-    console.shell.on_view(Arc::new(asking(8, 1)));
+    let replaced = || {
+        let mut console = Console::with_view(asking(7, 1));
+        console.command("confirm").screen(80, 24);
+        console.shell.on_view(Arc::new(asking(8, 1)));
+        console.screen(80, 24);
+        console
+    };
 
-    for millis in [0, 120, 999] {
+    let mut console = replaced();
+    for (millis, key) in [(0, "y"), (120, "n"), (999, "y")] {
         console.shell.set_now(Duration::from_millis(millis));
         let screen = console.screen(80, 24);
         assert!(screen.contains("NEW PLAN") && !screen.contains("y accept"), "{screen}");
-        assert_eq!(console.press("y n").take_effects(), []);
+        assert_eq!(console.press(key).press("esc").take_effects(), []);
+        console = replaced();
     }
 
     assert!(console.shell.set_now(Duration::from_secs(1)), "a frame is due");
-    assert_eq!(console.press("y").take_effects(), [], "the terminal may have been frozen");
+    assert_eq!(console.wait_millis(400).answer("y"), [], "the terminal may have been frozen");
     assert!(console.screen(80, 24).contains("y accept"));
-    assert_eq!(
-        console.press("y").take_effects(),
-        live_command(LiveCommand::Confirm { number: 8, is_approved: true })
-    );
+    assert_eq!(console.answer("y"), answered(8, true));
 }
 
 fn evicting(number: u64) -> SessionView {
@@ -219,7 +237,8 @@ fn the_prompt_closes_if_an_eviction_replaces_an_unanswered_one() {
     for (key, stays_open) in [("E", true), ("n", true), ("y", false)] {
         let mut console = Console::with_view(evicting(7));
         console.command("confirm").screen(80, 24);
-        console.press(key).screen(80, 24);
+        console.answer(key);
+        console.screen(80, 24);
 
         console.shell.on_view(Arc::new(evicting(8)));
         assert_eq!(console.shell.has_overlay(), stays_open, "after {key}");
@@ -232,9 +251,113 @@ fn an_eviction_and_a_binding_are_accepted_with_different_keys() {
         let mut console = Console::with_view(view);
         console.command("confirm").screen(80, 24);
 
-        let accepted = live_command(LiveCommand::Confirm { number: 7, is_approved: true });
-        assert!(!console.press(wrong).take_effects().contains(&accepted[0]));
-        assert_eq!(console.press(right).take_effects(), accepted);
+        assert!(!console.answer(wrong).contains(&answered(7, true)[0]));
+        assert_eq!(console.answer(right), answered(7, true));
+    }
+}
+
+fn reviewing(view: SessionView) -> Console {
+    let mut console = Console::with_view(view);
+    console.command("confirm").screen(80, 24);
+    console
+}
+
+fn has_answer(effects: &[ShellEffect]) -> bool {
+    effects
+        .iter()
+        .any(|it| matches!(it, ShellEffect::Session(SessionCommand::Live(LiveCommand::Confirm { .. }))))
+}
+
+#[test]
+fn text_that_is_typed_or_pasted_answers_no_plan() {
+    let texts =
+        ["cycle pick n0", "confirm off", "Error", "E: no", "yaml", "node-1", "my", "nnnn", ":cycle pick n0"];
+    for (view, text) in texts.into_iter().flat_map(|text| [(asking(7, 1), text), (evicting(7), text)]) {
+        for millis_per_key in [0, 150, 399] {
+            let mut console = reviewing(view.clone());
+            for character in text.chars() {
+                console.type_(&character.to_string()).wait_millis(millis_per_key).screen(80, 24);
+            }
+            let effects = console.press("enter").wait_millis(5_000).take_effects();
+            assert!(!has_answer(&effects), "{text}, {millis_per_key} ms for each key");
+        }
+
+        let mut console = reviewing(view);
+        assert_eq!(console.shell.on_paste(text), []);
+        assert!(console.screen(80, 24).contains("Text is not an answer"));
+    }
+}
+
+#[test]
+fn text_answers_no_dialog() {
+    let mut console = Console::with_view(view(None));
+    let question = || Confirm::new("Sure?".to_owned(), String::new(), SessionCommand::Quit);
+    console.shell.overlays.open(question());
+    assert_eq!(console.type_("deny").press("enter").take_effects(), []);
+    assert_eq!(console.wait_millis(1_500).press("enter").take_effects(), [ShellEffect::Quit]);
+
+    console.shell.overlays.open(question());
+    assert_eq!(console.command("redraw").take_effects(), [ShellEffect::Redraw]);
+    assert!(!console.shell.has_overlay());
+}
+
+#[test]
+fn commands_and_help_work_in_the_prompts() {
+    let mut console = reviewing(evicting(7));
+    assert!(console.press("?").screen(80, 24).contains("Press E to accept a plan that evicts pods"));
+    assert!(console.press("esc : esc").screen(80, 24).contains("E evict"));
+    assert_eq!(console.command("disarm").take_effects(), live_command(LiveCommand::Disarm));
+
+    let mut console = Console::with_view(view(Some(live())));
+    console.command("arm").take_effects();
+    assert_eq!(console.command("redraw").take_effects(), [ShellEffect::Redraw]);
+    assert!(console.command("arm").type_("arn:aws").screen(80, 24).contains("arn:aws"));
+}
+
+#[test]
+fn a_new_plan_is_shown_by_itself_unless_it_follows_an_unanswered_eviction() {
+    let idle = || Arc::new(view(Some(LiveView { control: ARMED, ..live() })));
+    let mut console = Console::with_view(Arc::unwrap_or_clone(idle()));
+    console.screen(80, 24);
+
+    console.shell.on_view(Arc::new(evicting(7)));
+    let screen = console.screen(80, 24);
+    assert!(screen.contains("evict shop/bare from n1") && screen.contains("NEW PLAN"), "{screen}");
+
+    console.shell.on_view(idle());
+    console.shell.on_view(Arc::new(evicting(8)));
+    assert!(console.screen(80, 24).contains(":confirm to review"));
+}
+
+#[test]
+fn quitting_asks_before_it_holds_the_pod_of_an_unanswered_eviction() {
+    let mut view = evicting(7);
+    let proposal = Arc::make_mut(view.live.as_mut().unwrap()).proposal.as_mut().unwrap();
+    Arc::make_mut(&mut proposal.plan).pods = vec![(NamespacedName::new("shop", "db"), "u".into())];
+
+    let mut console = Console::with_view(view);
+    assert!(console.press("q").screen(80, 24).contains("Quit and hold shop/db?"));
+    assert_eq!(console.command("cycle abort").take_effects(), live_command(LiveCommand::AbortCycle));
+    assert_eq!(console.press("q y").take_effects(), [ShellEffect::Quit]);
+}
+
+#[test]
+fn no_key_accepts_the_planned_node_while_another_one_is_selected() {
+    let mut view = asking(7, 1);
+    let proposal = Arc::make_mut(view.live.as_mut().unwrap()).proposal.as_mut().unwrap();
+    let pod = NamespacedName::new("shop", "p0");
+    Arc::make_mut(&mut proposal.plan).pods = vec![(pod.clone(), "u".into())];
+    let other =
+        |i: i64| OtherNode { node: format!("n{i}").into(), total: Some(500 - i), evictions: Vec::new() };
+    proposal.other_nodes = (2..12).map(other).collect();
+
+    for key in ["p", "enter", "y"] {
+        let mut console = reviewing(view.clone());
+        assert!(console.screen(80, 24).contains("10 other feasible nodes"));
+        assert!(console.press("j j j j j j").screen(80, 24).contains("> n7: score 493"));
+
+        let picked = ShellEffect::Session(Edit::SelectNode(pod.clone(), "n7".into()).into());
+        assert_eq!(console.wait_millis(400).answer(key), [picked]);
     }
 }
 

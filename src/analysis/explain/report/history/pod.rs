@@ -87,9 +87,10 @@ impl FoundPod {
         let mut events = pod.events.clone();
         let error = self.of_scheduler_error(at);
         let mut report = match (recorded, pod.decision_at(at), error) {
-            (Some(cycle), None, _) => explain_cycle(&pod.pod, cycle, against)?,
-            (Some(cycle), Some(_), _) if self.took_effect(cycle, history)? => {
-                explain_cycle(&pod.pod, cycle, against)?
+            (Some(cycle), None, _) => explain_cycle(&pod.pod, cycle, None, against)?,
+            (Some(cycle), Some(decision), _) if self.took_effect(cycle, history)? => {
+                let bound_at = decision.gap_start.is_none().then_some(decision.at);
+                explain_cycle(&pod.pod, cycle, bound_at, against)?
             }
             (_, _, Some(report)) => report,
             (_, Some(decision), None) => {
@@ -372,19 +373,21 @@ impl FoundPod {
     }
 }
 
-/// Reports a cycle that a scheduler ran for `pod`, and compares its node with `against`. `pod` is the last version.
+/// Reports a cycle that a scheduler ran for `pod`, and compares its node with `against`. `pod` is the last version, and
+/// `bound_at` the time at which its binding was seen.
 ///
 /// # Errors
 /// Returns an error if the node to compare with did not exist.
 pub fn explain_cycle(
     pod: &Pod,
     cycle: &RecordedCycle<'_>,
+    bound_at: Option<Time>,
     against: Option<&Str>,
 ) -> Result<HistoryReport, HistoryError> {
     let node = pod.is_assigned().then_some(&pod.spec.node_name);
 
     Ok(HistoryReport {
-        explanation: explain_decision(cycle, node, against)?,
+        explanation: explain_decision(cycle, node, bound_at, against)?,
         warnings: warnings(cycle.sandbox, cycle.trace),
         bound: node.map(|_| Arc::new(pod.clone())),
         cycle: Some(ExplainedCycle { trace: Arc::new(cycle.trace.clone()), source: CycleSource::History }),

@@ -1,0 +1,209 @@
+//! The texts of a comparison.
+
+use schedscope_api::summary::counted;
+use schedscope_debugger::comparison::{BranchComparison, CYCLES_MAX, Sides};
+use schedscope_recording::comparison::{
+    DifferenceCause, NodeResult, PodDifference, Preempted, ScoreShift, WorkloadDifference,
+};
+
+/// Maximum number of Score plugins in an explanation.
+const MAX_SHIFTS: usize = 3;
+
+pub(super) fn title(comparison: &BranchComparison) -> String {
+    match &comparison.sides {
+        Sides::Branches([a, b]) => format!("branch {a} (first) and branch {b} (second)"),
+        Sides::Experiment { changes, .. } => match &changes[..] {
+            [only] => format!("without (baseline) and with: {only}"),
+            several => format!("without (baseline) and with {} changes", several.len()),
+        },
+    }
+}
+
+/// Returns the names of the sides in a sentence.
+pub(super) fn names(comparison: &BranchComparison) -> [String; 2] {
+    match &comparison.sides {
+        Sides::Branches(branches) => branches.map(|branch| format!("branch {branch}")),
+        Sides::Experiment { .. } => labels(comparison).map(str::to_owned),
+    }
+}
+
+/// Returns the names of the sides as the table's columns have them.
+pub(super) const fn labels(comparison: &BranchComparison) -> [&'static str; 2] {
+    match comparison.sides {
+        Sides::Branches(_) => ["first", "second"],
+        Sides::Experiment { .. } => ["baseline", "experiment"],
+    }
+}
+
+/// Returns the paragraphs above the table.
+pub(super) fn summary(comparison: &BranchComparison) -> Vec<String> {
+    let mut paragraphs = Vec::from_iter(comparison.first.as_ref().map(|it| first_difference(comparison, it)));
+    paragraphs.push(totals(comparison));
+    paragraphs.extend(not_counted(comparison));
+
+    // The title has no room for them.
+    if let Sides::Experiment { changes, .. } = &comparison.sides
+        && changes.len() > 1
+    {
+        paragraphs.push(format!("Changes: {}.", changes.join("; ")));
+    }
+    if comparison.beyond.contains(&CYCLES_MAX) {
+        paragraphs.push(format!("Incomplete: scheduling had not settled after {CYCLES_MAX} more cycles."));
+    }
+    if matches!(comparison.sides, Sides::Experiment { is_recorded: true, .. }) {
+        paragraphs
+            .push("The baseline is simulated, and lacks what others did later in the recording.".to_owned());
+    }
+    paragraphs
+}
+
+fn first_difference(comparison: &BranchComparison, first: &PodDifference) -> String {
+    let cycle = first.cycle().unwrap_or_default();
+    let when =
+        if comparison.is_future(first) { format!("future cycle {cycle}") } else { format!("cycle {cycle}") };
+
+    let why = match first.causes()[0] {
+        DifferenceCause::Plugin(plugin) => format!("decided by {plugin}"),
+        DifferenceCause::NodeAbsent => "because only one side has its node".to_owned(),
+        _ if first.decisions.iter().any(Option::is_none) => {
+            let side = usize::from(first.decisions[0].is_none());
+            format!("which is scheduled only in {}", names(comparison)[side])
+        }
+        DifferenceCause::TieBreak => "decided by a random tie-break".to_owned(),
+        DifferenceCause::EarlierCycles => "although its plugin results are the same".to_owned(),
+    };
+    format!("First difference: {} in {when}, {why}.", first.pod)
+}
+
+fn totals(comparison: &BranchComparison) -> String {
+    let n_moved = comparison.n_moved();
+    let total = counted(comparison.n_common(), "pod");
+    let when = match comparison.n_moved_so_far() {
+        n_so_far if n_so_far == n_moved => String::new(),
+        n_so_far => format!(": {n_so_far} so far, and {} if both run on", n_moved - n_so_far),
+    };
+
+    let [a, b] = labels(comparison);
+    let [in_a, in_b] = comparison.difference.waits.map(|waits| waits.n_pending);
+    format!(
+        "{n_moved} of {total} placed differently{when}. Pending once scheduling settles: {a} {in_a}, {b} {in_b}."
+    )
+}
+
+fn not_counted(comparison: &BranchComparison) -> Option<String> {
+    let pods = comparison.difference.pods.iter();
+    let n_preempted = pods.filter(|it| it.preempted.is_some() && it.ends.contains(&None)).count();
+    let apart = [
+        (comparison.n_tie_breaks, "on an equally good node, by a random tie-break"),
+        (n_preempted, "preempted in only one of them"),
+        (comparison.n_unpaired().saturating_sub(n_preempted), "in only one of them"),
+    ];
+    let apart = apart.into_iter().filter(|(n, _)| *n > 0);
+    let apart: Vec<String> = apart.map(|(n, why)| format!("{} {why}", counted(n, "pod"))).collect();
+
+    (!apart.is_empty()).then(|| format!("Not counted: {}.", apart.join("; ")))
+}
+
+/// Returns a line for each of the first `limit` workloads that are spread differently.
+pub(super) fn workload_lines(comparison: &BranchComparison, limit: usize) -> Vec<String> {
+    let workloads = &comparison.difference.workloads;
+    let [a, b] = labels(comparison);
+
+    let mut lines = Vec::new();
+    for WorkloadDifference { workload, distributions } in workloads.iter().take(limit) {
+        if let [first, second] = &distributions[..] {
+            lines.push(format!(
+                "{workload} in {}, by node: {a} {first}, {b} {second}",
+                workload.key.namespace
+            ));
+        }
+    }
+
+    if workloads.len() > limit {
+        lines.push(format!("and {}", counted(workloads.len() - limit, "more workload")));
+    }
+    lines
+}
+
+/// Returns a few words on why a pod differs.
+pub(super) fn cause(difference: &PodDifference, names: &[String; 2]) -> String {
+    match (&difference.preempted, &difference.ends) {
+        (Some(preempted), _) => format!("preempted in {}", names[preempted.side]),
+        (None, [Some(_), None]) => format!("only in {}", names[0]),
+        (None, [None, _]) => format!("only in {}", names[1]),
+        (None, [Some(_), Some(_)]) => {
+            let causes: Vec<String> = difference.causes().iter().map(ToString::to_string).collect();
+            causes.join(", ")
+        }
+    }
+}
+
+/// Returns one sentence for each plugin result that differs, the most significant first.
+pub(super) fn explanation(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
+    if let Some(Preempted { side, by, cycle }) = &difference.preempted {
+        return vec![
+            format!("{}: {by} preempts the pod in cycle {cycle}", names[*side]),
+            format!("{}: the pod is not preempted", names[1 - side]),
+        ];
+    }
+
+    let mut lines = Vec::new();
+    for (side, name) in names.iter().enumerate() {
+        let Some(other) = difference.node(1 - side) else { continue };
+        lines.push(match difference.result_for_other_node(side) {
+            Some(NodeResult::Rejected { plugin, reason }) => {
+                format!("{name}: {plugin} rejects {other}: {reason}")
+            }
+            Some(NodeResult::NodeAbsent) => format!("{name}: {other} does not exist"),
+            Some(NodeResult::Excluded) => format!("{name}: PreFilter excludes {other}"),
+            Some(NodeResult::NotEvaluated) => {
+                format!("{name}: {other} was not evaluated, enough feasible nodes were found")
+            }
+            Some(NodeResult::Feasible(_)) | None => continue,
+        });
+    }
+
+    lines.extend(score_lines(difference, names));
+    lines.extend([0, 1].into_iter().filter_map(|side| outcome_line(difference, side, &names[side])));
+
+    if lines.is_empty() {
+        lines.push("the plugin results are identical; a random tie-break or another pod decided".to_owned());
+    }
+    lines
+}
+
+fn score_lines(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Some(scores) = difference.scores()
+        && let Some(first) = difference.node(0)
+        && let Some(second) = difference.node(1)
+    {
+        let [a, b] = names;
+        for ScoreShift { plugin, margins: [in_a, in_b] } in
+            difference.score_shifts().into_iter().take(MAX_SHIFTS)
+        {
+            lines.push(format!("{plugin}: {first} against {second} is {in_a:+} in {a}, {in_b:+} in {b}"));
+        }
+
+        let totals = scores.map(|[first, second]| Some(format!("{} and {}", first.total?, second.total?)));
+        if let [Some(in_a), Some(in_b)] = totals {
+            lines.push(format!("totals of {first} and {second}: {in_a} in {a}, {in_b} in {b}"));
+        }
+    }
+    lines
+}
+
+/// Describes a side whose cycle is a preemption, or that has no cycle.
+fn outcome_line(difference: &PodDifference, side: usize, name: &str) -> Option<String> {
+    if let Some(decision) = &difference.decisions[side] {
+        let preemption = decision.preemption.as_ref()?;
+        let victims: Vec<String> = preemption.victims.iter().map(ToString::to_string).collect();
+        return Some(format!("{name}: preempts {} on {}", victims.join(", "), preemption.node));
+    }
+
+    Some(match difference.ends[side].as_ref().map(|end| &end.node) {
+        Some(Some(node)) => format!("{name}: the pod is on {node} without a further attempt"),
+        Some(None) => format!("{name}: the pod is not retried"),
+        None => format!("{name}: the pod does not exist"),
+    })
+}
