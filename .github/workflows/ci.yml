@@ -59,6 +59,35 @@ jobs:
       - run: .ci/run deep
         if: github.event_name == 'schedule'
 
+  # .ci/run only type-checks these platforms.
+  platform:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Install the oldest supported Rust
+        run: |
+          version=$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
+          rustup toolchain install "$version" --profile minimal --no-self-update
+          rustup default "$version"
+      - uses: Swatinem/rust-cache@v2
+        with:
+          cache-on-failure: true
+      - name: Build the program and run the lessons
+        run: cargo run --locked -- learn --check
+      - name: Run the tests, which require Unix
+        if: runner.os != 'Windows'
+        run: cargo test --locked --no-fail-fast
+
   # Not part of .ci/run, because it needs the network and its result changes without a commit.
   advisories:
     runs-on: ubuntu-24.04

@@ -83,8 +83,6 @@ jobs:
     env:
       TARGET: ${{ matrix.target }}
     steps:
-      - name: Keep line endings, because the binary embeds text files
-        run: git config --global core.autocrlf false
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
