@@ -11,7 +11,7 @@ use schedscope_api::fact::{Fact, PreemptedEvent};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Kind, Object, Time, Uid};
+use schedscope_api::{Kind, NamespacedName, Object, Time, Uid};
 use schedscope_reconstruction::Delivery;
 use schedscope_recording::{InputSink, Mark, MarkKind, SavedView, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
@@ -338,6 +338,22 @@ impl Engine {
 
         self.resolve(Resolution::Unanswered, now);
         self.execute(holds);
+    }
+
+    /// Emits the writes without which the next leader would make evictions that were declined or never confirmed: the
+    /// missing conditions of held pods, and a hold for the open proposal. Returns the pod of that new hold.
+    pub fn prepare_handover(&mut self, operator: &str, now: Time) -> Option<NamespacedName> {
+        if !self.control.is_armed() {
+            return None;
+        }
+
+        self.now = self.now.max(now);
+        self.execute(holds::unreported(&self.scheduler).collect());
+
+        let proposal = self.proposal().filter(|proposal| proposal.plan.n_evictions() > 0)?;
+        let pod = proposal.plan.pods.first().map(|(pod, _)| pod.clone());
+        self.abandon_proposal(operator, now);
+        pod
     }
 
     /// Ends the cycle in progress without a decision or a hold. Returns `false` if there is none that can still be ended.

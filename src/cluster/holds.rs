@@ -154,7 +154,7 @@ impl Holds {
 }
 
 /// Repeats the holds that the pods' conditions do not report.
-fn unreported(scheduler: &Scheduler) -> impl Iterator<Item = Command> {
+pub(crate) fn unreported(scheduler: &Scheduler) -> impl Iterator<Item = Command> {
     let pods = hold::held_pods(scheduler).filter(|(pod, _)| hold::reported(pod).is_none());
     pods.map(|(pod, message)| command(pod, message))
 }

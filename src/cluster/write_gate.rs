@@ -62,6 +62,11 @@ impl WriteGate {
         self.update(|state| state.is_armed = is_armed);
     }
 
+    /// Fails the writes that are queued, and leaves the gate as it is for later ones.
+    pub fn revoke_passes(&self) {
+        self.state().term += 1;
+    }
+
     /// Sets when the last successful renewal of the Lease started, or `None` once the Lease is lost.
     pub(crate) fn set_renewal(&self, renewal: Option<Stopwatch>) {
         self.update(|state| state.renewal = renewal);

@@ -270,7 +270,7 @@ pub enum LiveCommand {
     Arm,
     /// Like `Arm`, even if another scheduler serves the same names.
     ForceArm,
-    /// Stops writing and releases the Lease.
+    /// Stops writing, apart from the holds that the next leader needs, and releases the Lease.
     Disarm,
     /// Disarms the session if it may write, and responds once the process can be suspended without holding a Lease.
     PrepareSuspension(Responder<()>),

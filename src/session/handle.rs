@@ -17,7 +17,7 @@ use crate::editor::Responder;
 use crate::view::SessionView;
 
 /// Maximum time for which a session that is busy, or cannot reach its cluster, delays a suspension.
-const SUSPENSION_TIMEOUT: Duration = Duration::from_secs(5);
+const SUSPENSION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A handle to a session. Dropping it ends the session.
 pub struct SessionHandle {

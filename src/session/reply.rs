@@ -92,7 +92,7 @@ pub enum Reply {
     PlanOutdated(Outdated),
     Armed { profiles: Vec<Str>, is_paused: bool },
     NotArmed { reason: String },
-    Disarmed { reason: DisarmReason, released: Option<String> },
+    Disarmed { reason: DisarmReason, held: Option<NamespacedName>, released: Option<String> },
     WaitingForLease { lease: String },
     StandingBy { holder: String },
     LeaseVacant,
@@ -129,6 +129,7 @@ impl Reply {
             | Self::PlanOutdated(_)
             | Self::Armed { .. }
             | Self::Disarmed { reason: DisarmReason::Suspended | DisarmReason::OtherScheduler(_), .. }
+            | Self::Disarmed { held: Some(_), .. }
             | Self::NoEarlierChange(..)
             | Self::NotFound(_)
             | Self::ConditionNeverTrue(_)
@@ -323,11 +324,17 @@ impl fmt::Display for Reply {
                 write!(f, "ARMED: pods of {} are bound from now on", profiles.join(", "))
             }
             Self::NotArmed { reason } => write!(f, "not armed: {reason}"),
-            Self::Disarmed { reason: DisarmReason::Command, released } => {
-                f.write_str("writes are disabled")?;
-                released.iter().try_for_each(|lease| write!(f, "; releasing the lease {lease}"))
+            Self::Disarmed { reason, held, released } => {
+                if *reason == DisarmReason::Command {
+                    f.write_str("writes are disabled")?;
+                    released.iter().try_for_each(|lease| write!(f, "; releasing the lease {lease}"))?;
+                } else {
+                    write!(f, "disarmed, because {reason}")?;
+                }
+
+                let Some(pod) = held else { return Ok(()) };
+                write!(f, "; the unconfirmed eviction is held until :arm and :confirm release {pod}")
             }
-            Self::Disarmed { reason, .. } => write!(f, "disarmed, because {reason}"),
             Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
             Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),
             Self::LeaseVacant => {

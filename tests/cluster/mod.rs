@@ -28,6 +28,7 @@ mod extenders;
 mod faults;
 mod flight;
 mod guide;
+mod handover;
 mod harness;
 mod history;
 mod lists;

@@ -152,13 +152,18 @@ impl Arming {
         let was_leading = engine.control().leadership == Leadership::Leading;
 
         self.n_disarms += 1;
-        if let DisarmReason::OtherScheduler(binding) = &reason {
+        let held = if let DisarmReason::OtherScheduler(binding) = &reason {
+            // That scheduler may have bound the pod of a hold already, whose condition would then be wrong.
             self.rival = Some(binding.clone());
-        }
+            None
+        } else {
+            effects.hand_over_holds(engine)
+        };
+
         self.enter(Leadership::Disarmed(reason.clone()), engine, effects);
         self.candidacy = None;
 
-        Reply::Disarmed { reason, released: if was_leading { self.lease() } else { None } }
+        Reply::Disarmed { reason, held, released: if was_leading { self.lease() } else { None } }
     }
 
     /// Responds once a disarmed session has released its Lease, or has given up on that.

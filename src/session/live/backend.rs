@@ -250,11 +250,8 @@ impl LiveBackend {
 
     /// Waits for in-flight writes, closes the flight recorder and releases the Lease.
     pub(crate) fn shut_down(mut self, runtime: &Handle) {
-        // Without a hold, the next leader would make the evictions that were never confirmed.
-        if self.engine.proposal().is_some_and(|proposal| proposal.plan.n_evictions() > 0) {
-            self.engine.abandon_proposal(&self.effects.log.settings().operator, now());
-            self.dispatch();
-        }
+        self.engine.prepare_handover(&self.effects.log.settings().operator, now());
+        self.dispatch();
 
         runtime.block_on(self.effects.drain(self.engine.control().is_armed()));
         if let Some(flight) = &self.flight {
@@ -401,7 +398,7 @@ impl LiveBackend {
     fn disarm(&mut self, reason: DisarmReason) -> Reply {
         match &mut self.arming {
             Ok(arming) => arming.disarm(reason, &mut self.engine, &mut self.effects),
-            Err(_) => Reply::Disarmed { reason, released: None },
+            Err(_) => Reply::Disarmed { reason, held: None, released: None },
         }
     }
 

@@ -2,23 +2,27 @@
 //!
 //! This is the only code of a session that arms the write gate or changes the engine's leadership.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::future::join_all;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::task::JoinHandle;
 
-use schedscope_api::Str;
+use schedscope_api::{NamespacedName, Str};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::control::Leadership;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::mutation_log::MutationLog;
 use schedscope_cluster::pod_ordering::PodWriteOrder;
-use schedscope_cluster::write_gate::WriteGate;
+use schedscope_cluster::write_gate::{WriteGate, WritePass};
 use schedscope_cluster::writer::{EffectContext, Writer};
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::extender::ExtenderResponse;
+use schedscope_scheduler::hold::held_pods;
 use schedscope_scheduler::input::Input;
 
 use crate::reply::Reply;
@@ -26,6 +30,8 @@ use crate::reply::Reply;
 pub(super) const EVENT_REFRESH: Duration = Duration::from_secs(60);
 /// Maximum time that an ending session waits for the results of in-flight writes.
 const WRITE_DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum time for which a session that disarms keeps its Lease in order to write its holds.
+const HOLD_TIMEOUT: Duration = Duration::from_secs(5);
 /// Number of writes without a result at which no new scheduling cycle starts.
 const MAX_PENDING_WRITES: usize = 1_024;
 
@@ -84,13 +90,7 @@ impl EffectExecutor {
             self.log.record_withheld(&effect, engine.informers().objects(), now());
         }
         for effect in engine.take_cluster_effects() {
-            self.log.record_sent(
-                &effect,
-                engine.is_confirmed(&effect.kind),
-                engine.informers().objects(),
-                now(),
-            );
-            self.start(effect, engine);
+            self.start(effect, self.gate.pass(), engine);
         }
         if self.last_event_refresh.elapsed() >= EVENT_REFRESH {
             self.last_event_refresh = Instant::now();
@@ -103,22 +103,53 @@ impl EffectExecutor {
         }
     }
 
-    fn start(&mut self, effect: Effect, engine: &Engine) {
+    /// Stops all other writes, and blocks until the holds that the next leader needs are written. Returns the pod that is
+    /// held because its evictions were not confirmed.
+    pub fn hand_over_holds(&mut self, engine: &mut Engine) -> Option<NamespacedName> {
+        let revoked = self.gate.pass();
+        self.gate.revoke_passes();
+
+        let unconfirmed = engine.prepare_handover(&self.log.settings().operator, now());
+        let held: BTreeSet<_> = held_pods(engine.scheduler()).map(|(pod, _)| pod.key()).collect();
+
+        let mut writes = Vec::new();
+        for effect in engine.take_cluster_effects() {
+            // The end of a pod group's cycle also resumes the binding cycles that have waited for it.
+            let reports_hold = match &effect.kind {
+                EffectKind::PatchPodStatus { pod, .. } => held.contains(pod),
+                EffectKind::Event(event) => held.contains(&event.regarding),
+                _ => false,
+            };
+
+            if reports_hold {
+                writes.extend(self.start(effect, self.gate.pass(), engine));
+            } else {
+                self.start(effect, revoked.clone(), engine);
+            }
+        }
+
+        // The thread must not appear stalled. A write that fails or is too late is reported with its result, like any other.
+        let timeout = HOLD_TIMEOUT.min(engine.heartbeat().idle_interval());
+        let _ = self.runtime.block_on(async { tokio::time::timeout(timeout, join_all(writes)).await });
+        unconfirmed
+    }
+
+    /// Logs and starts an effect. Returns its task, if it has one.
+    fn start(&mut self, effect: Effect, pass: WritePass, engine: &Engine) -> Option<JoinHandle<()>> {
+        self.log.record_sent(&effect, engine.is_confirmed(&effect.kind), engine.informers().objects(), now());
         let results = self.result_sender.clone();
-        let pass = self.gate.pass();
 
         if let EffectKind::CallExtender(call) = effect.kind {
             let transport = Arc::clone(&self.transport);
             let requires_arming = engine.requires_arming(&call);
-            self.runtime.spawn_blocking(move || {
+            return Some(self.runtime.spawn_blocking(move || {
                 let answer = match pass.check() {
                     // An armed scheduler must not decide without its extenders, so the call is not omitted.
                     Err(denied) if requires_arming => ExtenderResponse::Failed(denied.to_string()),
                     _ => transport.call(&call),
                 };
                 let _ = results.send(Input::ExtenderResponded { id: effect.id, answer });
-            });
-            return;
+            }));
         }
 
         let pods = &engine.informers().objects().pods;
@@ -129,15 +160,15 @@ impl EffectExecutor {
             },
             _ => EffectContext::default(),
         };
-        let Some(writer) = self.writer.clone() else { return };
+        let writer = self.writer.clone()?;
         // The ticket is held until the write has completed.
         let mut ticket = self.write_order.enqueue(&effect.kind);
-        self.runtime.spawn(async move {
+        Some(self.runtime.spawn(async move {
             ticket.wait().await;
             if let Some(result) = writer.execute(&pass, effect, context, now()).await {
                 let _ = results.send(result);
             }
-        });
+        }))
     }
 
     /// Changes the leadership, and starts or stops writing accordingly. Writes that are already queued stop too.

@@ -48,7 +48,7 @@ const HELP: [(Action, &str); 7] = [
     (Action::Close, "leave the plan waiting. :confirm shows it again."),
     (
         Action::OpenPalette,
-        "enter a command, such as :disarm, or :cycle abort to queue the pod again without a hold.",
+        "enter a command. :disarm holds an eviction; :cycle abort queues the pod again without a hold.",
     ),
 ];
 
