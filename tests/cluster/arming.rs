@@ -66,7 +66,9 @@ fn the_history_shows_and_pauses_the_live_scheduler_and_never_steps_it() {
     sentinel_node(&cluster, &terminal, 2);
     assert_eq!(bound(&cluster), 1);
 
-    terminal.send(":show pending\r/two\r").wait_text("n schedule default/two");
+    // The footer names the pod before the table does, whose report can be a second old.
+    terminal.send(":show pending\r/two\r").wait_text("/two \u{2500}").wait_text("pod/two");
+    terminal.wait_text("n schedule default/two");
     terminal.send("n");
     wait_for("the step on the overview binds the pod", || is_bound(&cluster, "two"));
 
