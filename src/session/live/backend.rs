@@ -402,6 +402,15 @@ impl LiveBackend {
         }
     }
 
+    /// Handles the watch events that have already arrived, which commands and the events of the election overtake.
+    fn handle_queued_reports(&mut self) {
+        for _ in 0..self.reports.len() {
+            let Ok((kind, report)) = self.reports.try_recv() else { break };
+            self.handle_report(kind, report);
+        }
+        self.invalidate_analyses();
+    }
+
     /// Brings the view up to date before a command that can cause a write. An error leaves the cycle or the plan
     /// waiting, so that the operator can try again.
     fn prepare_write(&mut self) -> Result<(), CommandError> {
@@ -409,13 +418,7 @@ impl LiveBackend {
             return Ok(());
         }
 
-        // Commands overtake the watch events that have already arrived.
-        for _ in 0..self.reports.len() {
-            let Ok((kind, report)) = self.reports.try_recv() else { break };
-            self.handle_report(kind, report);
-        }
-        self.invalidate_analyses();
-
+        self.handle_queued_reports();
         if let Some(kind) = self.engine.informers().stale_kind() {
             return Err(CommandError::StaleView(kind));
         }
@@ -798,6 +801,11 @@ impl Backend for LiveBackend {
                 CHANGED
             }
             LiveEvent::Arming(event) => {
+                // The last write of the previous leader can be a hold, which is continued only at the takeover.
+                if !self.engine.control().is_armed() {
+                    self.handle_queued_reports();
+                }
+
                 if let Ok(arming) = &mut self.arming {
                     self.notices.reply(&arming.handle_event(event, &mut self.engine, &mut self.effects));
                 }
