@@ -7,7 +7,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
 /// The time for which the last bindings of the previous leader can still be on their way.
-const HANDOVER: Duration = Duration::from_secs(3);
+pub(crate) const HANDOVER: Duration = Duration::from_secs(3);
 
 /// A binding that this scheduler did not make, of a pod whose `schedulerName` is one of its profiles.
 #[derive(Clone, Debug, PartialEq, Eq)]

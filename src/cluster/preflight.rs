@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use schedscope_api::{Str, Time};
 
 use crate::connect::describe_error;
-use crate::foreign_bindings::ForeignBinding;
+use crate::foreign_bindings::{ForeignBinding, HANDOVER};
 use crate::leader_election::{LeaseName, record_of};
 use crate::lease::LeaseRecord;
 use crate::list::scheduler_without_election;
@@ -160,7 +160,7 @@ pub async fn run_preflight(
             }
         };
 
-        binding.take_if(|binding| is_fresh(&record, binding.at));
+        binding.take_if(|binding| explains_binding(&record, binding.at));
         match serves {
             _ if record.holder.is_empty() => {}
             Some(serves) if is_fresh(&record, crate::clock::now()) => {
@@ -218,10 +218,19 @@ fn candidates(names: &[Str], own_lease: Option<&LeaseName>) -> Vec<(LeaseName, S
     all
 }
 
+fn expiry(record: &LeaseRecord) -> Option<Time> {
+    let duration = Duration::from_secs(u64::try_from(record.duration_secs).unwrap_or_default());
+    Some(record.renewed? + duration)
+}
+
 /// Returns whether a Lease had not expired at a time of the local clock.
 fn is_fresh(record: &LeaseRecord, now: Time) -> bool {
-    let duration = Duration::from_secs(u64::try_from(record.duration_secs).unwrap_or_default());
-    record.renewed.is_some_and(|renewed| renewed + duration > now)
+    expiry(record).is_some_and(|expiry| now < expiry)
+}
+
+/// Returns whether a holder of the Lease can have made a binding that was observed at this time.
+fn explains_binding(record: &LeaseRecord, observed: Time) -> bool {
+    expiry(record).is_some_and(|expiry| observed < expiry + HANDOVER)
 }
 
 async fn read(client: &Client, lease: &LeaseName) -> Result<Option<LeaseRecord>, kube::Error> {
@@ -295,6 +304,14 @@ mod tests {
         };
         assert!(is_fresh(&record, Time::from_secs(114)));
         assert!(!is_fresh(&record, Time::from_secs(115)));
+    }
+
+    #[test]
+    fn released_lease_explains_the_bindings_that_were_still_on_their_way() {
+        let record =
+            LeaseRecord { duration_secs: 1, renewed: Some(Time::from_secs(100)), ..LeaseRecord::default() };
+        assert!(explains_binding(&record, Time::from_secs(102)));
+        assert!(!explains_binding(&record, Time::from_secs(110)));
     }
 
     #[test]
