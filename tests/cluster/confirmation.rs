@@ -276,6 +276,11 @@ fn plain_mode_announces_a_plan_and_asks_for_it() {
     let mut terminal =
         PtyCommand::new(&["live", "--plain", "--kubeconfig", kubeconfig.to_str().unwrap()]).start();
     terminal.wait_text("observes only");
+    wait_for("the cluster is listed", || {
+        terminal.send("where\r");
+        holds_within(Duration::from_secs(1), || terminal.text().contains(" 1 node."))
+    });
+
     terminal.send("arm\r").wait_text("no other scheduler holds a lease");
     terminal.send("test\r").wait_text("ARMED and paused");
     terminal.send("confirm on\rcycle\r").wait_text("A plan waits: bind default/web to n0.");

@@ -151,7 +151,11 @@ fn an_expired_login_backs_off_shows_its_message_and_is_renewed_in_the_session() 
 
     terminal.send(":login\r").wait_text("password:");
     terminal.send("\x03").wait_text("observes only");
-    terminal.send(":login\r").wait_gone("observes only");
+    terminal.send(":login\r");
+    // The first prompt is still on the screen.
+    terminal.wait_until("the second prompt", || {
+        String::from_utf8_lossy(&terminal.bytes()).matches("password:").count() == 2
+    });
     terminal.send("sesame\r").wait_text("logged in").wait_gone("Not logged in");
     cluster.create_node("n0", "z0");
     terminal.wait_text("nodes 1");

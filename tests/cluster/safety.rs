@@ -202,7 +202,7 @@ fn credentials_never_appear_in_output_even_on_errors() {
         }
         let mut terminal = PtyCommand::new(&arguments).env("RUST_BACKTRACE", "full").start();
         terminal.wait_text("observes only");
-        terminal.send(":show informers\r").wait_text("synced 1");
+        terminal.send(":show informers\r").wait_text("synced 1").wait_gone("not synced");
         terminal.send(":arm\r").wait_text("reported by the API server");
         terminal.send("test\r").wait_text(" ARMED ");
         // Stop the API server to trigger every error path.

@@ -265,7 +265,7 @@ fn a_live_console_calls_extenders_only_while_it_is_armed() {
     let bench = Bench::start();
     let mut console = bench.live_console();
     console.wait_console();
-    console.send("2").wait_text("activeQ").wait_text("1 extender omitted");
+    console.send("2").wait_text("activeQ").wait_text("1 extender omitted").wait_gone("not synced");
 
     // Two nodes have four CPUs each, and `web` takes one.
     console.send(":capacity web\r").wait_text("7 more pods");
