@@ -133,7 +133,8 @@ impl<'a> Operator<'a> {
     }
 
     fn quit(&mut self) {
-        assert_eq!(self.terminal.quit_without_saving(), 0);
+        // The prompt of a plan can open at any time, and `q` would only close it.
+        assert_eq!(self.terminal.send(":quit\r").confirm_exit(), 0);
         self.check_writes();
     }
 
@@ -246,11 +247,15 @@ impl<'a> Operator<'a> {
     fn decline(&mut self) -> &'static str {
         let prompt = self.review();
         let workload = prompt.split("default/").find_map(workload_of).unwrap();
-        // Real time: an earlier plan of the workload may have been accepted.
-        self.expected.declined.insert(workload, Instant::now());
+        let name = format!("w{workload}");
+
+        // Declining the binding of a replica holds no other pod.
+        if !prompt.contains(&format!("bind default/{name}-replica")) {
+            // Real time: an earlier plan of the workload may have been accepted.
+            self.expected.declined.insert(workload, Instant::now());
+        }
         self.terminal.send("n").escape();
 
-        let name = format!("w{workload}");
         if prompt.contains("E evict") && self.cluster.pod(&format!("{name}-replica")).is_none() {
             self.create_replica(&name);
         }

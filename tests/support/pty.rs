@@ -417,10 +417,16 @@ impl Terminal {
     /// Quits the console, also if that loses changes, and returns the exit code.
     #[track_caller]
     pub fn quit_without_saving(&mut self) -> u32 {
-        let asks = |terminal: &Self| terminal.text().contains("Quit without saving?");
+        self.send("q").confirm_exit()
+    }
+
+    /// Answers the question that a request to quit may cause, and returns the exit code.
+    #[track_caller]
+    pub fn confirm_exit(&mut self) -> u32 {
+        const QUESTIONS: [&str; 2] = ["Quit without saving?", "Quit and hold"];
+        let asks = |terminal: &Self| QUESTIONS.iter().any(|question| terminal.text().contains(question));
         let has_exited = |terminal: &Self| String::from_utf8_lossy(&terminal.bytes()).contains("<exit ");
 
-        self.send("q");
         self.wait_until("an exit or a question", || asks(self) || has_exited(self));
         if asks(self) {
             self.send("y");

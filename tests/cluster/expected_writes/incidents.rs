@@ -46,7 +46,13 @@ fn run_until_idle(operator: &mut Operator<'_>) {
 
     let sentinel = create_pod(operator);
     operator.enter(":run\r");
-    wait_for("the last pod in the queue to be bound", || is_bound(operator.cluster, &sentinel));
+    wait_for("the last pod in the queue to be bound", || {
+        // A cycle that was stepped asks before it evicts.
+        if operator.has_plan() {
+            operator.act(Operator::accept);
+        }
+        is_bound(operator.cluster, &sentinel)
+    });
 }
 
 fn create_pod(operator: &mut Operator<'_>) -> String {
@@ -121,6 +127,10 @@ fn a_process_that_was_stopped_writes_nothing_after_a_rival_has_taken_over() {
         operator.cluster.create_pod(&too_large, "default-scheduler", "64");
         operator.terminal.signal("CONT");
         operator.terminal.wait_text("observes only");
+
+        wait_for("the rival to finish the backlog", || {
+            operator.cluster.pod(&too_large).unwrap().to_string().contains("Unschedulable")
+        });
         rival.end();
     });
 }
@@ -240,7 +250,8 @@ fn a_key_for_one_plan_does_not_accept_its_replacement() {
                 operator.prompt().contains(&format!("default/{replacement}"))
             });
             let prompt = operator.prompt();
-            operator.terminal.send("yE").escape().wait_gone("? \u{b7} waiting");
+            let key = if prompt.contains("evict ") { "E" } else { "y" };
+            operator.terminal.send(key).escape().wait_gone("? \u{b7} waiting");
             if start.elapsed() >= Duration::from_secs(1) {
                 operator.expected.accepted += &prompt;
             }
