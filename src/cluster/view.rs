@@ -12,6 +12,7 @@ use crate::confirmation::Proposal;
 use crate::connect::ConnectionInfo;
 use crate::control::Control;
 use crate::engine::Engine;
+use crate::holds;
 use crate::informers::{InformerState, Informers, PartialView};
 use crate::login::LoginProblem;
 use crate::mutation_log::OperatorView;
@@ -82,6 +83,8 @@ pub struct LiveView {
     pub n_unscheduled: usize,
     /// The pods that the operator holds.
     pub held: Vec<NamespacedName>,
+    /// The number of those pods whose condition does not report the hold, so that no other instance continues it.
+    pub n_unreported_holds: usize,
     /// Set if the session is about to stop waiting for its operator, or has done so.
     pub absence: Option<Absence>,
     /// Set while the credential plugin fails, or waits for its user.
@@ -131,6 +134,7 @@ impl LiveView {
             control: engine.control().clone(),
             n_unscheduled: engine.scheduler().n_unscheduled(),
             held: hold::held_pods(engine.scheduler()).map(|(pod, _)| pod.key()).collect(),
+            n_unreported_holds: holds::unreported(engine.scheduler()).count(),
             absence,
             login_problem,
             proposal: engine.proposal().cloned(),

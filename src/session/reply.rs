@@ -333,7 +333,7 @@ impl fmt::Display for Reply {
                 }
 
                 let Some(pod) = held else { return Ok(()) };
-                write!(f, "; the unconfirmed eviction is held until :arm and :confirm release {pod}")
+                write!(f, "; to end the hold on the unconfirmed eviction, :arm and :confirm release {pod}")
             }
             Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
             Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),

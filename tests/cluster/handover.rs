@@ -96,8 +96,19 @@ fn disarming_writes_the_hold_of_a_declined_plan_if_it_is_missing() {
     leader.terminal.send("n").escape();
     wait_for("both writes fail", || leader.proxy.exchanges("PATCH", PREEMPTOR_STATUS).len() >= 2);
 
-    leader.terminal.send(":disarm\r");
+    leader.terminal.send(":disarm\r").wait_text("kube-scheduler ignores the hold on 1 pod");
     leader.assert_next_leader_spares_the_victim();
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_hold_that_cannot_be_written_is_reported_and_does_not_keep_the_lease() {
+    let mut leader = Leader::start(&[]);
+    leader.review_eviction();
+    leader.proxy.fault("PATCH", &[PREEMPTOR_STATUS], Fault::Held, 1);
+
+    leader.terminal.send(":disarm\r").wait_text("the hold on 1 pod is not written");
+    wait_for("the Lease is released", || holder(&leader.cluster, "kube-scheduler").is_none());
 }
 
 #[test]

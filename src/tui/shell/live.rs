@@ -52,10 +52,13 @@ pub(super) fn banners(view: &SessionView, keymap: &Keymap, is_plan_shown: bool, 
         banners.push(format!("A plan waits, {key} to review: {}", summary(&proposal.plan)));
     }
     if !live.held.is_empty() && !live.control.is_armed() {
-        banners.push(format!(
-            "Not armed: kube-scheduler ignores the hold on {}",
-            counted(live.held.len(), "pod")
-        ));
+        banners.push(match live.n_unreported_holds {
+            0 => format!("Not armed: kube-scheduler ignores the hold on {}", counted(live.held.len(), "pod")),
+            n => format!(
+                "Not armed: the hold on {} is not written, so any scheduler ignores it",
+                counted(n, "pod")
+            ),
+        });
     }
     banners
 }

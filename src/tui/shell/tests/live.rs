@@ -44,6 +44,7 @@ fn live() -> LiveView {
         control: Control::default(),
         n_unscheduled: 0,
         held: Vec::new(),
+        n_unreported_holds: 0,
         absence: None,
         login_problem: None,
         proposal: None,
