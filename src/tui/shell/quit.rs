@@ -63,8 +63,13 @@ impl QuitGuard {
 
     /// Returns the work that has just been finished.
     pub(super) fn set_awaiting_reply(&mut self, is_awaiting_reply: bool) -> Option<Work> {
-        self.requested = self.requested.filter(|_| is_awaiting_reply);
-        std::mem::replace(&mut self.running, self.requested).filter(|_| !is_awaiting_reply)
+        if is_awaiting_reply {
+            self.running = self.requested;
+            return None;
+        }
+
+        self.requested = None;
+        self.running.take()
     }
 
     /// Returns the dialog that must precede quitting, if any.
