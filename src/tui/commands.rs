@@ -196,7 +196,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "permit" "allow | reject [POD]" [Word WaitingPod] if WaitingPods "Allow or reject a pod that waits at Permit"
         => edit::permit;
     "arm" "[anyway]" [] if Live "Enable writes to the cluster, after confirmation" => live::arm;
-    "disarm" "" [] if Live "Disable writes to the cluster" => live::disarm;
+    "disarm" "" [] if Live "Disable writes, after holding a waiting eviction" => live::disarm;
     "login" "" [] if Live "Run the kubeconfig's credential plugin on the terminal, to log in again" => live::login;
     "confirm" "[on | off | release [POD]]" [Word HeldPod] if Live
         "Review the waiting plan, ask before each decision, or release a held pod" => live::confirm;

@@ -142,7 +142,7 @@ impl Arming {
         Ok(())
     }
 
-    /// Stops writing, and then leaves the election, so that another scheduler can take over.
+    /// Writes the missing holds, stops writing, and then leaves the election, so that another scheduler can take over.
     pub fn disarm(
         &mut self,
         reason: DisarmReason,
