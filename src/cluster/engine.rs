@@ -247,6 +247,12 @@ impl Engine {
             || self.foreign_binding().is_some()
     }
 
+    /// Sets the pods that the API server reports as held. Call it before a takeover, at which the watch can be behind.
+    pub fn inherit_holds(&mut self, mut pods: Vec<Arc<Pod>>) {
+        pods.retain(|pod| self.is_ours(pod));
+        self.holds.inherit(pods);
+    }
+
     /// Changes the leadership, which starts or stops writing.
     pub fn set_leadership(&mut self, leadership: Leadership, now: Time) {
         if leadership.allows_writes() && !self.control.is_armed() {
@@ -451,6 +457,8 @@ impl Engine {
             && matches!(report, Report::Applied(_) | Report::Deleted(_) | Report::Finished(_));
         let delivery = if is_watched { Delivery::Watch } else { Delivery::List };
         let outage = self.informers.outage();
+        let had_started = self.informers.has_started();
+        let ends_pod_list = kind == Kind::Pod && matches!(report, Report::ListDone);
         for input in self.informers.handle(kind, report, now) {
             // One report can have all objects of a large cluster.
             self.heartbeat.beat();
@@ -463,7 +471,7 @@ impl Engine {
             self.analyzer.record(&input, delivery, &self.verifier, now);
             self.verifier.handle(now, input.clone());
 
-            let holds = self.holds.follow(&self.scheduler, &input);
+            let holds = self.holds.follow(&self.scheduler, &input, now);
             self.input(input, now);
             self.execute(holds);
         }
@@ -476,6 +484,11 @@ impl Engine {
         }
 
         self.update_observing(now);
+        if self.informers.has_started() && (ends_pod_list || !had_started) {
+            // No event will report that a pod which the list lacks was deleted.
+            self.holds.inherit([]);
+        }
+
         if let Some(Err(reason)) = self.proposal().map(|proposal| proposal.plan.check_pods(&self.scheduler)) {
             self.resolve(Resolution::Outdated(reason), now);
         }
@@ -516,7 +529,7 @@ impl Engine {
             && let Some((_, step)) = self.confirmations.close()
             && let Some(plan) = Plan::preview(&self.scheduler, &step)
         {
-            match holds::protection(&self.scheduler, &plan) {
+            match self.holds.protection(&self.scheduler, &plan) {
                 Some(protection) => self.settle(Arc::new(plan), step, Resolution::Protected(protection)),
                 None => self.confirmations.propose(plan, step, &self.scheduler, self.now),
             }
@@ -551,7 +564,7 @@ impl Engine {
 
     /// Proposes, drops or carries out the plan that `step` commits to.
     fn admit_plan(&mut self, plan: Plan, step: Input, is_finishing: bool) {
-        if let Some(protection) = holds::protection(&self.scheduler, &plan) {
+        if let Some(protection) = self.holds.protection(&self.scheduler, &plan) {
             return self.settle(Arc::new(plan), step, Resolution::Protected(protection));
         }
 

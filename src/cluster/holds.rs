@@ -5,7 +5,7 @@
 //! The message of a hold names the victims of the declined plan, so the pod's condition takes them to the next leader.
 //! Another pod whose plan evicts one of them gets a hold with the same message, and all of these are released together.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
@@ -52,23 +52,6 @@ fn named_victims(message: &str) -> impl Iterator<Item = NamespacedName> {
         .map(|(namespace, name)| NamespacedName::new(namespace, name))
 }
 
-/// Returns the first victim of a plan that a hold protects.
-pub(crate) fn protection(scheduler: &Scheduler, plan: &Plan) -> Option<Protection> {
-    let victims: BTreeSet<&NamespacedName> = victims(plan).collect();
-    if victims.is_empty() {
-        return None;
-    }
-
-    hold::held_pods(scheduler).find_map(|(held, message)| {
-        // Anyone who can write a pod's status can forge a hold, which must not shield a pod that it could not evict.
-        let can_evict = |key: &NamespacedName| {
-            scheduler.objects().pods.get(key).is_some_and(|victim| victim.priority() < held.priority())
-        };
-        let victim = named_victims(message).find(|key| victims.contains(key) && can_evict(key))?;
-        Some(Protection { victim, message: message.clone() })
-    })
-}
-
 /// Keeps the scheduler's holds and the pods' conditions consistent. Each method returns the commands to execute.
 #[derive(Debug, Default)]
 pub(crate) struct Holds {
@@ -76,12 +59,38 @@ pub(crate) struct Holds {
     next_check: Option<Time>,
     /// Whether a hold had victims at the last check, or has been started since.
     may_protect: bool,
+    /// The pods that were held when this scheduler became the leader, and that its watch has yet to deliver.
+    inherited: BTreeMap<Uid, Arc<Pod>>,
 }
 
 impl Holds {
-    /// Returns `false` if no plan can have a [`protection`].
-    pub const fn may_protect(&self) -> bool {
-        self.may_protect
+    /// Returns `false` if no plan can have a [`Self::protection`].
+    pub fn may_protect(&self) -> bool {
+        self.may_protect || !self.inherited.is_empty()
+    }
+
+    /// Returns the first victim of a plan that a hold protects.
+    pub fn protection(&self, scheduler: &Scheduler, plan: &Plan) -> Option<Protection> {
+        let victims: BTreeSet<&NamespacedName> = victims(plan).collect();
+        if victims.is_empty() {
+            return None;
+        }
+
+        let own = hold::held_pods(scheduler).map(|(pod, message)| (pod, &**message));
+        let inherited = self.inherited.values().filter_map(|pod| Some((pod, hold::reported(pod)?)));
+        own.chain(inherited).find_map(|(held, message)| {
+            // Anyone who can write a pod's status can forge a hold, which must not shield a pod that it could not evict.
+            let can_evict = |key: &NamespacedName| {
+                scheduler.objects().pods.get(key).is_some_and(|victim| victim.priority() < held.priority())
+            };
+            let victim = named_victims(message).find(|key| victims.contains(key) && can_evict(key))?;
+            Some(Protection { victim, message: message.into() })
+        })
+    }
+
+    /// Sets the pods that the API server reports as held, which the scheduler may know without their hold, or not at all.
+    pub fn inherit(&mut self, pods: impl IntoIterator<Item = Arc<Pod>>) {
+        self.inherited = pods.into_iter().map(|pod| (pod.uid().clone(), pod)).collect();
     }
 
     /// Holds the pods of a plan.
@@ -96,7 +105,10 @@ impl Holds {
     /// Continues the holds of earlier leaders and of this scheduler, which forgets its own when it is armed.
     pub fn take_over(&mut self, scheduler: &Scheduler, now: Time) -> Vec<Command> {
         let pending = scheduler.objects().pods.unassigned().values();
-        let reported = pending.filter_map(|pod| Some(command(pod, hold::reported(pod)?)));
+        let reported = pending.filter_map(|cached| {
+            let inherited = self.inherited.remove(cached.uid());
+            Some(command(cached, hold::reported(inherited.as_ref().unwrap_or(cached))?))
+        });
         let commands: Vec<Command> = reported.chain(unreported(scheduler)).collect();
 
         self.next_check = (!commands.is_empty()).then_some(now + RETRY_INTERVAL);
@@ -117,9 +129,17 @@ impl Holds {
         unreported(scheduler).collect()
     }
 
-    /// Holds a new member of a held group, or releases a pod that was released outside this session. The scheduler
-    /// must receive `event` after this call, and before the commands.
-    pub fn follow(&self, scheduler: &Scheduler, event: &Input) -> Vec<Command> {
+    /// Holds an inherited pod or a new member of a held group, or releases a pod that was released outside this session.
+    /// The scheduler must receive `event` after this call, and before the commands.
+    pub fn follow(&mut self, scheduler: &Scheduler, event: &Input, now: Time) -> Vec<Command> {
+        if let Input::Added(Object::Pod(new)) | Input::Updated { new: Object::Pod(new), .. } = event
+            && !scheduler.observed_periods().is_observing()
+            && let Some(inherited) = self.inherited.remove(new.uid())
+        {
+            self.next_check = Some(now + RETRY_INTERVAL);
+            self.may_protect = true;
+            return Vec::from_iter(hold::reported(&inherited).map(|message| command(new, message)));
+        }
         if self.next_check.is_none() {
             return Vec::new();
         }

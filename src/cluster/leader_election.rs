@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
@@ -17,11 +18,13 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::{sleep, timeout};
 
 use schedscope_api::Time;
+use schedscope_api::objects::Pod;
 
 use crate::clock::{Stopwatch, now};
 use crate::connect::describe_error;
 use crate::heartbeat::Heartbeat;
 use crate::lease::{Election, ElectionOptions, LeaseRecord, LeaseStep, Watchdog};
+use crate::reflector::list_held_pods;
 use crate::write_gate::WriteGate;
 
 /// Maximum jitter added to the retry period (`JitterFactor`), in percent.
@@ -69,10 +72,13 @@ impl fmt::Display for LeaseName {
 }
 
 /// A leader election event.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum ElectionEvent {
     /// This instance became the leader.
-    Leading,
+    Leading {
+        /// The pods that earlier leaders have held, as listed after the Lease was acquired.
+        held_pods: Vec<Arc<Pod>>,
+    },
     /// This instance lost leadership and must stop writing.
     Lost {
         /// The reason.
@@ -85,7 +91,7 @@ pub enum ElectionEvent {
     },
     /// The Lease is free, and this instance does not take over because it is paused.
     Vacant,
-    /// The Lease cannot be read or written.
+    /// The Lease cannot be read or written, or the held pods cannot be listed.
     Failing {
         /// The error message.
         error: String,
@@ -139,11 +145,12 @@ impl Elector {
         if !self.acquire(&events, &heartbeat).await {
             return;
         }
-        if events.send(ElectionEvent::Leading).is_err() {
-            return self.release().await;
-        }
 
-        let reason = self.renew(&events, &heartbeat).await;
+        let announcement = announce(self.api.clone().into_client(), self.election.options().clone(), &events);
+        let reason = tokio::select! {
+            reason = self.renew(&events, &heartbeat) => reason,
+            never = announcement.then(|()| std::future::pending()) => never,
+        };
         self.gate.set_renewal(None);
         // The receiver may have been dropped.
         let _ = events.send(ElectionEvent::Lost { reason });
@@ -285,6 +292,34 @@ impl Elector {
         spec.lease_transitions = Some(record.transitions);
         lease
     }
+}
+
+/// Reports the leadership as soon as the holds of earlier leaders are known.
+async fn announce(client: Client, options: ElectionOptions, events: &UnboundedSender<ElectionEvent>) {
+    let mut patience = options.renew_deadline;
+
+    let held_pods = loop {
+        let error = match timeout(patience, list_held_pods(&client)).await {
+            Ok(Ok(pods)) => break pods,
+            // The informer reports this with the missing permission.
+            Ok(Err(kube::Error::Api(status))) if status.code == http::StatusCode::FORBIDDEN => {
+                break Vec::new();
+            }
+            Ok(Err(error)) => describe_error(&error),
+            Err(_) => {
+                // The list of a large backlog may need that long.
+                patience *= 2;
+                "the API server did not respond in time".to_owned()
+            }
+        };
+
+        let error = format!("cannot take over without the list of Pending pods: {error}");
+        let _ = events.send(ElectionEvent::Failing { error });
+        sleep(options.retry_period).await;
+    };
+
+    // The renewal releases the Lease if the receiver has been dropped.
+    let _ = events.send(ElectionEvent::Leading { held_pods });
 }
 
 pub(crate) fn record_of(lease: &Lease) -> LeaseRecord {

@@ -5,10 +5,11 @@
 //! watch to one namespace, and from an API version that is not served to one that is. Objects are reduced on arrival to the fields that the scheduler reads.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use kube::api::{ApiResource, GroupVersionKind};
+use kube::api::{ApiResource, GroupVersionKind, ListParams};
 use kube::runtime::utils::Backoff as _;
 use kube::runtime::watcher::{self, DefaultBackoff, Event};
 use kube::{Api, Client};
@@ -18,8 +19,10 @@ use tokio::time::{sleep, timeout};
 
 use schedscope_api::conversion::Conversion;
 use schedscope_api::manifest::read_last_status;
+use schedscope_api::objects::Pod;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Kind, NamespacedName, Object, Str};
+use schedscope_scheduler::hold;
 
 use crate::connect::describe_error;
 use crate::informers::Report;
@@ -291,6 +294,30 @@ async fn is_reachable(client: &Client) -> bool {
         Ok(Err(kube::Error::Api(status))) => status.code == 403,
         Ok(result) => result.is_ok(),
         Err(_) => false,
+    }
+}
+
+/// Lists the pods whose condition reports a hold. Unlike a watch, the list has every write that has completed.
+pub(crate) async fn list_held_pods(client: &Client) -> Result<Vec<Arc<Pod>>, kube::Error> {
+    let api = Api::<WatchedObject>::all_with(client.clone(), &api_resource(Kind::Pod));
+    let mut params = ListParams::default().fields(&format!("spec.nodeName=,{NON_TERMINAL_PODS}")).limit(500);
+    let mut held = Vec::new();
+
+    loop {
+        let page = api.list(&params).await?;
+        for object in page.items {
+            // The informer reports a pod that cannot be decoded.
+            if let Ok(Object::Pod(pod)) = decode(Kind::Pod, Kind::Pod.api_version(), object)
+                && hold::reported(&pod).is_some()
+            {
+                held.push(pod);
+            }
+        }
+
+        match page.metadata.continue_ {
+            Some(token) if !token.is_empty() => params = params.continue_token(&token),
+            _ => return Ok(held),
+        }
     }
 }
 

@@ -58,6 +58,12 @@ impl Leader {
 
         self.create_preemptor("replica");
         let _next = ServeProcess::spawn(program(), &["serve"], &cluster.kubeconfig(), &[]);
+        self.assert_replica_is_held();
+    }
+
+    #[track_caller]
+    fn assert_replica_is_held(&self) {
+        let cluster = &self.cluster;
         wait_for("the next leader holds the replica", || {
             assert!(cluster.pod("bare").is_some(), "the victim was evicted");
             cluster.pod("replica").unwrap().to_string().contains("a plan to evict default/bare")
@@ -135,4 +141,25 @@ fn disarming_at_an_eviction_writes_its_hold_but_not_a_queued_binding() {
 
     leader.assert_next_leader_spares_the_victim();
     assert!(leader.proxy.exchanges("POST", &binding("web")).is_empty());
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_standby_continues_a_hold_that_its_watch_has_not_delivered() {
+    let mut leader = Leader::start(&[]);
+    leader.review_eviction();
+    leader.create_preemptor("replica");
+
+    // Without streaming, the list of the pods is complete although their watch delivers nothing.
+    let proxy = Proxy::start(&leader.cluster);
+    proxy.fault("GET", &["/pods?", "sendInitialEvents"], Fault::Respond(422, None), usize::MAX);
+    proxy.fault("GET", &["/pods?", "watch=true"], Fault::SilentStream, usize::MAX);
+    proxy.fault("GET", &["/pods?", "spec.nodeName"], Fault::Respond(500, None), 1);
+    let _standby = ServeProcess::spawn(program(), &["serve"], proxy.kubeconfig(), &[]);
+    wait_for("the standby watches the pods", || {
+        proxy.exchanges("GET", "/pods?").iter().any(|it| it.status == 200 && it.path.contains("watch=true"))
+    });
+
+    leader.terminal.send(":disarm\r");
+    leader.assert_replica_is_held();
 }

@@ -261,7 +261,8 @@ impl Arming {
         effects: &mut EffectExecutor,
     ) -> Reply {
         match event {
-            ElectionEvent::Leading => {
+            ElectionEvent::Leading { held_pods } => {
+                engine.inherit_holds(held_pods);
                 self.enter(Leadership::Leading, engine, effects);
                 armed(engine)
             }

@@ -801,7 +801,7 @@ impl Backend for LiveBackend {
                 CHANGED
             }
             LiveEvent::Arming(event) => {
-                // The last write of the previous leader can be a hold, which is continued only at the takeover.
+                // The last write of the previous leader can be a release, which only a standby follows.
                 if !self.engine.control().is_armed() {
                     self.handle_queued_reports();
                 }

@@ -79,6 +79,33 @@ fn a_new_leader_continues_a_hold_until_its_condition_is_removed() {
 }
 
 #[test]
+fn an_inherited_hold_protects_its_victim_before_the_watch_delivers_its_pod() {
+    let message = "bob declined a plan to evict ns/low-a";
+    let condition =
+        json!({"type": "PodScheduled", "status": "False", "reason": "HeldByOperator", "message": message});
+    let inherited = json!({
+        "metadata": {"name": "urgent", "namespace": "ns", "uid": "urgent"},
+        "spec": {"schedulerName": "default-scheduler", "priority": 9},
+        "status": {"conditions": [condition]},
+    });
+    let mut cluster = Cluster::new("");
+    cluster.fill();
+    cluster.engine.set_confirming(false);
+    cluster.engine.inherit_holds(vec![serde_json::from_value(inherited).unwrap()]);
+    arm_again(&mut cluster);
+
+    cluster.pod("replica", "3", json!({"priority": 9}));
+    cluster.step(Command::ScheduleOne);
+    cluster.pod("urgent", "3", json!({"priority": 9}));
+    assert_eq!(held(&cluster), [format!("replica: {message}"), format!("urgent: {message}")]);
+    assert!(cluster.writes.is_empty());
+
+    cluster.release("urgent");
+    cluster.step(Command::ScheduleOne);
+    assert!(held(&cluster).is_empty());
+}
+
+#[test]
 fn the_event_of_a_release_counts_only_if_it_is_from_another_leader() {
     for (leadership, n_held) in [(Leadership::Leading, 1), (Leadership::Lost, 0)] {
         let mut cluster = Cluster::new("");
