@@ -457,8 +457,6 @@ impl Engine {
             && matches!(report, Report::Applied(_) | Report::Deleted(_) | Report::Finished(_));
         let delivery = if is_watched { Delivery::Watch } else { Delivery::List };
         let outage = self.informers.outage();
-        let had_started = self.informers.has_started();
-        let ends_pod_list = kind == Kind::Pod && matches!(report, Report::ListDone);
         for input in self.informers.handle(kind, report, now) {
             // One report can have all objects of a large cluster.
             self.heartbeat.beat();
@@ -484,11 +482,6 @@ impl Engine {
         }
 
         self.update_observing(now);
-        if self.informers.has_started() && (ends_pod_list || !had_started) {
-            // No event will report that a pod which the list lacks was deleted.
-            self.holds.inherit([]);
-        }
-
         if let Some(Err(reason)) = self.proposal().map(|proposal| proposal.plan.check_pods(&self.scheduler)) {
             self.resolve(Resolution::Outdated(reason), now);
         }
@@ -520,6 +513,10 @@ impl Engine {
             for outage in reporter.before(&input, self.informers.outage(), self.now) {
                 self.admit(Fact::Outage(outage).into());
             }
+        }
+
+        if let Input::Command(Command::Release(uid)) = &input {
+            self.holds.release_inherited(&self.scheduler, uid);
         }
 
         let changes_plan = matches!(input, Input::Command(Command::SelectNode { .. }));

@@ -93,6 +93,14 @@ impl Holds {
         self.inherited = pods.into_iter().map(|pod| (pod.uid().clone(), pod)).collect();
     }
 
+    /// Ends the inherited holds for the same victims as that of a pod which is about to be released. Nothing else would,
+    /// if their pods were deleted before the watch saw them.
+    pub fn release_inherited(&mut self, scheduler: &Scheduler, released: &Uid) {
+        if let Some((_, message)) = hold::held_pods(scheduler).find(|(pod, _)| pod.uid() == released) {
+            self.inherited.retain(|_, pod| hold::reported(pod) != Some(message));
+        }
+    }
+
     /// Holds the pods of a plan.
     pub fn start(&mut self, scheduler: &Scheduler, plan: &Plan, message: &str, now: Time) -> Vec<Command> {
         let Some((first, _)) = plan.pods.first() else { return Vec::new() };

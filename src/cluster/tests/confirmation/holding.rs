@@ -91,7 +91,11 @@ fn an_inherited_hold_protects_its_victim_before_the_watch_delivers_its_pod() {
     let mut cluster = Cluster::new("");
     cluster.fill();
     cluster.engine.set_confirming(false);
-    cluster.engine.inherit_holds(vec![serde_json::from_value(inherited).unwrap()]);
+
+    // The watch never delivers this one.
+    let mut deleted = inherited.clone();
+    deleted["metadata"]["uid"] = "deleted".into();
+    cluster.engine.inherit_holds(serde_json::from_value(json!([inherited, deleted])).unwrap());
     arm_again(&mut cluster);
 
     cluster.pod("replica", "3", json!({"priority": 9}));
