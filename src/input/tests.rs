@@ -33,8 +33,7 @@ fn no_progress(_: &str, _: u64) -> Box<dyn Progress> {
 }
 
 const NODE: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: n1}\n";
-const POD: &str =
-    "apiVersion: v1\nkind: Pod\nmetadata: {name: web, namespace: shop}\nspec: {containers: []}\n";
+const POD: &str = "apiVersion: v1\nkind: Pod\nmetadata: {name: web, namespace: shop}\nspec: {containers: [{name: c, image: i}]}\n";
 const BARE_NODE: &str = r#"{"metadata": {"name": "n1", "uid": "1"}}"#;
 const BARE_POD: &str =
     r#"{"metadata": {"name": "web", "namespace": "shop", "uid": "2"}, "spec": {"containers": []}}"#;
@@ -478,7 +477,7 @@ fn a_list_that_lost_objects_is_recorded_by_its_kind() {
 
 #[test]
 fn a_kustomization_is_unapplied_unless_it_lies_in_a_dump() {
-    let running = POD.replace("[]}", "[], nodeName: n1}\nstatus: {phase: Running}");
+    let running = POD.replace("}]}", "}], nodeName: n1}\nstatus: {phase: Running}");
     for (pod, expected) in [(POD, 1), (running.as_str(), 0)] {
         let input = load_files(&[("pod.yaml", pod), ("kustomization.yaml", "resources: [pod.yaml]\n")]);
         assert_eq!(input.loaded.inventory.unapplied_files.len(), expected);

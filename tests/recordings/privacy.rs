@@ -42,7 +42,7 @@ spec:
   - {{name: a, csi: {{driver: d, volumeAttributes: {{key: {SECRET}, number: 7}}}}}}
   - {{name: b, flexVolume: {{driver: d, options: {{key: {SECRET}}}}}}}
   - name: d
-    ephemeral: {{volumeClaimTemplate: {{metadata: {{annotations: {{key: {SECRET}}}}}, spec: {{accessModes: [ReadWriteOnce]}}}}}}
+    ephemeral: {{volumeClaimTemplate: {{metadata: {{annotations: {{key: {SECRET}}}}}, spec: {{accessModes: [ReadWriteOnce], resources: {{requests: {{storage: 1Gi}}}}}}}}}}
 ---
 apiVersion: resource.k8s.io/v1
 kind: ResourceClaim

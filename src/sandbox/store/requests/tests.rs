@@ -127,7 +127,9 @@ fn namespace_is_removed_once_it_is_empty() {
 fn dependents_are_deleted_with_their_owner_or_orphaned() {
     let mut api = api_with_namespace();
     let (pods, sets) = (id("", "pods"), id("apps", "replicasets"));
-    let set = json!({"metadata": {"name": "s", "namespace": "shop"}, "spec": {}});
+    let template = json!({"metadata": {"labels": {"app": "s"}}, "spec": pod("s")["spec"]});
+    let spec = json!({"selector": {"matchLabels": {"app": "s"}}, "template": template});
+    let set = json!({"metadata": {"name": "s", "namespace": "shop"}, "spec": spec});
     for is_orphaning in [true, false] {
         let created = create(&mut api, sets, set.clone()).unwrap().unwrap();
         let mut owned = pod(if is_orphaning { "kept" } else { "gone" });

@@ -48,7 +48,7 @@ fn rollout_respects_max_surge_and_max_unavailable() {
         ("", 13, 8),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 3, maxUnavailable: 0}}", 13, 10),
         ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 20%}}", 10, 8),
-        ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 0}}", 10, 9),
+        ("strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 5%}}", 10, 9),
     ] {
         let mut sandbox = started(&(nodes(3) + &deployment(10, "nginx:1.14.2", strategy)), 60);
         assert_eq!(ready(&sandbox, "nginx"), 10);
@@ -443,8 +443,11 @@ fn daemon_set_runs_a_pod_on_every_eligible_node() {
     sandbox.edit(&Edit::Cordon("n-1".into())).unwrap();
     run_for(&mut sandbox, 10 * SECOND);
     assert_eq!(on(&sandbox).len(), 3);
-    let new =
-        nodes(3).split("---\n").nth(2).unwrap().replace("status:", "spec: {unschedulable: true}, status:");
+    let new = nodes(3).split("---\n").nth(2).unwrap().replacen(
+        "status:",
+        "spec: {unschedulable: true}, status:",
+        1,
+    );
     apply(&mut sandbox, &new).unwrap();
     run_for(&mut sandbox, 60 * SECOND);
     assert_eq!(on(&sandbox), ["control", "n-1", "n-2", "n-3"]);
@@ -677,7 +680,7 @@ fn invalid_workload_is_reported_with_its_location() {
     let error = invalid(&deployment(3, "nginx:1", "").replace("replicas: 3", "replicas: three"));
     let expected = "spec.replicas: a whole number is expected here, not the text \"three\"";
     assert!(error.contains(expected), "{error}");
-    let error = invalid(&job("completionMode: Indexed", ""));
+    let error = invalid(&job("completionMode: Indexed\n  parallelism: 2", ""));
     assert!(error.contains("spec.completions: it is missing"), "{error}");
     let error = invalid(&job("parallelism: 1", "").replace("restartPolicy: Never", "dnsPolicy: Default"));
     assert!(error.contains("the pods of a job need OnFailure or Never here"), "{error}");
