@@ -14,6 +14,7 @@ use crate::control_plane::Component;
 use crate::fact::Outage;
 use crate::finished_pod::{FinishedPod, is_start_error};
 use crate::lifecycle::LifecycleEvent;
+use crate::manifest::ManifestError;
 use crate::objects::{ObjectMeta, Pod, PodReadiness};
 use crate::reported::Reported;
 use crate::startup::StartupError;
@@ -176,6 +177,15 @@ pub struct SkippedObject {
     pub file: String,
 }
 
+/// An object of the input that an API server would refuse. It is simulated as it is written.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct InvalidObject {
+    /// One error for each field. Empty in a recording, which stores no text of the input.
+    pub errors: Vec<ManifestError>,
+    /// Whether correcting the object can change where pods run.
+    pub is_decisive: bool,
+}
+
 /// A workload whose status counts more ready pods than the input has.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -310,6 +320,8 @@ pub struct Inventory {
     pub pod_webhooks: BTreeMap<(&'static str, Str), Vec<Arc<PodWebhook>>>,
     /// The invalid objects that were not loaded.
     pub skipped_objects: Vec<SkippedObject>,
+    /// The invalid objects that were loaded, by kind and key.
+    pub invalid_objects: Arc<BTreeMap<(Str, NamespacedName), InvalidObject>>,
     /// The kinds of which a list is truncated, damaged or only one page, each with such a file.
     pub truncated_kinds: BTreeMap<Str, String>,
     /// Whether the collector gathers only chosen namespaces, as OpenShift must-gather does. The Namespace

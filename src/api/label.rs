@@ -115,6 +115,14 @@ pub fn name_errors(name: &str) -> Vec<String> {
     NameFormat::DNS_1123_SUBDOMAIN.errors(name).collect()
 }
 
+/// Returns the validation errors of an object name, for kinds that only require that it can be a segment of a URL.
+pub fn path_segment_errors(name: &str) -> Vec<String> {
+    if matches!(name, "." | "..") {
+        return vec![format!("may not be '{name}'")];
+    }
+    ['/', '%'].into_iter().filter(|c| name.contains(*c)).map(|c| format!("may not contain '{c}'")).collect()
+}
+
 /// Returns the validation errors of a namespace name.
 pub fn namespace_errors(name: &str) -> Vec<String> {
     NameFormat::DNS_1123_LABEL.errors(name).collect()

@@ -43,6 +43,7 @@ pub mod autoscaling;
 pub mod backup;
 pub mod control_plane;
 pub mod conversion;
+pub mod cron;
 pub mod custom_workloads;
 pub mod digest;
 pub mod distribution;

@@ -25,3 +25,8 @@ pub fn letters(rng: &mut Rng, n: usize) -> String {
     let letters = (0..n).filter_map(|_| ALPHABET.get(rng.below(ALPHABET.len())));
     letters.map(|letter| char::from(*letter)).collect()
 }
+
+/// Returns the prefix for an object with neither `name` nor `generateName`, if an API server names one of this kind.
+pub fn default_prefix(kind: &str) -> Option<&'static str> {
+    (kind == "LimitRange").then_some("limits-")
+}

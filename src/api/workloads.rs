@@ -326,7 +326,12 @@ impl Workload {
         match kind {
             WorkloadKind::Custom => Err(serde::de::Error::custom("the kind has no fixed schema")),
             WorkloadKind::CronJob => read(deserializer, WorkloadSpec::CronJob),
-            WorkloadKind::Job => read(deserializer, WorkloadSpec::Job),
+            WorkloadKind::Job => read(deserializer, |mut spec: Box<JobSpec>| {
+                if spec.completion_mode == "Indexed" && spec.parallelism.is_none() {
+                    spec.completions.get_or_insert(1);
+                }
+                WorkloadSpec::Job(spec)
+            }),
             WorkloadKind::Deployment => read(deserializer, WorkloadSpec::Deployment),
             WorkloadKind::ReplicaSet => read(deserializer, WorkloadSpec::ReplicaSet),
             WorkloadKind::StatefulSet => read(deserializer, WorkloadSpec::StatefulSet),

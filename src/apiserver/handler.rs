@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
+use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, USER_AGENT, WARNING};
 use http::{HeaderName, Method, Request, StatusCode};
 use hyper::body::Bytes;
 use serde_json::json;
@@ -15,6 +15,7 @@ use schedscope_sandbox::store::resources::ResourceId;
 use crate::body::{self, ApiResponse, ApiResult, json_response, response};
 use crate::discovery;
 use crate::field_manager::manager_of;
+use crate::field_validation;
 use crate::filter::Filter;
 use crate::publish::SessionWriter;
 use crate::read::{self, Representation};
@@ -100,10 +101,16 @@ async fn objects(state: &HandlerState, request: Request<RequestBody>, target: Ta
     let content_type = header(&request, CONTENT_TYPE).to_owned();
     let manager = manager_of(&target, query, header(&request, USER_AGENT))?;
     let body = body::read(request.into_body(), &content_type).await?;
+    let warnings = match &body {
+        Some(body) if method != Method::DELETE => field_validation::check(&target, query, body)?,
+        _ => Vec::new(),
+    };
 
     let handler =
         WriteHandler { cache: &state.cache, writer: &state.writer, target, query, manager, representation };
-    handler.handle(&method, &content_type, body).await
+    let mut response = handler.handle(&method, &content_type, body).await?;
+    response.headers_mut().extend(warnings.into_iter().map(|warning| (WARNING, warning)));
+    Ok(response)
 }
 
 fn read_objects(

@@ -29,6 +29,7 @@ mod discovery;
 mod events;
 mod events_and_leases;
 mod field_manager;
+mod field_validation;
 mod filter;
 mod handler;
 mod printers;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use schedscope_api::names::random_suffix;
+use schedscope_api::names::{default_prefix, random_suffix};
 use schedscope_api::{NamespacedName, Rng, Str};
 use schedscope_sandbox::store::field_manager::FieldManager;
 use schedscope_sandbox::store::requests::patch::{PatchKind, patched};
@@ -167,6 +167,9 @@ impl WriteHandler<'_> {
 
         let name = match (string_at(&value, "/metadata/name"), string_at(&value, "/metadata/generateName")) {
             ("", prefix) if !prefix.is_empty() => self.generate_name(prefix),
+            ("", _) => {
+                default_prefix(resource.kind).map(|prefix| self.generate_name(prefix)).unwrap_or_default()
+            }
             (name, _) => name.to_owned(),
         };
         self.target.name = Some(name.clone());

@@ -78,6 +78,13 @@ enum EvalReason {
     Fault(Fault),
 }
 
+/// Returns why a device selector does not compile with any feature gates, or `None` if it does.
+pub fn selector_error(expression: &str) -> Option<String> {
+    let error = compile::compile_selector(expression, Features::default()).err()?;
+    let all = Features { consumable_capacity: true, list_type_attributes: true };
+    compile::compile_selector(expression, all).is_err().then(|| error.to_string())
+}
+
 /// A compiled selector. Cheap to clone.
 #[derive(Clone)]
 pub struct DeviceSelector {

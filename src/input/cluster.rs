@@ -11,6 +11,7 @@ use schedscope_api::manifest::{
 use schedscope_api::transcript::RequestError;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, Object, Str};
+use schedscope_cel::selector_error;
 use schedscope_files::InputBudget;
 
 use super::content::{self, HEAD_SIZE};
@@ -55,7 +56,8 @@ impl LoadedInput {
     /// # Errors
     /// Returns every invalid object.
     pub fn from_sources(sources: Vec<Source>) -> Result<Self, ManifestErrors> {
-        Ok(Self { loaded: manifest::load(&sources)?, sources, released: None, files: None })
+        let loaded = Loader::default().with_selector_check(selector_error).load(&sources)?;
+        Ok(Self { loaded, sources, released: None, files: None })
     }
 
     /// Decodes the files of a dump that is in memory. As in an archive, invalid objects are skipped.
@@ -110,7 +112,7 @@ impl LoadedInput {
         let size = texts.iter().map(|file| file.source.text.len() as u64).sum();
         let progress = start_progress("Decoding manifests", size);
         let mut decoding = Decoding {
-            loader: Loader::new(options).with_join(join),
+            loader: Loader::new(options).with_join(join).with_selector_check(selector_error),
             layout: Layout::new(&texts),
             sources: Vec::new(),
             report: FileReport { files: texts.len() + skipped.len(), skipped, warnings: Vec::new() },

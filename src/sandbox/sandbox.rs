@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use schedscope_api::autoscaling::Autoscaler;
 use schedscope_api::control_plane::Halted;
 use schedscope_api::inventory::Inventory;
-use schedscope_api::manifest::{FileOptions, Loaded, Loader, ManifestErrors, Source};
+use schedscope_api::manifest::{Loaded, ManifestErrors, Source};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::Workload;
@@ -396,10 +396,7 @@ impl Sandbox {
     /// # Errors
     /// Returns the syntax and decoding errors.
     pub fn load_manifest(&self, source: &Source) -> Result<Loaded, ManifestErrors> {
-        let mut loader = Loader::default();
-        let default_namespace = self.manifest_namespace.clone();
-        loader.add(source, &FileOptions { default_namespace, ..FileOptions::default() });
-        let mut loaded = loader.finish()?;
+        let mut loaded = edit::manifest::decode(source, self.manifest_namespace.clone())?;
         // With the resourceVersion, the names of earlier manifests need not be tried again.
         let seed = self.scheduler().seed().wrapping_add(self.api.next_version());
         loaded.generate_names(seed, |name, key| {
@@ -417,7 +414,10 @@ impl Sandbox {
     /// Returns an error if an object is invalid. The cluster is unchanged in that case.
     pub fn apply_manifest(&mut self, loaded: Loaded) -> Result<ApplySummary, EditError> {
         let pools = Arc::clone(&loaded.inventory.autoscaling);
+        let corrected = edit::manifest::corrected(&loaded, &self.inventory);
         let mut summary = edit::manifest::apply(&mut self.controllers, &mut self.api, loaded, self.now)?;
+        corrected.iter().for_each(|id| self.forget_invalid(id));
+
         for pool in pools.groups.values().filter(|it| it.autoscaler == Autoscaler::Karpenter) {
             let result = match Arc::make_mut(&mut self.inventory_mut().autoscaling).apply(pool) {
                 None => Applied::Created,
@@ -429,8 +429,17 @@ impl Sandbox {
         for (kind, count) in summary.not_simulated() {
             *self.inventory_mut().not_simulated.entry(kind.clone()).or_default() += count;
         }
+
+        self.deliver_events_every(TICK);
         self.settle();
         Ok(summary)
+    }
+
+    /// Ends the warning about an invalid object of the input, which has been replaced or deleted.
+    pub(crate) fn forget_invalid(&mut self, id: &(Str, NamespacedName)) {
+        if self.inventory.invalid_objects.contains_key(id) {
+            Arc::make_mut(&mut self.inventory_mut().invalid_objects).remove(id);
+        }
     }
 
     /// Replaces a workload with a modified copy, like `kubectl patch`, or creates it. Its controller runs from then
@@ -721,6 +730,13 @@ impl Sandbox {
             .and_then(|()| requests::execute(&mut self.api, request, self.now));
         if result.is_ok() {
             workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
+
+            let id = (request.resource.get().kind.into(), request.key.clone());
+            if self.inventory.invalid_objects.contains_key(&id)
+                && !requests::leaves_decisive_error(&self.api, request)
+            {
+                self.forget_invalid(&id);
+            }
         }
 
         let n_inputs = self.n_inputs;
@@ -897,6 +913,11 @@ impl Sandbox {
     }
 
     fn deliver_events(&mut self) {
+        self.deliver_events_every(Duration::ZERO);
+    }
+
+    /// Lets `interval` pass between two new pods. activeQ sorts the pods that arrive at the same time by name.
+    fn deliver_events_every(&mut self, interval: Duration) {
         while let Some(event) = self.faults.pop_event(self.now) {
             self.deliver_to_scheduler(event);
         }
@@ -910,7 +931,11 @@ impl Sandbox {
             self.change_feed.push(|| FeedEntry::Object(event.clone()));
         }
 
+        let mut pause = Duration::ZERO;
         for event in self.held_pods.hold(events, self.api.variation().order) {
+            if matches!(&event, WatchEvent::Added(Object::Pod(pod)) if !pod.is_assigned()) {
+                self.now += std::mem::replace(&mut pause, interval);
+            }
             self.send_to_scheduler(event);
         }
         for change in self.api.take_unstructured_changes() {

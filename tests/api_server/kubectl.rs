@@ -145,3 +145,22 @@ fn kubectl_works_on_a_sandbox() {
     let printed = kubectl.must(&format!("apply --server-side -f {file}"));
     assert!(printed.contains("serverside-applied"), "{printed}");
 }
+
+#[test]
+#[ignore = "needs kubectl, built with Go"]
+fn kubectl_is_refused_unknown_fields_and_invalid_values() {
+    let served = ServedSandbox::start(CLUSTER, &[]);
+    let kubectl = Kubectl { program: crate::cluster::kubectl(), served: &served };
+    let typo = served.file("typo.yaml", &MORE.replace("requests", "request"));
+    let apply = format!("apply -f {}", typo.display());
+
+    let (is_success, printed) = kubectl.run(&apply);
+    let unknown = r#"unknown field "spec.containers[0].resources.request""#;
+    assert!(!is_success && printed.contains(&format!("strict decoding error: {unknown}")), "{printed}");
+    assert!(!kubectl.run("get pod one -n shop").0);
+
+    assert!(kubectl.must(&format!("{apply} --validate=warn")).contains(&format!("Warning: {unknown}")));
+
+    let (is_success, printed) = kubectl.run("set resources deployment web -n shop --requests=gpu=4");
+    assert!(!is_success && printed.contains("resources.requests[gpu]: Invalid value"), "{printed}");
+}

@@ -67,7 +67,7 @@ fn objects_that_admission_would_reject_are_rejected() {
     for (text, words) in [
         (FITS.replace("containers: [", "priorityClassName: lost, containers: ["), &["shop/web", "lost"][..]),
         (
-            FITS.replace("cpu: '1'", "cpu: '-2'"),
+            FITS.replace("cpu: '1'", "cpu: '-2'").replace("name: web", "name: web, uid: stored"),
             &[
                 "broken.yaml:4:",
                 "Pod shop/web: spec.containers[0].resources.requests.cpu: Invalid value: \"-2\": must be greater \

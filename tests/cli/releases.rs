@@ -55,8 +55,10 @@ fn a_strategy_that_the_release_lacks_makes_a_rollout_unknown() {
     );
 
     let unknown = RECREATE.replace("Recreate", "InPlace");
-    assert_answer(&ask(&unknown, "whatif add release.yaml --run"), 3, r#""InPlace""#);
-    assert_answer(&ask(&unknown, "whatif delete pod default/db-0 --run"), 0, "SAFE");
+    assert_answer(&ask(&unknown, "whatif add release.yaml --run"), 2, r#"Unsupported value: "InPlace""#);
+
+    let stored = unknown.replacen("name: db", "name: db, uid: stored", 1);
+    assert_answer(&ask(&stored, "whatif delete pod default/db-0 --run"), 0, "SAFE");
 }
 
 #[test]

@@ -52,6 +52,7 @@ mod serve;
 mod serve_process;
 mod shutdown;
 mod stall;
+mod validation;
 mod whatif;
 
 pub use harness::{ControlPlane, Options, controlplane, free_port, kubectl};

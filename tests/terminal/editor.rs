@@ -141,7 +141,9 @@ fn invalid_edit_is_reopened_with_the_error_at_the_right_line() {
     let reopened = fixture.read("reopened");
     let line = 1 + reopened.lines().position(|line| line.trim() == "nodeSelecter:").unwrap();
     assert!(
-        reopened.starts_with(&format!("# error: line {line}: unknown field spec.nodeSelecter")),
+        reopened.starts_with(&format!(
+            "# error: the edited file:{line}:3: document 1: Pod default/web: spec.nodeSelecter: unknown field"
+        )),
         "{reopened}"
     );
     assert!(reopened.contains("pool: memory # mine"), "{reopened}");

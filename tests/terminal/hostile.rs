@@ -32,7 +32,7 @@ fn run_sanitizes_hostile_manifests() {
         let output = Command::schedscope().args(["run", "-v", "-o", format, "-f", &path]).output().unwrap();
         let (out, stderr) =
             (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap());
-        assert_eq!(output.status.code(), Some(1), "{stderr}");
+        assert_eq!(output.status.code(), Some(3), "{stderr}");
         assert_clean(&format!("standard output as {format}"), &out);
         assert_clean("standard error", &stderr);
         assert!(out.contains("greedy0") && stderr.contains("Kind"), "{out}\n{stderr}");
@@ -146,11 +146,11 @@ fn wide_characters_keep_columns_aligned() {
     let mut terminal = PtyCommand::new(&["sandbox", "-f", &path]).start();
     terminal.wait_console().wait_text("ポッド");
     terminal.send("n").wait_text("bound 1");
-    // The borders are aligned regardless of the content between them.
+    // The borders are aligned regardless of the content between them. They start below the banner about the names.
     let screen = terminal.screen();
     let corner =
-        (0..120).find(|column| screen.cell(2, *column).is_some_and(|cell| cell.contents() == "╮")).unwrap();
-    for row in 3..10 {
+        (0..120).find(|column| screen.cell(3, *column).is_some_and(|cell| cell.contents() == "╮")).unwrap();
+    for row in 4..11 {
         let border = screen.cell(row, corner).map(|cell| cell.contents().to_owned()).unwrap_or_default();
         assert!(
             "│┤├╯╮┼".contains(&border) && !border.is_empty(),

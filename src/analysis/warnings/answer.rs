@@ -21,7 +21,6 @@ use super::assumption::{Action, Assumption};
 use super::dependencies::{Admission, Dependencies, Dependency, Lift, Need, claim_keys};
 use super::doubt::{Doubt, doubts};
 use super::evidence::Evidence;
-use super::extenders;
 use super::features::Feature;
 use super::gaps::{GapEvidence, Gaps};
 use super::list::{Findings, Warnings};
@@ -32,6 +31,7 @@ use super::recorded::{
 use super::unknown_value::UnknownValue;
 use super::unread::Unwatched;
 use super::warning::{GapEffect, LikelyReason, Severity, WarningSubject};
+use super::{extenders, invalid_objects};
 use crate::causes::ClusterState;
 use crate::causes::outside::SkippedRequeue;
 
@@ -186,6 +186,7 @@ impl<'a> Answer<'a> {
             findings.remove_suspicions();
         }
         findings.add_omissions(inventory);
+        invalid_objects::add(&mut findings, inventory, Some(self));
         for aspect in &self.aspects {
             if let Aspect::Version(target) = aspect {
                 findings.add_unsupported(Severity::Inconclusive, inventory.version);
@@ -242,7 +243,7 @@ impl<'a> Answer<'a> {
         owners.into_keys().collect()
     }
 
-    fn has(&self, aspect: Aspect) -> bool {
+    pub(super) fn has(&self, aspect: Aspect) -> bool {
         self.aspects.contains(&aspect)
     }
 }

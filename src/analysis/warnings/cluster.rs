@@ -6,6 +6,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::{Kind, ObjectStore};
 
 use super::gaps::{GapEvidence, Gaps};
+use super::invalid_objects;
 use super::list::{Findings, Warnings};
 use super::warning::{Severity, WarningSubject};
 
@@ -26,6 +27,7 @@ pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warning
     }
 
     findings.add_omissions(inventory);
+    invalid_objects::add(&mut findings, inventory, None);
     for (scheduler, approximation) in &inventory.approximations {
         findings.add_approximation(scheduler, approximation, None);
     }

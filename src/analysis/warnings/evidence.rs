@@ -44,8 +44,7 @@ impl Evidence<'_> {
     }
 
     fn contradicts(&self, warning: &Warning, premise: Premise<'_>) -> bool {
-        // Any object may have changed during an outage.
-        if let WarningSubject::Outage(_) = warning.subject {
+        if warning.subject.doubts_objects() {
             return true;
         }
 

@@ -26,6 +26,7 @@ mod evidence;
 mod extenders;
 mod features;
 pub(crate) mod gaps;
+mod invalid_objects;
 mod list;
 mod recorded;
 mod render;
@@ -41,6 +42,7 @@ pub use doubt::Doubt;
 pub(crate) use evidence::{Evidence, Premise};
 pub use features::Feature;
 pub use gaps::GapEvidence;
+pub use invalid_objects::InvalidObjects;
 pub use list::Warnings;
 pub use recorded::{
     ComparedVerdict, RecordedVerdict, VerdictAgreement, VerdictComparison, VerdictDifference,

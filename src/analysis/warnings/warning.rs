@@ -8,6 +8,7 @@ use schedscope_scheduler::config::{Behavior, NotEvaluated, Release};
 use super::doubt::Doubt;
 use super::features::Feature;
 use super::gaps::GapEvidence;
+use super::invalid_objects::InvalidObjects;
 use super::recorded::VerdictDifference;
 use super::unknown_value::UnknownValue;
 use super::unread::Unread;
@@ -17,7 +18,7 @@ use crate::explain::{counted, listed};
 const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 21] = [
+pub const CODES: [&str; 22] = [
     "verdict-disagrees",
     "watch-outage",
     "kind-missing",
@@ -26,6 +27,7 @@ pub const CODES: [&str; 21] = [
     "kind-not-read",
     "namespaces-missing",
     "objects-skipped",
+    "object-invalid",
     "kind-absent",
     "files-unreadable",
     "scheduler-not-evaluated",
@@ -94,6 +96,8 @@ pub enum WarningSubject {
     Disagreement(VerdictDifference, Vec<LikelyReason>),
     /// The objects are older than the time of the question.
     Outage(Outage),
+    /// An API server would refuse objects of the input.
+    Invalid(InvalidObjects),
     /// The input has evidence against an assumption of the simulation.
     Doubt(Doubt),
     /// Objects of a kind are missing.
@@ -137,8 +141,12 @@ pub enum WarningSubject {
 impl WarningSubject {
     /// Returns the severity that remains of `severity` if the verdict follows from the objects that the input has.
     pub(super) fn when_certain(&self, severity: Severity) -> Severity {
-        // An outage puts those objects in doubt too.
-        if matches!(self, Self::Outage(_)) { severity } else { severity.max(Severity::Warning) }
+        if self.doubts_objects() { severity } else { severity.max(Severity::Warning) }
+    }
+
+    /// Returns whether even the objects that the input has may differ from those of the cluster.
+    pub(super) const fn doubts_objects(&self) -> bool {
+        matches!(self, Self::Outage(_) | Self::Invalid(_))
     }
 }
 
@@ -165,6 +173,7 @@ impl Warning {
         match &self.subject {
             WarningSubject::Disagreement(..) => "verdict-disagrees",
             WarningSubject::Outage(_) => "watch-outage",
+            WarningSubject::Invalid(_) => "object-invalid",
             WarningSubject::Doubt(_) => "assumption-doubted",
             WarningSubject::Unread(unread) => unread.code(),
             WarningSubject::Missing(_, GapEvidence::Forbidden) => "kind-forbidden",
@@ -227,6 +236,7 @@ impl Warning {
             WarningSubject::Outage(_) => "the state is stale".to_owned(),
             WarningSubject::Doubt(doubt) => doubt.summary().to_owned(),
             WarningSubject::Unread(unread) => unread.summary(),
+            WarningSubject::Invalid(invalid) => invalid.summary(),
             WarningSubject::Missing(kind, evidence) => {
                 let state = match evidence {
                     GapEvidence::Forbidden => "forbidden",
@@ -299,6 +309,7 @@ impl Warning {
             ),
             WarningSubject::Doubt(doubt) => doubt.message(),
             WarningSubject::Unread(unread) => unread.message(),
+            WarningSubject::Invalid(invalid) => invalid.message(),
             WarningSubject::Missing(kind, evidence) => {
                 let consequence = match self.effect {
                     _ if self.pods.is_empty() => String::new(),

@@ -449,8 +449,16 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
             return self.read_items_until(self.offset + CHUNK_SIZE, list, items);
         };
 
-        let ReadOptions { rules, default_type, default_namespace, retains_unstructured, budget, .. } =
-            self.options;
+        let ReadOptions {
+            rules,
+            default_type,
+            default_namespace,
+            retains_unstructured,
+            scrutiny,
+            selector_check,
+            budget,
+            ..
+        } = self.options;
         let start = later.offset();
         let mut later = Some(later);
         let mut interner = worker.interner.take();
@@ -464,6 +472,8 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
                 default_type,
                 default_namespace,
                 retains_unstructured,
+                scrutiny,
+                selector_check,
                 interner: &cell,
                 worker: None,
                 budget,

@@ -9,6 +9,7 @@ use super::error::Segment;
 use super::interner::Interner;
 use super::limits::DecodeBudget;
 use super::tree::Problem;
+use super::validation::{InvalidField, SelectorCheck};
 use crate::autoscaling::Autoscaling;
 use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::finished_pod::FinalStatus;
@@ -49,6 +50,17 @@ pub(super) enum Rules {
     Lenient,
 }
 
+/// Which objects of a source are [validated](super::validation).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Scrutiny {
+    None,
+    /// Those without any sign of a cluster. The others were valid once, and a dump may have reduced or redacted them.
+    Handwritten,
+    /// Those that no API server has stored. A person may have edited the others, which are searched for typing errors.
+    Edited,
+    All,
+}
+
 /// Calls two functions, possibly at the same time, and returns when both have returned. The second may run on
 /// another thread, or not at all.
 ///
@@ -71,6 +83,8 @@ pub(super) struct ReadOptions<'o> {
     pub default_namespace: Option<&'o str>,
     /// Whether every object is also kept in unstructured form.
     pub retains_unstructured: bool,
+    pub scrutiny: Scrutiny,
+    pub selector_check: Option<SelectorCheck>,
     pub interner: &'o RefCell<Interner>,
     pub worker: Option<&'o Worker>,
     pub budget: &'o DecodeBudget,
@@ -132,8 +146,8 @@ pub(super) enum Item {
     Foreign(Box<DocumentProblem>),
     /// A duplicate key of which the last value is used.
     DuplicateKey(Box<DocumentProblem>),
-    /// A field that the schema `root` of a handwritten object does not have.
-    UnknownField { root: &'static str, problem: Box<DocumentProblem> },
+    /// The fields for which an API server would refuse the preceding object, with its kind and key.
+    InvalidFields(Box<((Str, NamespacedName), Vec<InvalidField>)>),
     /// A `FailedScheduling` Event of a pod.
     SchedulingEvent(Box<(NamespacedName, SchedulingEvent)>),
     /// An Event about a pod that does not start or is not created, with the kind and key of its object.
@@ -188,6 +202,7 @@ impl Item {
         matches!(
             self,
             Self::Object(_)
+                | Self::InvalidFields(_)
                 | Self::Unused(_)
                 | Self::NotSimulated(_)
                 | Self::SchedulingEvent(_)

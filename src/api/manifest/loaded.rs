@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
 
 use super::error::{ManifestError, ManifestErrors, Segment, path_text, printable_text};
 use super::item::KindName;
 use super::parts::{field_place, locate};
-use super::schema::FieldSuggestion;
 use crate::dump::{DumpMetadata, SchedulerPod};
-use crate::inventory::{Inventory, SkippedObject};
+use crate::inventory::{InvalidObject, Inventory, SkippedObject};
 use crate::names::generate_name;
 use crate::workloads::{ControllerObject, ControllerObjectKind};
 use crate::{Kind, NamespacedName, Object, Rng, Str};
@@ -90,6 +90,7 @@ pub(super) struct GeneratedName {
     pub object: Option<usize>,
     /// The index in [`Loaded::controller_objects`].
     pub controller_object: Option<usize>,
+    pub invalid: Option<InvalidObject>,
 }
 
 /// The result of loading sources.
@@ -117,11 +118,23 @@ pub struct Loaded {
     /// The schedulers among the pods and in `dumps`, without replicas that have the same settings.
     pub schedulers: Vec<SchedulerPod>,
     pub(super) generated: Vec<GeneratedName>,
+    /// The current kind and key of the invalid objects in `generated`.
+    generated_invalid: Vec<(Str, NamespacedName)>,
     /// The kind and key of each object that is not in `generated`. Empty if `generated` is.
     pub(super) named: FxHashSet<(KindName, NamespacedName)>,
 }
 
 impl Loaded {
+    /// Checks that an API server would accept the objects.
+    ///
+    /// # Errors
+    /// Returns the invalid fields, in the order of their documents.
+    pub fn check_valid(&self) -> Result<(), ManifestErrors> {
+        let mut errors: Vec<_> = self.inventory.invalid_objects.values().flat_map(|it| &it.errors).collect();
+        errors.sort_by_key(|&error| (&error.source, error.document));
+        if errors.is_empty() { Ok(()) } else { Err(errors.into_iter().cloned().collect()) }
+    }
+
     /// Records that an object with a lenient [`Origin`] is not used because it failed later validation.
     pub fn skip(&mut self, kind: Kind, key: NamespacedName, error: ManifestError) {
         let skipped =
@@ -137,7 +150,13 @@ impl Loaded {
         // The simulated controllers draw the suffixes of their pods from the seed itself.
         let mut rng = Rng::new(!seed);
         let mut taken = FxHashSet::default();
-        for GeneratedName { kind, prefix, object, controller_object } in &self.generated {
+
+        let invalid_objects = Arc::make_mut(&mut self.inventory.invalid_objects);
+        for id in self.generated_invalid.drain(..) {
+            invalid_objects.remove(&id);
+        }
+
+        for GeneratedName { kind, prefix, object, controller_object, invalid } in &self.generated {
             let mut key = prefix.clone();
             for _ in 0..MAX_NAME_ATTEMPTS {
                 key.name = generate_name(&prefix.name, &mut rng).into();
@@ -147,6 +166,11 @@ impl Loaded {
                 }
             }
 
+            if let Some(invalid) = invalid {
+                let id = (Str::from(&**kind), key.clone());
+                invalid_objects.insert(id.clone(), invalid.clone());
+                self.generated_invalid.push(id);
+            }
             if let Some(object) = object.and_then(|index| self.objects.get_mut(index)) {
                 object.metadata_mut().name = key.name.clone();
             }
@@ -265,17 +289,6 @@ pub enum WarningKind {
     },
     /// A mapping has a key twice, and the last value is used.
     DuplicateKey(Box<ManifestError>),
-    /// A handwritten object has a field that the Kubernetes API does not have.
-    UnknownField {
-        /// The 1-based line number.
-        line: usize,
-        /// The object.
-        object: String,
-        /// The field path.
-        path: String,
-        /// The field that was probably meant.
-        suggestion: Option<FieldSuggestion>,
-    },
     /// A kube-scheduler-simulator snapshot has a scheduler configuration.
     SimulatorConfiguration,
     /// A file that may be the output of a container has scheduler settings or a server version.
@@ -302,14 +315,6 @@ impl fmt::Display for LoadWarning {
             }
             WarningKind::DuplicateKey(error) => {
                 format!("{}; the last value is used", error.to_string().lines().next().unwrap_or_default())
-            }
-            WarningKind::UnknownField { line, object, path, suggestion } => {
-                let hint = match suggestion {
-                    Some(FieldSuggestion::Name(name)) => format!(" (did you mean {name:?}?)"),
-                    Some(FieldSuggestion::Path(path)) => format!(" (did you mean {path}?)"),
-                    None => String::new(),
-                };
-                format!("{file}:{line}: {object}: unknown field {path} is ignored{hint}")
             }
             WarningKind::SettingsIgnored => format!(
                 "{file}: its scheduler settings and server version are not used, because a file that is not \

@@ -1,7 +1,7 @@
 //! Combines sources, one at a time, into one set of objects and its inventory.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher as _;
 use std::sync::Arc;
 
@@ -10,29 +10,35 @@ use rustc_hash::FxBuildHasher;
 
 use super::capture_time::CaptureTime;
 use super::coverage::CoverageEvidence;
-use super::error::{ManifestError, ManifestErrors, Place, Segment, path_text};
+use super::error::{ManifestError, ManifestErrors, Segment, path_text};
 use super::interner::Interner;
 use super::item::{
-    Autoscaler, DecodedObject, Document, DocumentProblem, Item, Join, ReadOptions, Rules, TypeMeta, Worker,
+    Autoscaler, DecodedObject, Document, DocumentProblem, Item, Join, ReadOptions, Rules, Scrutiny, TypeMeta,
+    Worker,
 };
 use super::limits::DecodeBudget;
 use super::loaded::{FoundConfiguration, GeneratedName, Loaded, Origin, Source, WarningKind};
 use super::parts::{field_place, unquoted_place};
-use super::{document, replicas, schema, uids};
+use super::validation::{InvalidField, SelectorCheck};
+use super::{document, replicas, uids};
 use crate::custom_workloads::classify_by_dependents;
 use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::finished_pod::FinishedPod;
-use crate::inventory::{Inventory, SkippedObject};
+use crate::inventory::{InvalidObject, Inventory, SkippedObject};
 use crate::workloads::ControllerObject;
 use crate::{NamespacedName, Object, Str, control_plane};
 
 /// Maximum number of scheduler pods with different flags that are collected. A cluster has one or two.
 const MAX_SCHEDULERS: usize = 32;
+/// Maximum size of a file that a person is assumed to have edited, in bytes.
+const MAX_EDITED_SIZE: usize = 1 << 20;
+/// Maximum number of invalid objects whose line numbers are found. Each takes a pass over its source.
+const MAX_LOCATED: usize = 64;
 
 /// Options for all sources of a [`Loader`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LoadOptions {
-    /// Whether an invalid object fails the load even if its file was discovered.
+    /// Whether an invalid object fails the load even if its file was discovered, or it can be simulated.
     pub is_strict: bool,
     /// The seed of the names that are made from `metadata.generateName`.
     pub seed: u64,
@@ -44,6 +50,8 @@ pub struct FileOptions {
     /// Whether the file was found in a directory or an archive. Such a file is skipped if it is not a manifest,
     /// and its invalid objects are skipped. In a file that the user named, both are errors.
     pub is_discovered: bool,
+    /// Whether the objects are to be created, so that those which were exported from a cluster are validated too.
+    pub is_applied: bool,
     /// Whether the file's scheduler configurations, scheduler pods and server version are reported instead of used,
     /// because a tenant may have written its text.
     pub ignores_settings: bool,
@@ -139,18 +147,21 @@ impl Context<'_> {
         ManifestError { source, document, object, path: path_text(&path), reason, place: Some(place) }
     }
 
-    fn unknown_field(&self, root: &str, problem: DocumentProblem) -> WarningKind {
-        let DocumentProblem { object, mut path, offset, .. } = problem;
-        let suggestion = schema::suggest(root, &path);
-        // In flow style, a comma turns the rest of an unquoted value into a key.
-        if suggestion.is_none()
-            && path.contains(&Segment::Key("env".into()))
-            && let [_, _, .., Segment::Index(_), name] = path.as_mut_slice()
-        {
-            *name = Segment::Key("***".into());
+    fn field_error(&self, object: String, field: InvalidField, is_located: bool) -> ManifestError {
+        let Source { name, text } = self.source;
+        // The value of an unknown field may be secret.
+        let path = if field.is_unknown { Vec::new() } else { Segment::path(&field.path) };
+        let place = is_located.then(|| field_place(text, field.offset, &path));
+
+        let reason = field.message();
+        ManifestError {
+            source: name.clone(),
+            document: self.origin.document,
+            object,
+            path: field.path,
+            reason,
+            place,
         }
-        let line = Place::find(&self.source.text, offset).line;
-        WarningKind::UnknownField { line, object, path: path_text(&path), suggestion }
     }
 }
 
@@ -211,6 +222,11 @@ pub struct Loader {
     autoscalers: Vec<Autoscaler>,
     interner: RefCell<Interner>,
     worker: Option<Worker>,
+    selector_check: Option<SelectorCheck>,
+    /// The number of invalid objects so far, including those that a later copy has replaced.
+    n_invalid: usize,
+    /// The invalid objects that have no name yet, by their index in `objects`.
+    unnamed_invalid: BTreeMap<usize, InvalidObject>,
     budget: DecodeBudget,
 }
 
@@ -230,6 +246,12 @@ impl Loader {
     #[must_use]
     pub fn with_join(self, join: Join) -> Self {
         Self { worker: Some(Worker { join, interner: RefCell::default() }), ..self }
+    }
+
+    /// Validates the expressions of device selectors too.
+    #[must_use]
+    pub fn with_selector_check(self, check: SelectorCheck) -> Self {
+        Self { selector_check: Some(check), ..self }
     }
 
     /// Adds sources that the user named, and returns the objects of all sources.
@@ -256,6 +278,8 @@ impl Loader {
             default_type: file.default_type.as_ref(),
             default_namespace: file.default_namespace.as_deref(),
             retains_unstructured: false,
+            scrutiny: self.scrutiny(source, file),
+            selector_check: self.selector_check,
             interner: &self.interner,
             worker: self.worker.as_ref(),
             budget: &self.budget,
@@ -308,6 +332,35 @@ impl Loader {
         outcome
     }
 
+    fn scrutiny(&self, source: &Source, file: &FileOptions) -> Scrutiny {
+        if self.is_verbatim {
+            Scrutiny::None
+        } else if file.is_applied {
+            Scrutiny::All
+        } else if file.is_discovered || source.text.len() > MAX_EDITED_SIZE {
+            Scrutiny::Handwritten
+        } else {
+            Scrutiny::Edited
+        }
+    }
+
+    fn add_invalid(&mut self, id: (Str, NamespacedName), fields: Vec<InvalidField>, context: &Context<'_>) {
+        let label = format!("{} {}", id.0, id.1);
+        let last = self.objects.list.last().map(|(object, _)| object);
+        let invalid = if last.is_some_and(|it| it.has_generated_name && *it.kind == *id.0 && it.key() == id.1)
+        {
+            self.unnamed_invalid.entry(self.objects.list.len() - 1).or_default()
+        } else {
+            Arc::make_mut(&mut self.loaded.inventory.invalid_objects).entry(id).or_default()
+        };
+        self.n_invalid += 1;
+
+        for field in fields {
+            invalid.is_decisive |= field.is_decisive;
+            invalid.errors.push(context.field_error(label.clone(), field, self.n_invalid <= MAX_LOCATED));
+        }
+    }
+
     fn add_item(&mut self, item: Item, context: &Context<'_>) {
         let file = &context.source.name;
         let Loaded { report, inventory, .. } = &mut self.loaded;
@@ -343,9 +396,7 @@ impl Loader {
             Item::DuplicateKey(problem) => {
                 report.warn(file, || WarningKind::DuplicateKey(Box::new(context.error(*problem))));
             }
-            Item::UnknownField { root, problem } => {
-                report.warn(file, || context.unknown_field(root, *problem))
-            }
+            Item::InvalidFields(invalid) => self.add_invalid(invalid.0, invalid.1, context),
             Item::SchedulingEvent(event) => {
                 let (pod, event) = *event;
                 let events = &mut inventory.scheduling_events;
@@ -521,6 +572,7 @@ impl Loader {
         }
 
         if !is_stale {
+            Arc::make_mut(&mut self.loaded.inventory.invalid_objects).remove(&((*object.kind).into(), key));
             *earlier = object;
             *earlier_origin = origin;
         }
@@ -541,6 +593,7 @@ impl Loader {
             capture_time,
             autoscalers,
             is_verbatim,
+            mut unnamed_invalid,
             ..
         } = self;
         if errors.total > 0 {
@@ -562,7 +615,7 @@ impl Loader {
         }
 
         let mut namespaces = BTreeSet::new();
-        for (decoded, origin) in objects {
+        for (index, (decoded, origin)) in objects.into_iter().enumerate() {
             add_to_inventory(&decoded, &mut loaded.inventory);
 
             let prefix = decoded.has_generated_name.then(|| decoded.key());
@@ -571,7 +624,8 @@ impl Loader {
                 let object = object.is_some().then_some(loaded.objects.len());
                 let controller_object =
                     controller_object.is_some().then_some(loaded.controller_objects.len());
-                loaded.generated.push(GeneratedName { kind, prefix, object, controller_object });
+                let invalid = unnamed_invalid.remove(&index);
+                loaded.generated.push(GeneratedName { kind, prefix, object, controller_object, invalid });
             }
             loaded.controller_objects.extend(controller_object);
 
@@ -597,6 +651,10 @@ impl Loader {
 
         if !loaded.generated.is_empty() {
             loaded.generate_names(options.seed, |_, _| false);
+        }
+
+        if options.is_strict {
+            loaded.check_valid()?;
         }
 
         if !is_verbatim {

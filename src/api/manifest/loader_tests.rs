@@ -253,10 +253,7 @@ fn errors_do_not_quote_secrets() {
         assert!(!message.contains("hunter2"), "{message}");
     }
     let loaded = named(&pod("spec: {containers: [{env: [{name: P, value: a,hunter2}]}]}"));
-    assert_eq!(
-        warnings(&loaded),
-        ["f:4: Pod web: unknown field spec.containers[0].env[0][\"***\"] is ignored"]
-    );
+    assert_eq!(unknown_fields(&loaded), ["4: spec.containers[0].env[0].***: unknown field"]);
 }
 
 /// Returns a node whose label `copy` identifies it.
@@ -492,6 +489,13 @@ fn generated_names_are_distinct_and_depend_only_on_the_seed() {
     assert!(load_verbatim(&[source("f", &text)]).is_err());
 }
 
+/// Returns each unknown field after its line number.
+fn unknown_fields(loaded: &Loaded) -> Vec<String> {
+    let errors = loaded.check_valid().err().unwrap_or_default().errors;
+    let unknown = errors.into_iter().filter(|error| error.reason.starts_with("unknown field"));
+    unknown.map(|error| format!("{}: {}: {}", error.place.unwrap().line, error.path, error.reason)).collect()
+}
+
 #[test]
 fn unknown_fields_are_reported_with_what_was_probably_meant() {
     for (fields, path, hint) in [
@@ -513,18 +517,13 @@ fn unknown_fields_are_reported_with_what_was_probably_meant() {
         ("spec: {ports: []}", "spec.ports", "spec.containers[*].ports"),
         ("labels: {}", "labels", "metadata.labels"),
     ] {
-        let expected = format!("f:4: Pod web: unknown field {path} is ignored (did you mean {hint}?)");
-        assert_eq!(warnings(&named(&pod(fields))), [expected]);
+        let expected = format!("4: {path}: unknown field (did you mean {hint}?)");
+        assert_eq!(unknown_fields(&named(&pod(fields))), [expected]);
     }
+    assert_eq!(unknown_fields(&named(&pod("spec: {colour: red}"))), ["4: spec.colour: unknown field"]);
     assert_eq!(
-        warnings(&named(&pod("spec: {colour: red}"))),
-        ["f:4: Pod web: unknown field spec.colour is ignored"]
-    );
-    assert_eq!(
-        warnings(&named(&workload("Deployment", "name: w", "nodeSelector: {}"))),
-        [
-            "f:7: Deployment w: unknown field spec.nodeSelector is ignored (did you mean spec.template.spec.nodeSelector?)"
-        ]
+        unknown_fields(&named(&workload("Deployment", "name: w", "nodeSelector: {}"))),
+        ["7: spec.nodeSelector: unknown field (did you mean spec.template.spec.nodeSelector?)"]
     );
 }
 
@@ -536,7 +535,7 @@ fn valid_fields_free_form_maps_and_stored_objects_get_no_warning() {
         ),
         workload("Deployment", "name: w, uid: u", "fieldOfANewerRelease: 1"),
     ] {
-        assert_eq!(warnings(&named(&text)), Vec::<String>::new(), "{text}");
+        assert_eq!(unknown_fields(&named(&text)), Vec::<String>::new(), "{text}");
     }
 }
 

@@ -35,6 +35,7 @@ mod scalar;
 mod schema;
 mod tree;
 mod uids;
+pub mod validation;
 pub mod value;
 mod watched;
 mod yaml;
@@ -51,10 +52,9 @@ use std::cell::RefCell;
 pub use error::{ManifestError, ManifestErrors, Place, Segment, path_text, printable_text};
 pub use event::Syntax;
 pub use item::{Join, TypeMeta};
-use item::{ReadOptions, Rules};
+use item::{ReadOptions, Rules, Scrutiny};
 pub use loaded::{FoundConfiguration, LoadReport, LoadWarning, Loaded, Origin, Source, WarningKind};
 pub use loader::{FileOptions, FileOutcome, LoadOptions, Loader};
-pub use schema::FieldSuggestion;
 pub use watched::{read_last_status, read_preempted_event};
 
 /// Returns every object of the sources in unstructured form, with `apiVersion` and `kind` set, including
@@ -66,6 +66,8 @@ pub fn unstructured(sources: &[Source]) -> impl Iterator<Item = serde_json::Valu
             default_type: None,
             default_namespace: None,
             retains_unstructured: true,
+            scrutiny: Scrutiny::None,
+            selector_check: None,
             interner: &RefCell::default(),
             worker: None,
             budget: &limits::DecodeBudget::default(),
@@ -73,6 +75,20 @@ pub fn unstructured(sources: &[Source]) -> impl Iterator<Item = serde_json::Valu
         document::read(&source.text, options)
     });
     documents.flat_map(|document| document.unstructured)
+}
+
+/// Decodes the body of a request like an object of a manifest.
+///
+/// # Errors
+/// Returns the path of a field that has the wrong type, and what is expected there.
+pub fn decode_json(kind: crate::Kind, object: &serde_json::Value) -> serde_json::Result<crate::Object> {
+    let mut nodes = Vec::new();
+    tree::append_json(object.clone(), 0, &mut nodes);
+
+    crate::Object::deserialize_kind(kind, decode::Decoder::new(&nodes, 0)).map_err(|mut error| {
+        error.path.reverse();
+        serde::de::Error::custom(format_args!("{}: {error}", path_text(&error.path)))
+    })
 }
 
 /// Decodes sources that the user named.

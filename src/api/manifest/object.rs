@@ -4,15 +4,16 @@ use serde::Deserialize as _;
 
 use super::decode::{DecodeError, Decoder, describe};
 use super::error::Segment;
-use super::item::{DecodedObject, Document, DocumentProblem, Item, ReadOptions, Rules, TypeMeta};
+use super::item::{DecodedObject, Document, DocumentProblem, Item, ReadOptions, Rules, Scrutiny, TypeMeta};
 use super::tree::{
     ITEM_MEMORY, Keep, Node, Problem, ProblemKind, Value, append_json, copy_unique, entries, get, get_path,
     is_null, items, text, text_at,
 };
-use super::{autoscalers, facts, observations, schema};
+use super::{autoscalers, facts, observations, validation};
 use crate::conversion::{Conversion, ConversionError, api_group};
 use crate::custom_workloads::{Classified, classify};
 use crate::dump::{DUMP_API_VERSION, DUMP_FIELD, DUMP_KIND, DumpMetadata, PLACEHOLDER_ANNOTATION};
+use crate::names::default_prefix;
 use crate::objects::ObjectMeta;
 use crate::template_digest::{RECORDED_FIELD, TemplateDigest};
 use crate::workloads::{ControllerObject, ControllerObjectKind, WorkloadKind};
@@ -50,7 +51,7 @@ impl<'t> ObjectReader<'t, '_> {
         if self.is_verbatim() || self.text(root, &["metadata", "name"]).is_some() {
             return None;
         }
-        self.text(root, &["metadata", "generateName"])
+        self.text(root, &["metadata", "generateName"]).or_else(|| default_prefix(self.text(root, &["kind"])?))
     }
 
     /// Attributes a problem to the object at `root`, by its kind and name or by its index in the list.
@@ -423,10 +424,8 @@ impl<'t> ObjectReader<'t, '_> {
             controller_object = Some(ControllerObject::Workload(workload));
         }
 
-        if !self.is_verbatim() && !facts::is_stored(self.nodes, root) {
-            self.check_fields(root, version, kind, into);
-        }
         if object.is_none() && controller_object.is_none() {
+            into.items.extend(self.validate(root, version, kind, None));
             return;
         }
 
@@ -448,7 +447,7 @@ impl<'t> ObjectReader<'t, '_> {
             pod_columns = super::pod_columns::read(self.nodes, root, pod).map(Box::new);
         }
 
-        into.items.push(Item::Object(Box::new(DecodedObject {
+        let decoded = Box::new(DecodedObject {
             pod_columns,
             final_status,
             unready_container,
@@ -459,7 +458,10 @@ impl<'t> ObjectReader<'t, '_> {
             observed: facts::newest_condition_time(self.nodes, root),
             offset: self.offset(root),
             namespace_dropped: is_cluster_scoped && self.text(root, &["metadata", "namespace"]).is_some(),
-        })));
+        });
+        let invalid = self.validate(root, version, kind, Some(&decoded));
+        into.items.push(Item::Object(decoded));
+        into.items.extend(invalid);
     }
 
     /// Reads the facts about a node or a pod that its decoded form does not have.
@@ -559,14 +561,36 @@ impl<'t> ObjectReader<'t, '_> {
         })
     }
 
-    fn check_fields(&self, root: usize, version: &str, kind: &str, into: &mut Document) {
-        let Some(schema) = schema::root_type(version, kind) else { return };
-        for (path, offset) in schema::unknown_fields(self.nodes, root, schema) {
-            self.options.budget.spend(ITEM_MEMORY, 0);
-            let problem =
-                self.attribute(root, kind, DocumentProblem { path, offset, ..DocumentProblem::default() });
-            into.items.push(Item::UnknownField { root: schema, problem });
+    fn validate(
+        &self,
+        root: usize,
+        version: &str,
+        kind: &str,
+        decoded: Option<&DecodedObject>,
+    ) -> Option<Item> {
+        let is_stored = || facts::is_stored(self.nodes, root);
+        let only_typing_errors = match self.options.scrutiny {
+            Scrutiny::None => return None,
+            Scrutiny::Handwritten if decoded.map_or_else(is_stored, DecodedObject::is_from_cluster) => {
+                return None;
+            }
+            Scrutiny::Edited => is_stored(),
+            Scrutiny::Handwritten | Scrutiny::All => false,
+        };
+
+        let mut fields =
+            validation::validate_tree(version, kind, self.nodes, root, self.options.selector_check);
+        if only_typing_errors {
+            fields.retain(|field| field.is_decisive && field.suggestion.is_some());
         }
+        if fields.is_empty() {
+            return None;
+        }
+
+        self.options.budget.spend(fields.iter().map(|it| ITEM_MEMORY + it.reason.len()).sum(), 0);
+        let written_key = || self.attribute(root, kind, DocumentProblem::default()).key;
+        let key = decoded.map(DecodedObject::key).or_else(written_key)?;
+        Some(Item::InvalidFields(Box::new(((kind.into(), key), fields))))
     }
 
     fn decode_object(&self, root: usize, kind: Kind) -> Result<Object, DecodeError> {

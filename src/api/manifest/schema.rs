@@ -1,4 +1,4 @@
-//! Finds the fields of a manifest that the Kubernetes API does not have, and suggests what was meant.
+//! The fields of the Kubernetes API, and suggestions for a field that it does not have.
 //!
 //! The object types are projections, so the complete field names come from `fields.txt`: the union of the
 //! OpenAPI definitions of Kubernetes v1.33 to v1.38. Each line has a type and its fields. A field that contains
@@ -11,7 +11,6 @@ use std::sync::LazyLock;
 use rustc_hash::FxHashMap;
 
 use super::error::{Segment, path_text};
-use super::tree::{Node, Value, entries, items, text};
 
 /// Maximum number of levels below an enclosing object at which a misplaced field is looked for.
 const MAX_SEARCH_DEPTH: usize = 5;
@@ -23,17 +22,17 @@ static TYPES: LazyLock<FxHashMap<&'static str, Vec<Field>>> = LazyLock::new(|| {
 });
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Shape {
+pub(super) enum Shape {
     Single,
     List,
     Map,
 }
 
-struct Field {
+pub(super) struct Field {
     name: &'static str,
-    shape: Shape,
+    pub shape: Shape,
     /// The type of the objects that the field contains, if any.
-    child: Option<&'static str>,
+    pub child: Option<&'static str>,
 }
 
 impl Field {
@@ -46,11 +45,15 @@ impl Field {
     }
 }
 
-fn fields_of(type_name: &str) -> &'static [Field] {
+pub(super) fn type_names() -> impl Iterator<Item = &'static str> {
+    TYPES.keys().copied()
+}
+
+pub(super) fn fields_of(type_name: &str) -> &'static [Field] {
     TYPES.get(type_name).map_or(&[], Vec::as_slice)
 }
 
-fn find(fields: &'static [Field], name: &str) -> Option<&'static Field> {
+pub(super) fn find(fields: &'static [Field], name: &str) -> Option<&'static Field> {
     fields.iter().find(|field| field.name == name)
 }
 
@@ -61,84 +64,9 @@ pub(super) fn root_type(api_version: &str, kind: &str) -> Option<&'static str> {
     TYPES.get_key_value(name.as_str()).map(|(name, _)| *name)
 }
 
-/// Returns the path and the byte offset of each unknown field of the object at `root`.
-pub(super) fn unknown_fields(nodes: &[Node<'_>], root: usize, type_name: &str) -> Vec<(Vec<Segment>, usize)> {
-    let mut walk = Walk { nodes, path: Vec::new(), unknown: Vec::new() };
-    walk.object(root, fields_of(type_name));
-    walk.unknown
-}
-
-/// A [`Segment`] that is borrowed from the tree, so that checking a valid object allocates no paths.
-enum Step<'t> {
-    Key(&'t str),
-    Index(usize),
-}
-
-struct Walk<'t, 'a> {
-    nodes: &'t [Node<'a>],
-    path: Vec<Step<'t>>,
-    unknown: Vec<(Vec<Segment>, usize)>,
-}
-
-impl<'t> Walk<'t, '_> {
-    fn is(&self, index: usize, value: &Value<'_>) -> bool {
-        self.nodes.get(index).is_some_and(|node| node.value == *value)
-    }
-
-    fn object(&mut self, index: usize, fields: &'static [Field]) {
-        let nodes = self.nodes;
-        if !self.is(index, &Value::Map) {
-            return;
-        }
-
-        for (key, value) in entries(nodes, index) {
-            let Some(name) = text(nodes, key) else { continue };
-            self.path.push(Step::Key(name));
-            match find(fields, name) {
-                Some(Field { shape, child: Some(child), .. }) => {
-                    self.children(value, *shape, fields_of(child))
-                }
-                Some(_) => {}
-                None => {
-                    let path = self.path.iter().map(|step| match step {
-                        Step::Key(key) => Segment::Key((*key).into()),
-                        Step::Index(position) => Segment::Index(*position),
-                    });
-                    self.unknown.push((path.collect(), nodes.get(key).map_or(0, |node| node.start as usize)));
-                }
-            }
-            self.path.pop();
-        }
-    }
-
-    fn children(&mut self, index: usize, shape: Shape, fields: &'static [Field]) {
-        let nodes = self.nodes;
-        match shape {
-            Shape::Single => self.object(index, fields),
-            Shape::List if self.is(index, &Value::Seq) => {
-                for (position, item) in items(nodes, index).enumerate() {
-                    self.child(Step::Index(position), item, fields);
-                }
-            }
-            Shape::Map if self.is(index, &Value::Map) => {
-                for (key, value) in entries(nodes, index) {
-                    self.child(Step::Key(text(nodes, key).unwrap_or_default()), value, fields);
-                }
-            }
-            Shape::List | Shape::Map => {}
-        }
-    }
-
-    fn child(&mut self, step: Step<'t>, index: usize, fields: &'static [Field]) {
-        self.path.push(step);
-        self.object(index, fields);
-        self.path.pop();
-    }
-}
-
 /// The known field that an unknown field was probably meant to be.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum FieldSuggestion {
+pub(super) enum FieldSuggestion {
     /// A field of the same object with a similar name.
     Name(&'static str),
     /// The path of the nearest field with the same name, such as `spec.template.spec.nodeSelector`.

@@ -101,7 +101,7 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
         } else {
             report.lines().for_each(print_notice);
         }
-        return Ok(if n_failed > 0 { exit_code::PENDING } else { exit_code::OK });
+        return Ok(exit_code::from_answer(n_failed == 0, &warnings));
     }
     let has_pending = summary.pods.iter().any(|pod| pod.state.is_pending()) || !summary.rejected.is_empty();
     Ok(exit_code::from_answer(!has_pending, &warnings))

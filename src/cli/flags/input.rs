@@ -17,7 +17,7 @@ pub struct InputArgs {
     /// for standard input
     #[arg(short = 'f', long = "filename", value_name = "FILE|DIR|-")]
     pub filenames: Vec<PathBuf>,
-    /// Fail if a directory or archive has an invalid object or a damaged file, instead of skipping it
+    /// Fail if an API server would refuse a handwritten object, or if a file is damaged
     #[arg(long, requires = "filenames")]
     pub strict: bool,
     /// Print more detail, such as every file and kind that is skipped

@@ -45,6 +45,7 @@ impl RecordedInventory {
 
         let has_more_than_objects = inventory.is_snapshot
             || has_workloads(inventory)
+            || inventory.invalid_objects.values().any(|it| it.is_decisive)
             || !inventory.omitted_extenders.is_empty()
             || !inventory.pod_webhooks.is_empty()
             || !inventory.autoscaling.groups.is_empty();

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use schedscope_api::finished_pod::FinishedPod;
 use schedscope_api::inventory::{
-    Inventory, Lease, PendingPod, PodAutoscaler, PodColumns, SkippedObject, UnprocessedWorkload,
-    UnusedSetting, WorkloadWithoutPods,
+    InvalidObject, Inventory, Lease, PendingPod, PodAutoscaler, PodColumns, SkippedObject,
+    UnprocessedWorkload, UnusedSetting, WorkloadWithoutPods,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::webhooks::PodWebhook;
@@ -47,6 +47,9 @@ pub(super) struct RecordedStatus {
     autoscaling: RecordedAutoscaling,
 
     skipped_objects: Vec<(Str, Option<NamespacedName>)>,
+    /// Only the decisive ones.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    invalid_objects: Vec<(Str, NamespacedName)>,
     truncated_kinds: BTreeSet<Str>,
     has_unapplied_files: bool,
     has_chosen_namespaces: bool,
@@ -76,6 +79,7 @@ impl RecordedStatus {
             pod_webhooks,
             autoscaling,
             skipped_objects,
+            invalid_objects,
             truncated_kinds,
             unapplied_files,
             has_chosen_namespaces,
@@ -135,6 +139,11 @@ impl RecordedStatus {
             events: RecordedEvents::of(inventory),
             autoscaling: RecordedAutoscaling::of(&autoscaling),
             skipped_objects: skipped_objects.into_iter().map(|it| (it.kind, it.key)).collect(),
+            invalid_objects: invalid_objects
+                .iter()
+                .filter(|(_, it)| it.is_decisive)
+                .map(|(id, _)| id.clone())
+                .collect(),
             truncated_kinds: truncated_kinds.into_keys().collect(),
             has_unapplied_files: !unapplied_files.is_empty(),
             has_chosen_namespaces,
@@ -147,10 +156,11 @@ impl RecordedStatus {
         }
     }
 
-    /// Returns the kinds of which the source is known to lack objects.
+    /// Returns the kinds of which the source is known to lack valid objects.
     pub fn incomplete_kinds(self) -> BTreeSet<Str> {
         let mut kinds = self.truncated_kinds;
         kinds.extend(self.skipped_objects.into_iter().map(|(kind, _)| kind));
+        kinds.extend(self.invalid_objects.into_iter().map(|(kind, _)| kind));
 
         let lacks_pods = self.omits_namespaces || self.workload_without_pods.is_some();
         // A file that could not be read has no kind.
@@ -166,6 +176,7 @@ impl RecordedStatus {
             pod_webhooks.entry(webhook.configuration.clone()).or_default().push(webhook);
         }
 
+        let invalid = |id| (id, InvalidObject { errors: Vec::new(), is_decisive: true });
         let skipped = |(kind, key)| SkippedObject { kind, key, file: FILE.to_owned() };
         Inventory {
             captured_at: self.captured_at,
@@ -183,6 +194,7 @@ impl RecordedStatus {
             pod_webhooks,
             autoscaling: Arc::new(self.autoscaling.into_autoscaling()),
             skipped_objects: self.skipped_objects.into_iter().map(skipped).collect(),
+            invalid_objects: Arc::new(self.invalid_objects.into_iter().map(invalid).collect()),
             truncated_kinds: self.truncated_kinds.into_iter().map(|kind| (kind, FILE.to_owned())).collect(),
             unapplied_files: self
                 .has_unapplied_files

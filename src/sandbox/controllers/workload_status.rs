@@ -18,7 +18,7 @@ use super::manager::workloads::status::{self, WorkloadState};
 use super::manager::workloads::templates::default_template;
 use super::manager::workloads::{self, resource_of, unstructured_template};
 use crate::store::SandboxApi;
-use crate::store::requests::{ClientRequest, ClientVerb, StatusError};
+use crate::store::requests::{self, ClientRequest, ClientVerb, StatusError};
 use crate::store::resources::ResourceId;
 use crate::store::unstructured::{self, UpdateScope, apply_defaults};
 
@@ -51,6 +51,14 @@ pub(crate) fn validate(
     let document = request.written_object(live.as_deref(), now)?;
     let object = read(kind, &document)
         .map_err(|error| StatusError::bad_request(format!("{kind} {:?}: {error}", &*request.key.name)))?;
+
+    // The API server's words take precedence over the limits of the simulation.
+    requests::validate(request.resource, &request.key.name, live.as_deref(), &document)?;
+    if let ControllerObject::Workload(workload) = &object
+        && !matches!(request.verb, ClientVerb::Create(_))
+    {
+        workloads::updates::validate(controllers.workloads(), workload)?;
+    }
 
     object.check().map_err(|problem| {
         let name = &*request.key.name;

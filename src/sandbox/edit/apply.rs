@@ -5,8 +5,8 @@ use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, NamespacedName, Str};
 
 use super::{
-    DrainMode, Edit, EditError, EditOutcome, EditTarget, WorkloadSelector, cluster, kubectl, new_node,
-    replace, restart, rule, scheduler,
+    DrainMode, Edit, EditError, EditOutcome, EditTarget, WorkloadSelector, cluster, kubectl, manifest,
+    new_node, replace, restart, rule, scheduler,
 };
 use crate::controllers::manager::workloads;
 use crate::controllers::{Controllers, prediction};
@@ -19,8 +19,24 @@ use crate::workloads::Workloads;
 pub(crate) fn apply(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError> {
     sandbox.now += TICK;
     let outcome = dispatch(sandbox, edit);
+    if outcome.is_ok()
+        && let Some((kind, key)) = deleted_object(edit)
+    {
+        sandbox.forget_invalid(&(kind.into(), key));
+    }
+
     sandbox.settle();
     outcome
+}
+
+fn deleted_object(edit: &Edit) -> Option<(&'static str, NamespacedName)> {
+    match edit {
+        Edit::Delete { kind, key } => Some((kind.as_str(), key.clone())),
+        Edit::DeleteNode(name) => Some(("Node", NamespacedName::cluster(name.clone()))),
+        Edit::DeletePod(key) => Some(("Pod", key.clone())),
+        Edit::DeleteWorkload { kind, key } => Some((kind.as_str(), key.clone())),
+        _ => None,
+    }
 }
 
 fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError> {
@@ -49,11 +65,7 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
                 None => Ok(EditOutcome::Unchanged),
             }
         }
-        Edit::Replace { target, text } => {
-            let loaded =
-                sandbox.load_manifest(&Source { name: replace::SOURCE.to_owned(), text: text.clone() })?;
-            replace::apply(&mut sandbox.controllers, &mut sandbox.api, target, &loaded, now)
-        }
+        Edit::Replace { target, text } => replace_object(sandbox, target, text),
         Edit::DeletePod(key) | Edit::Evict(key) if api.prediction.is_some() && api.pod(key)?.is_static() => {
             Ok(EditOutcome::MirrorRecreated(key.clone()))
         }
@@ -190,6 +202,19 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             Ok(EditOutcome::Batch(parts.join("; ")))
         }
     }
+}
+
+/// Replaces the target with the only object in `text`.
+fn replace_object(sandbox: &mut Sandbox, target: &EditTarget, text: &str) -> Result<EditOutcome, EditError> {
+    let load = |text: String| sandbox.load_manifest(&Source { name: replace::SOURCE.to_owned(), text });
+    let edited = load(text.to_owned())?;
+    replace::check_new_errors(&load(sandbox.editable_manifest(target)?.yaml)?, &edited)?;
+
+    let outcome = replace::apply(&mut sandbox.controllers, &mut sandbox.api, target, &edited, sandbox.now)?;
+    if outcome != EditOutcome::Unchanged {
+        manifest::corrected(&edited, sandbox.inventory()).iter().for_each(|id| sandbox.forget_invalid(id));
+    }
+    Ok(outcome)
 }
 
 /// Brings nodes into a `state` at the same instant. Of several nodes, some may be in that state already.

@@ -3,10 +3,11 @@
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use schedscope_api::objects::{ObjectMeta, PersistentVolumeClaim, Pod};
+use schedscope_api::objects::{PersistentVolumeClaim, Pod};
 use schedscope_api::workloads::{Workload, WorkloadSpec, WorkloadStatus};
 use schedscope_api::{Kind, Object, Time};
 
+use super::identity;
 use super::outcome::{EditError, EditOutcome};
 use super::patch::{Patch, PatchMode, PatchTarget};
 use crate::controllers::Controllers;
@@ -36,7 +37,7 @@ pub(super) fn apply(
             let mut new = patched_workload(WorkloadRef::from(&old), patch)?;
             let cx = &mut controllers.workload_context(api, now)?;
             if patch.mode == PatchMode::Recreate {
-                reset_identity(&mut new.metadata);
+                identity::reset(&mut new.metadata);
                 new.status = WorkloadStatus::default();
                 workloads::remove(cx, &key);
             } else if is_update {
@@ -54,7 +55,7 @@ pub(super) fn apply(
             let old = api.objects().persistent_volume_claims.get(&patch.key).ok_or_else(not_found)?;
             let mut new: PersistentVolumeClaim = decode(patch, &json!(**old))?;
             if !is_update {
-                reset_identity(&mut new.metadata);
+                identity::reset(&mut new.metadata);
             }
             store(api, Kind::PersistentVolumeClaim, new.into(), patch, now)?;
         }
@@ -73,12 +74,6 @@ fn store(api: &mut SandboxApi, kind: Kind, object: Object, patch: &Patch, now: T
     changed.apply(object, now)?;
     *api = changed;
     Ok(())
-}
-
-fn reset_identity(metadata: &mut ObjectMeta) {
-    metadata.uid = "".into();
-    metadata.resource_version.clear();
-    metadata.creation_timestamp = None;
 }
 
 fn decode<T: DeserializeOwned>(patch: &Patch, old: &Value) -> Result<T, EditError> {

@@ -270,36 +270,6 @@ mod tests {
     }
 
     #[test]
-    fn names_are_validated_like_in_the_api_server() {
-        let mut api = SandboxApi::default();
-        let pod = |namespace: &str, name: &str| {
-            format!(
-                "{{apiVersion: v1, kind: Pod, metadata: {{name: '{name}', namespace: '{namespace}'}}, spec: \
-                 {{containers: [{{name: c, image: i}}]}}}}"
-            )
-        };
-        let mut apply_pod = |namespace: &str, name: &str| apply(&mut api, &pod(namespace, name));
-        let error = apply_pod("default", "A_B");
-        assert!(
-            error.starts_with(
-                "Pod \"A_B\" is invalid: metadata.name: Invalid value: \"A_B\": a lowercase RFC 1123 subdomain must \
-                 consist of lower case alphanumeric characters, '-' or '.'"
-            ),
-            "{error}"
-        );
-        let error = apply_pod("a", "b/c");
-        let expected = "Pod \"b/c\" is invalid: metadata.name: Invalid value: \"b/c\"";
-        assert!(error.starts_with(expected), "{error}");
-        let error = apply_pod("a.b", "c");
-        let expected =
-            "Pod \"c\" is invalid: metadata.namespace: Invalid value: \"a.b\": must not contain dots";
-        assert!(error.starts_with(expected), "{error}");
-        assert_eq!(apply_pod("default", "web.example-1"), "pod/web.example-1 created");
-        let long = "x".repeat(254);
-        assert!(apply_pod("default", &long).ends_with("must be no more than 253 characters"));
-    }
-
-    #[test]
     fn large_apply_lists_first_objects_and_counts_the_rest() {
         let mut api = SandboxApi::default();
         let node = |n: usize| format!("{{apiVersion: v1, kind: Node, metadata: {{name: n-{n}}}}}\n---\n");

@@ -1,18 +1,53 @@
 //! Applies the objects and workloads of a manifest, and accounts for everything else in it.
 
-use schedscope_api::label::{name_errors, namespace_errors};
-use schedscope_api::manifest::Loaded;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use schedscope_api::inventory::Inventory;
+use schedscope_api::manifest::{FileOptions, Loaded, Loader, ManifestErrors, Source};
 use schedscope_api::objects::ObjectMeta;
 use schedscope_api::workloads::ControllerObject;
-use schedscope_api::{Kind, Object, Time};
+use schedscope_api::{NamespacedName, Object, Str, Time};
 
 use super::outcome::{ApplySummary, EditError};
-use super::{recreate, used_uids};
+use super::{identity, recreate};
 use crate::controllers::Controllers;
 use crate::controllers::manager::workloads::updates::{self, HELM_HOOK};
 use crate::store::admission::chain::in_creation_order;
-use crate::store::admission::validate_names;
 use crate::store::{ApiError, CreateRejection, SandboxApi};
+
+/// Decodes a manifest that is to be applied. Its invalid fields are in the inventory.
+pub(crate) fn decode(source: &Source, default_namespace: Option<Str>) -> Result<Loaded, ManifestErrors> {
+    let mut loader = Loader::default().with_selector_check(schedscope_cel::selector_error);
+    loader.add(source, &FileOptions { default_namespace, is_applied: true, ..FileOptions::default() });
+    loader.finish()
+}
+
+/// Decodes a manifest that is applied later, and returns the errors for which it would then be refused.
+pub(crate) fn decode_valid(source: &Source) -> Result<Loaded, ManifestErrors> {
+    let mut loaded = decode(source, None)?;
+    skip_hooks(&mut loaded);
+    loaded.check_valid()?;
+    Ok(loaded)
+}
+
+/// Returns the invalid objects of an input for which `loaded` has a version without a decisive error.
+pub(crate) fn corrected(loaded: &Loaded, input: &Inventory) -> Vec<(Str, NamespacedName)> {
+    let is_corrected = |id: &_| {
+        input.invalid_objects.contains_key(id)
+            && loaded.inventory.invalid_objects.get(id).is_none_or(|it| !it.is_decisive)
+    };
+    objects_of(loaded).map(|(kind, metadata)| (kind.into(), metadata.key())).filter(is_corrected).collect()
+}
+
+/// Returns the kind and the metadata of each object and workload.
+fn objects_of(loaded: &Loaded) -> impl Iterator<Item = (&str, &ObjectMeta)> {
+    let workloads = loaded.controller_objects.iter().filter_map(|object| match object {
+        ControllerObject::Workload(workload) => Some((workload.kind_name(), &workload.metadata)),
+        ControllerObject::NodeGroup(_) => None,
+    });
+    loaded.objects.iter().map(|object| (object.kind().as_str(), object.metadata())).chain(workloads)
+}
 
 /// Atomically creates or replaces the objects of a manifest, like `kubectl apply -f`.
 pub(crate) fn apply(
@@ -22,6 +57,9 @@ pub(crate) fn apply(
     now: Time,
 ) -> Result<ApplySummary, EditError> {
     let mut notes: Vec<String> = skip_hooks(&mut loaded).into_iter().collect();
+    loaded.check_valid()?;
+    identity::assign(api, controllers.workloads(), &mut loaded);
+
     let mut not_simulated = loaded.inventory.not_simulated;
     let mut simulated = loaded.controller_objects;
     if !controllers.is_running() {
@@ -65,20 +103,10 @@ pub(crate) fn apply(
 /// object that a policy forbids is recorded as a rejection, and the others are still applied.
 pub(super) fn apply_objects(
     api: &mut SandboxApi,
-    mut objects: Vec<Object>,
+    objects: Vec<Object>,
     reported_elsewhere: &[String],
     now: Time,
 ) -> Result<ApplySummary, ApiError> {
-    for object in &objects {
-        let kind = object.kind();
-        let key = object.key();
-        let errors =
-            if kind == Kind::Namespace { namespace_errors(&key.name) } else { name_errors(&key.name) };
-        validate_names(kind.as_str(), &key, errors, kind.is_namespaced())?;
-    }
-
-    used_uids::renew(api, &mut objects);
-
     // A single apply is atomic; several need a snapshot to roll back to.
     let snapshot = (objects.len() > 1).then(|| api.clone());
     let mut summary = ApplySummary::default();
@@ -112,14 +140,15 @@ fn skip_hooks(loaded: &mut Loaded) -> Option<String> {
         let events = metadata.annotations.get(HELM_HOOK);
         events.is_some_and(|events| !events.split(',').map(str::trim).any(is_applied))
     };
-    let objects = loaded.objects.extract_if(.., |object| is_skipped(object.metadata()));
-    let mut labels: Vec<String> = objects
-        .map(|object| format!("{}/{}", object.kind().as_str().to_lowercase(), object.key().name))
-        .collect();
-    let workloads = loaded.controller_objects.extract_if(.., |object| is_skipped(object.metadata_mut()));
-    labels.extend(workloads.map(|object| object.label()));
-    labels.sort();
-    labels.dedup();
+
+    let hooks = objects_of(loaded).filter(|(_, metadata)| is_skipped(metadata));
+    let hooks: BTreeSet<(Str, NamespacedName)> = hooks.map(|(kind, it)| (kind.into(), it.key())).collect();
+    loaded.objects.retain(|object| !is_skipped(object.metadata()));
+    loaded.controller_objects.retain(|object| !is_skipped(object.metadata()));
+    Arc::make_mut(&mut loaded.inventory.invalid_objects).retain(|id, _| !hooks.contains(id));
+
+    let labels: Vec<String> =
+        hooks.iter().map(|(kind, key)| format!("{}/{}", kind.to_lowercase(), key.name)).collect();
     (!labels.is_empty())
         .then(|| format!("skipped Helm test, delete and rollback hooks: {}", labels.join(", ")))
 }

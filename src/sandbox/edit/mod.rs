@@ -8,6 +8,7 @@ mod apply_patch;
 pub mod cluster;
 mod editable;
 mod flags;
+mod identity;
 pub mod kubectl;
 pub(crate) mod manifest;
 pub(crate) mod new_node;
@@ -22,7 +23,6 @@ mod rule;
 mod rule_change;
 pub mod scheduler;
 mod target;
-mod used_uids;
 
 use std::fmt;
 

@@ -292,16 +292,6 @@ pub enum EditError {
     /// A patch does not apply to its object, for this reason.
     #[error("invalid patch: {0}")]
     InvalidPatch(String),
-    /// An edited text has a field that the Kubernetes API does not have.
-    #[error("line {line}: unknown field {path}{}", suggestion.as_ref().map(|it| format!(" (did you mean {it}?)")).unwrap_or_default())]
-    UnknownField {
-        /// The 1-based line number.
-        line: usize,
-        /// The field path.
-        path: String,
-        /// The name or path of the field that was probably meant.
-        suggestion: Option<String>,
-    },
     /// An edited text does not contain exactly the object that was opened.
     #[error(
         "the file must contain only {0}: its kind, name and namespace cannot change (:apply FILE adds objects)"

@@ -3,8 +3,7 @@
 //! Validation is strict, as in `kubectl edit`. Unlike there, a change to an immutable field of a pod or to the
 //! template of a Job recreates the object.
 
-use schedscope_api::label::{key_errors, value_errors};
-use schedscope_api::manifest::{FieldSuggestion, Loaded, WarningKind};
+use schedscope_api::manifest::{Loaded, ManifestError, ManifestErrors};
 use schedscope_api::objects::{Node, ObjectMeta, Pod};
 use schedscope_api::workloads::{ControllerObject, Workload, WorkloadKind};
 use schedscope_api::{NamespacedName, Object, Time};
@@ -33,8 +32,6 @@ pub(super) fn apply(
     loaded: &Loaded,
     now: Time,
 ) -> Result<EditOutcome, EditError> {
-    check_fields(loaded)?;
-
     // A failed edit must leave the old object in place.
     let mut new_controllers = controllers.clone();
     let mut new_api = api.clone();
@@ -69,34 +66,21 @@ pub(super) fn apply(
     Ok(outcome)
 }
 
-/// Rejects invalid workloads and the fields that the Kubernetes API does not have.
-fn check_fields(loaded: &Loaded) -> Result<(), EditError> {
-    if loaded.controller_object_errors.total > 0 {
-        return Err(loaded.controller_object_errors.clone().into());
-    }
-    for warning in &loaded.report.warnings {
-        if let WarningKind::UnknownField { line, path, suggestion, .. } = &warning.kind {
-            let suggestion = suggestion.as_ref().map(|suggestion| match suggestion {
-                FieldSuggestion::Name(name) => (*name).to_owned(),
-                FieldSuggestion::Path(path) => path.clone(),
-            });
-            return Err(EditError::UnknownField { line: *line, path: path.clone(), suggestion });
-        }
-    }
-    Ok(())
+/// Rejects the errors that the user has added. The text that was opened can have others, if a dump has reduced the object.
+pub(super) fn check_new_errors(opened: &Loaded, edited: &Loaded) -> Result<(), ManifestErrors> {
+    let errors = |loaded: &Loaded| -> Vec<ManifestError> {
+        loaded.inventory.invalid_objects.values().flat_map(|it| it.errors.clone()).collect()
+    };
+    let known = errors(opened);
+    let is_new =
+        |new: &ManifestError| !known.iter().any(|old| old.path == new.path && old.reason == new.reason);
+
+    let added: ManifestErrors = errors(edited).into_iter().filter(is_new).collect();
+    [added, edited.controller_object_errors.clone()].into_iter().find(|it| it.total > 0).map_or(Ok(()), Err)
 }
 
-/// Validates the new labels, and adds the metadata that the edited text omits.
-fn complete_metadata(new: &mut ObjectMeta, old: &ObjectMeta) -> Result<(), EditError> {
-    for (key, value) in new.labels.iter().filter(|(key, value)| old.labels.get(*key) != Some(*value)) {
-        if !key_errors(key).is_empty() {
-            return Err(EditError::InvalidKey(key.to_string()));
-        }
-        if !value_errors(value).is_empty() {
-            return Err(EditError::InvalidValue(value.to_string()));
-        }
-    }
-
+/// Adds the metadata that the edited text omits.
+fn complete_metadata(new: &mut ObjectMeta, old: &ObjectMeta) {
     let ObjectMeta { labels, mut annotations, owner_references, finalizers, .. } = std::mem::take(new);
     if let Some(value) = old.annotations.get(LAST_APPLIED) {
         annotations.insert(LAST_APPLIED.into(), value.clone());
@@ -108,7 +92,6 @@ fn complete_metadata(new: &mut ObjectMeta, old: &ObjectMeta) -> Result<(), EditE
     if !finalizers.is_empty() {
         new.finalizers = finalizers;
     }
-    Ok(())
 }
 
 fn replace_pod(api: &mut SandboxApi, old: &Pod, mut new: Pod, now: Time) -> Result<EditOutcome, EditError> {
@@ -118,13 +101,7 @@ fn replace_pod(api: &mut SandboxApi, old: &Pod, mut new: Pod, now: Time) -> Resu
         return Ok(EditOutcome::Unchanged);
     }
 
-    if new.spec.containers.is_empty() && !old.spec.containers.is_empty() {
-        let kind = "Pod".to_owned();
-        let field = "spec.containers".to_owned();
-        return Err(ApiError::Invalid { kind, name, field, reason: "Required value".to_owned() }.into());
-    }
-
-    complete_metadata(&mut new.metadata, &old.metadata)?;
+    complete_metadata(&mut new.metadata, &old.metadata);
     // Admission derived these values from the previous class.
     if new.spec.priority_class_name != old.spec.priority_class_name {
         new.spec.priority.take_if(|priority| Some(*priority) == old.spec.priority);
@@ -157,7 +134,7 @@ fn replace_node(
     if new == editable_node(old) {
         return Ok(EditOutcome::Unchanged);
     }
-    complete_metadata(&mut new.metadata, &old.metadata)?;
+    complete_metadata(&mut new.metadata, &old.metadata);
     api.apply(new.into(), now)?;
     Ok(EditOutcome::Updated("Node", old.name().clone(), "edited"))
 }
@@ -178,7 +155,7 @@ fn replace_workload(
 
     let old = old.workload;
     let label = new.label();
-    complete_metadata(&mut new.metadata, &old.metadata)?;
+    complete_metadata(&mut new.metadata, &old.metadata);
     // The text lacks the fields that the digest covers, so they are unchanged.
     new.template_digest = old.template_digest;
     let has_new_template = new.template() != shown.template();

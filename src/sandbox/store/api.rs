@@ -182,6 +182,17 @@ impl SandboxApi {
 
         let mut errors = Vec::new();
         for AdmissionError { index, kind, key, error } in api.load(std::mem::take(&mut loaded.objects), now) {
+            // A warning names the field already.
+            if loaded
+                .inventory
+                .invalid_objects
+                .get(&(kind.as_str().into(), key.clone()))
+                .is_some_and(|it| it.is_decisive)
+            {
+                api.rejections.insert(CreateRejection::of_manifest(kind, key, error));
+                continue;
+            }
+
             let Some(origin) = loaded.origins.get(index) else { continue };
             let (path, reason) = error
                 .invalid_field()
@@ -297,10 +308,9 @@ impl SandboxApi {
         self.insert(object, needs_admission, now)
     }
 
-    /// Returns the UID for a pod that replaces a deleted one or `is_copy` of another, or else `None`.
-    pub(crate) fn renewed_pod_uid(&self, key: &NamespacedName, is_copy: bool) -> Option<Uid> {
-        let deletions = self.deletions.get(&(Kind::Pod, key.clone()));
-        (is_copy || deletions.is_some()).then(|| generate_uid(Kind::Pod.as_str(), key, deletions).into())
+    /// Returns the UID that an object gets if it is created without one.
+    pub(crate) fn next_uid(&self, kind: Kind, key: &NamespacedName) -> Uid {
+        generate_uid(kind.as_str(), key, self.deletions.get(&(kind, key.clone()))).into()
     }
 
     /// Returns a pod of the past as admission completes it, or `None` if it is invalid. A quota may be used up only now.
@@ -347,7 +357,7 @@ impl SandboxApi {
 
         let metadata = object.metadata_mut();
         if metadata.uid.is_empty() {
-            metadata.uid = generate_uid(kind.as_str(), &key, self.deletions.get(&(kind, key.clone()))).into();
+            metadata.uid = self.next_uid(kind, &key);
         }
         metadata.creation_timestamp.get_or_insert(now.truncate_to_second());
 

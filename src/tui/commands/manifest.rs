@@ -65,12 +65,16 @@ pub(super) fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, Ma
         return Err(ManifestError::CountOutOfRange);
     }
 
+    // An extended resource cannot be overcommitted, so its request needs an equal limit.
+    let mut limits = requests.clone();
+    limits.retain(|name, _| name.contains('/'));
+
     let pod = |name: String| {
         let mut pod = json!({
             "apiVersion": "v1",
             "kind": "Pod",
             "metadata": { "name": name, "namespace": &*key.namespace, "labels": labels },
-            "spec": { "containers": [{ "name": "main", "image": image, "resources": { "requests": requests } }] },
+            "spec": { "containers": [{ "name": "main", "image": image, "resources": { "requests": requests, "limits": limits } }] },
         });
         if let Some(priority) = priority {
             pod["spec"]["priority"] = priority.into();

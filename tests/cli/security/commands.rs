@@ -116,7 +116,9 @@ impl Texts {
         let dir = dir(cluster);
         let gates = "--feature-gates=GenericWorkload=true,GangScheduling=true";
         let args = ["fix", self.get("pod"), "-f=cluster.json", "--max=20", "-v", gates];
-        let report = dir.json_of(&args);
+        // Names that an API server refuses make the answer inconclusive, but it still has its commands.
+        let report: Value =
+            serde_json::from_str(&dir.run(&[&args[..], &["-o", "json"]].concat()).stdout).unwrap();
         let fixes = report["fixes"].as_array().unwrap();
         let lines: Vec<&str> =
             fixes.iter().flat_map(|fix| fix["commands"].as_array().unwrap()).map(text).collect();

@@ -1,11 +1,12 @@
 //! Parses the `arrivals` section of a scenario file.
 
-use schedscope_api::manifest::{Source, load};
+use schedscope_api::manifest::Source;
 use schedscope_api::{Duration, GoDuration};
 use schedscope_files::InputBudget;
 
 use super::fields::{Field, Table};
 use super::{ExternalSources, manifest, read_file};
+use crate::edit::manifest::decode_valid;
 use crate::scenario::arrivals::SHARED_KINDS;
 use crate::scenario::arrivals::{ArrivalPlan, DEFAULT_DIURNAL_PROFILE, HOURS, Lifetime, PEAK, Process};
 
@@ -183,7 +184,7 @@ fn template(table: &Table<'_>, is_recorded: bool, sources: ExternalSources<'_>) 
 
     // Validate the template now rather than at the first arrival.
     let first = text.replace("${n}", "1").replace("${i}", "0");
-    match load(&[Source { name: field.path.clone(), text: first }]) {
+    match decode_valid(&Source { name: field.path.clone(), text: first }) {
         Ok(loaded) if loaded.controller_object_errors.total > 0 => {
             field.invalid(loaded.controller_object_errors.to_string())
         }

@@ -1,9 +1,8 @@
 //! Parses the `steps` section of a scenario file.
 
-use schedscope_api::manifest::load;
-
 use super::fields::Field;
 use super::{ExternalSources, expect, manifest};
+use crate::edit::manifest::decode_valid;
 use crate::edit::{Edit, parse};
 use crate::faults::FaultChange;
 use crate::scenario::plan::{ScenarioStep, StepAction};
@@ -37,7 +36,7 @@ fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioSte
     if let Some(field) = table.get("apply") {
         n_kinds += 1;
         if let Some(source) = manifest(&field) {
-            if let Err(errors) = load(std::slice::from_ref(&source)) {
+            if let Err(errors) = decode_valid(&source) {
                 field.report(errors.errors.first().map_or_else(String::new, ToString::to_string));
             }
             let edit = Edit::Apply { source: source.name, text: source.text };

@@ -20,7 +20,6 @@ pub(super) mod webhooks;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
-use schedscope_api::label::namespace_errors;
 use schedscope_api::objects::{
     Container, Namespace, Node, Pod, PodCondition, PodSpec, PodStatus, PriorityClass, ResourceClaimSpec,
     ResourceRequirements, ResourceSlice, Toleration,
@@ -99,28 +98,6 @@ pub fn admit_spec(
         other => default_storage(other),
     }
     Ok(object)
-}
-
-/// Validates an object's name, whose errors under the rules of its kind are `name_errors`, and its namespace.
-pub(crate) fn validate_names(
-    kind: &str,
-    key: &NamespacedName,
-    name_errors: Vec<String>,
-    is_namespaced: bool,
-) -> Result<(), ApiError> {
-    let check = |field: &str, value: &str, errors: Vec<String>| match errors.first() {
-        Some(error) => {
-            Err(ApiError::invalid(kind, &key.name, field, format!("Invalid value: {value:?}: {error}")))
-        }
-        None => Ok(()),
-    };
-
-    check("metadata.name", &key.name, name_errors)?;
-    if is_namespaced {
-        check("metadata.namespace", &key.namespace, namespace_errors(&key.namespace))
-    } else {
-        Ok(())
-    }
 }
 
 /// Adds the not-ready and unreachable tolerations, like the DefaultTolerationSeconds admission plugin.

@@ -9,14 +9,16 @@ pub mod patch;
 mod pod_validation;
 mod status;
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use schedscope_api::manifest::validation::{self, InvalidField};
 use schedscope_api::{Kind, NamespacedName, Object, Str, Time, Uid};
 
 use super::api::SandboxApi;
-use super::error::{ApiError, deletion_conflict};
+use super::error::{ApiError, FieldError, deletion_conflict};
 use super::eviction::evict;
 use super::field_manager::{FieldManager, ManagedWrite};
 use super::resources::ResourceId;
@@ -218,10 +220,28 @@ fn create(
         set_metadata(&mut value, "namespace", &*key.namespace);
     }
 
-    if id == ResourceId::PODS {
-        pod_validation::check_new(&key.name, &value)?;
-    }
+    validate(id, &key.name, None, &value)?;
     Ok(unstructured::create(api, id, value, now)?)
+}
+
+/// Returns the invalid and unknown fields of an object of a resource.
+pub fn invalid_fields(id: ResourceId, object: &Value) -> Vec<InvalidField> {
+    validation::validate(&id.get().api_version(), id.get().kind, object, schedscope_cel::selector_error)
+}
+
+/// Returns whether the object of an executed request still has an invalid field that can change where pods run.
+pub(crate) fn leaves_decisive_error(api: &SandboxApi, request: &ClientRequest) -> bool {
+    let stored = unstructured::get(api, request.resource, &request.key);
+    stored.is_some_and(|object| invalid_fields(request.resource, &object).iter().any(|it| it.is_decisive))
+}
+
+/// Rejects the invalid values that `old` does not have. Whether unknown fields are an error is the client's choice.
+pub(crate) fn validate(id: ResourceId, name: &Str, old: Option<&Value>, new: &Value) -> Result<(), ApiError> {
+    let known = LazyCell::new(|| old.map(|old| invalid_fields(id, old)).unwrap_or_default());
+    let added = invalid_fields(id, new).into_iter().filter(|it| !it.is_unknown && !known.contains(it));
+
+    let errors = added.map(|it| FieldError { reason: it.message(), field: it.path }).collect();
+    ApiError::check_fields(&id.get().qualified_kind(), name, errors)
 }
 
 /// Checks that a new object's namespace exists and is not terminating.
@@ -247,6 +267,7 @@ fn update(
     scope: UpdateScope,
     now: Time,
 ) -> Result<Arc<Value>, StatusError> {
+    validate(request.resource, &request.key.name, Some(old), &new)?;
     if request.resource == ResourceId::PODS && scope == UpdateScope::Main {
         pod_validation::check_update(&request.key.name, old, &mut new)?;
     }

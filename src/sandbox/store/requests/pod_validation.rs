@@ -1,4 +1,4 @@
-//! Validates the pods that clients create or update.
+//! Validates the pods that clients update.
 //!
 //! Follows `ValidatePodUpdate` in `pkg/apis/core/validation`.
 
@@ -31,22 +31,6 @@ const FORBIDDEN_UPDATE_MESSAGE: &str = "Forbidden: pod updates may not change fi
                           `spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only \
                           additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set \
                           to 1 if it was previously negative)";
-
-pub(super) fn check_new(name: &Str, pod: &Value) -> Result<(), ApiError> {
-    let required = |field: &str| Err(ApiError::invalid("Pod", name, field, "Required value"));
-    let containers = array_at(pod, "/spec/containers");
-    if containers.is_empty() {
-        return required("spec.containers");
-    }
-    for (index, container) in containers.iter().enumerate() {
-        for field in ["name", "image"] {
-            if container.get(field).and_then(Value::as_str).is_none_or(str::is_empty) {
-                return required(&format!("spec.containers[{index}].{field}"));
-            }
-        }
-    }
-    Ok(())
-}
 
 /// Validates a pod update. Omitted server-populated fields are copied from the old pod.
 pub(super) fn check_update(name: &Str, old: &Value, new: &mut Value) -> Result<(), ApiError> {

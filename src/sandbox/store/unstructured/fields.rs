@@ -39,7 +39,11 @@ pub(in crate::store) fn set_field(object: &mut Value, field: &str, value: Option
 /// Sets a metadata field.
 pub fn set_metadata(object: &mut Value, field: &str, value: impl Into<Value>) {
     if let Some(fields) = object.as_object_mut() {
-        set_field(fields.entry("metadata").or_insert_with(|| json!({})), field, Some(value.into()));
+        let metadata = fields.entry("metadata").or_insert(Value::Null);
+        if metadata.is_null() {
+            *metadata = json!({});
+        }
+        set_field(metadata, field, Some(value.into()));
     }
 }
 

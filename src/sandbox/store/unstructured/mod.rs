@@ -16,10 +16,11 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 
-use schedscope_api::label::{name_errors, namespace_errors};
+use schedscope_api::label::{name_errors, path_segment_errors};
+use schedscope_api::manifest::decode_json;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Time};
 
-use super::admission::{PodLevelDefaulting, PriorityClasses, admit, validate_names};
+use super::admission::{PodLevelDefaulting, PriorityClasses, admit};
 use super::api::{SandboxApi, keep_identity};
 use super::error::{ApiError, DecodeError, check_preconditions};
 use super::field_manager::is_equal_except_times;
@@ -319,12 +320,16 @@ fn check_names(id: ResourceId, key: &NamespacedName) -> Result<(), ApiError> {
         return Err(ApiError::invalid(&kind, &key.name, "metadata.name", reason));
     }
     let errors = match resource.group {
-        // RBAC names only have to be valid path segments.
-        "rbac.authorization.k8s.io" => Vec::new(),
-        _ if resource.projection == Some(Kind::Namespace) => namespace_errors(&key.name),
+        "rbac.authorization.k8s.io" | "policy" => path_segment_errors(&key.name),
         _ => name_errors(&key.name),
     };
-    validate_names(&kind, key, errors, resource.is_namespaced)
+    let Some(error) = errors.first() else { return Ok(()) };
+    Err(ApiError::invalid(
+        &kind,
+        &key.name,
+        "metadata.name",
+        format!("Invalid value: {:?}: {error}", key.name),
+    ))
 }
 
 /// Returns the object to store after updating `scope` of `old`.
@@ -371,7 +376,7 @@ fn has_finalizers(value: &Value) -> bool {
 }
 
 fn decode_projection(id: ResourceId, kind: Kind, value: &Value) -> Result<Object, DecodeError> {
-    Object::from_json(kind, value).map_err(|error| DecodeError::Schema {
+    decode_json(kind, value).map_err(|error| DecodeError::Schema {
         kind: id.get().kind,
         version: id.get().version,
         reason: error.to_string(),

@@ -6,11 +6,11 @@
 
 use std::sync::Arc;
 
+use schedscope_api::cron::Schedule;
 use schedscope_api::objects::ObjectMeta;
 use schedscope_api::workloads::{CronJobSpec, Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{Duration, Str, Time};
 
-use super::cron::Schedule;
 use super::operations::{add_owned, log_event, remove};
 use super::store::Managed;
 use crate::controllers::context::ControllerContext;

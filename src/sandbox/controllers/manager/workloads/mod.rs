@@ -4,7 +4,6 @@
 //! sync. The workloads of the input are [loaded](loading) as data, and a workload is reconciled only once it is
 //! [simulated](simulate).
 
-mod cron;
 mod cron_jobs;
 mod daemon_nodes;
 mod daemon_sets;

@@ -12,8 +12,8 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 
-use schedscope_api::time::parse_human_duration;
-use schedscope_api::{Duration, Time};
+use crate::time::parse_human_duration;
+use crate::{Duration, Time};
 
 const MONTHS: &[&str] = &["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 const DAYS: &[&str] = &["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
@@ -22,7 +22,8 @@ const MAX_SEARCH_DAYS: usize = 366 * 5;
 
 /// A syntax error in a schedule. The last field of each variant is the schedule or its invalid field.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ScheduleError {
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum ScheduleError {
     #[error("unrecognized descriptor: {0:?}")]
     UnknownDescriptor(String),
     #[error("expected exactly 5 fields, found {0}: {1:?}")]
@@ -39,7 +40,7 @@ pub(crate) enum ScheduleError {
 
 /// A parsed CronJob schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Schedule {
+pub enum Schedule {
     /// Fires at the times that match five cron fields.
     Fields(Box<Fields>),
     /// Fires at a fixed interval.
@@ -48,7 +49,7 @@ pub(crate) enum Schedule {
 
 /// The values that each field allows.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Fields {
+pub struct Fields {
     minutes: BTreeSet<u32>,
     hours: BTreeSet<u32>,
     days: Field,
@@ -64,7 +65,10 @@ struct Field {
 
 impl Schedule {
     /// Parses a schedule.
-    pub(crate) fn parse(text: &str) -> Result<Self, ScheduleError> {
+    ///
+    /// # Errors
+    /// Returns the first syntax error.
+    pub fn parse(text: &str) -> Result<Self, ScheduleError> {
         let text = text.trim();
         if let Some(word) = text.strip_prefix('@') {
             let fields = match word {
@@ -98,7 +102,7 @@ impl Schedule {
     }
 
     /// Returns the first time after `after` at which the schedule fires, in UTC.
-    pub(crate) fn next(&self, after: Time) -> Option<Time> {
+    pub fn next(&self, after: Time) -> Option<Time> {
         let seconds = after.as_nanos() / 1_000_000_000;
         match self {
             Self::Every(every) => Some(Time::from_secs(seconds + every.as_secs())),
@@ -117,7 +121,7 @@ impl Schedule {
 
     /// Returns the most recent time after `after` and up to `now` at which the schedule fires. It does not enumerate the
     /// earlier ones, of which there may be millions.
-    pub(crate) fn latest(&self, after: Time, now: Time) -> Option<Time> {
+    pub fn latest(&self, after: Time, now: Time) -> Option<Time> {
         let [after, now_seconds] = [after, now].map(|time| time.as_nanos() / 1_000_000_000);
         let elapsed = now_seconds.checked_sub(after)?;
         if let Self::Every(every) = self {
