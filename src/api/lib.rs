@@ -59,6 +59,7 @@ pub mod label;
 pub mod lifecycle;
 pub mod manifest;
 pub mod names;
+pub mod node_registration;
 pub mod node_selector;
 pub mod node_table;
 pub mod objects;

@@ -591,6 +591,14 @@ impl ControllerObject {
         }
     }
 
+    /// Returns the workload, or `None` for a node group.
+    pub fn as_workload(&self) -> Option<&Workload> {
+        match self {
+            Self::Workload(workload) => Some(workload),
+            Self::NodeGroup(_) => None,
+        }
+    }
+
     /// Returns the object's metadata.
     pub fn metadata(&self) -> &ObjectMeta {
         match self {

@@ -37,6 +37,7 @@ pub mod controllers;
 pub mod declared_spec;
 pub mod edit;
 pub mod faults;
+mod file_order;
 pub mod generate;
 pub mod job;
 pub mod missed_requeue;

@@ -13,7 +13,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{Loaded, ManifestErrors, Source};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::workloads::Workload;
+use schedscope_api::workloads::{ControllerObject, Workload};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
 use schedscope_recording::recorder::{InputLog, SharedInputLog};
 use schedscope_recording::{InputSink, Mark, MarkKind, handle_input};
@@ -31,6 +31,7 @@ use crate::controllers::manager::{ControllersView, workloads};
 use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, workload_status};
 use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome, EditTarget, EditableManifest};
 use crate::faults::{FaultsView, Injector};
+use crate::file_order::FileOrder;
 use crate::missed_requeue::LastChange;
 use crate::pod_timing::StartTime;
 use crate::scenario::plan::Plan;
@@ -161,9 +162,9 @@ impl Sandbox {
         } else {
             sandbox.scheduler.add_assigned_pods(start, &pods);
         }
-        for pod in pods.unassigned().values().filter(|pod| !pod.is_terminal()) {
+        for pod in sandbox.api.initial_queue() {
             sandbox.now += TICK;
-            sandbox.handle(Input::Added(Object::Pod(Arc::clone(pod))));
+            sandbox.handle(Input::Added(Object::Pod(pod)));
         }
 
         sandbox.settle();
@@ -322,8 +323,10 @@ impl Sandbox {
     /// Adds controllers and lets them reconcile the cluster immediately.
     #[must_use]
     pub fn with_controllers(mut self, mut controllers: Controllers) -> Self {
+        let order = controllers.input_order();
         controllers.start(&mut self.api, self.now);
         self.controllers = controllers;
+        self.deliver_events_in(&order);
         self.settle();
         self
     }
@@ -415,6 +418,8 @@ impl Sandbox {
     pub fn apply_manifest(&mut self, loaded: Loaded) -> Result<ApplySummary, EditError> {
         let pools = Arc::clone(&loaded.inventory.autoscaling);
         let corrected = edit::manifest::corrected(&loaded, &self.inventory);
+        let order =
+            FileOrder::new(loaded.controller_objects.iter().filter_map(ControllerObject::as_workload));
         let mut summary = edit::manifest::apply(&mut self.controllers, &mut self.api, loaded, self.now)?;
         corrected.iter().for_each(|id| self.forget_invalid(id));
 
@@ -430,7 +435,10 @@ impl Sandbox {
             *self.inventory_mut().not_simulated.entry(kind.clone()).or_default() += count;
         }
 
-        self.deliver_events_every(TICK);
+        // The pods of the manifest arrive before any controller has created one.
+        self.deliver_events_in(&order);
+        self.controllers.reconcile(&mut self.api, self.now);
+        self.deliver_events_in(&order);
         self.settle();
         Ok(summary)
     }
@@ -913,11 +921,27 @@ impl Sandbox {
     }
 
     fn deliver_events(&mut self) {
-        self.deliver_events_every(Duration::ZERO);
+        for event in self.observe_events() {
+            self.send_to_scheduler(event);
+        }
+        self.feed_unstructured_changes();
     }
 
-    /// Lets `interval` pass between two new pods. activeQ sorts the pods that arrive at the same time by name.
-    fn deliver_events_every(&mut self, interval: Duration) {
+    /// Like `deliver_events`, but lets the new pods arrive one after another, because activeQ sorts those that arrive at
+    /// the same time by name.
+    fn deliver_events_in(&mut self, order: &FileOrder) {
+        let events = self.observe_events();
+        for (index, arrival) in order.arrivals(events, self.workloads()).into_iter().enumerate() {
+            if index > 0 {
+                self.now += TICK;
+            }
+            arrival.into_iter().for_each(|event| self.send_to_scheduler(event));
+        }
+        self.feed_unstructured_changes();
+    }
+
+    /// Passes the new watch events to everything but the scheduler, and returns those that are due for it.
+    fn observe_events(&mut self) -> Vec<WatchEvent> {
         while let Some(event) = self.faults.pop_event(self.now) {
             self.deliver_to_scheduler(event);
         }
@@ -930,14 +954,10 @@ impl Sandbox {
             }
             self.change_feed.push(|| FeedEntry::Object(event.clone()));
         }
+        self.held_pods.hold(events, self.api.variation().order)
+    }
 
-        let mut pause = Duration::ZERO;
-        for event in self.held_pods.hold(events, self.api.variation().order) {
-            if matches!(&event, WatchEvent::Added(Object::Pod(pod)) if !pod.is_assigned()) {
-                self.now += std::mem::replace(&mut pause, interval);
-            }
-            self.send_to_scheduler(event);
-        }
+    fn feed_unstructured_changes(&mut self) {
         for change in self.api.take_unstructured_changes() {
             self.change_feed.push(|| FeedEntry::Document(change));
         }

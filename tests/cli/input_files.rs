@@ -55,7 +55,8 @@ fn input_without_nodes_is_an_error_for_every_analysis() {
         "compare --configs default,default",
     ] {
         let done = dir.run(&command.split(' ').chain(["-f", "pod.yaml"]).collect::<Vec<_>>());
-        let error = "schedscope: pod.yaml has no Nodes. Create a complete dump with: schedscope dump -o cluster.tar.gz\n";
+        let error = "schedscope: pod.yaml has no Nodes. To use those of the built-in sample, add --sample. For other nodes, \
+                     add -f with the output of schedscope generate, or with a dump: schedscope dump -o cluster.tar.gz\n";
         assert_eq!((done.code, done.stdout.as_str(), done.stderr.as_str()), (2, "", error), "{command}");
     }
 }

@@ -32,7 +32,7 @@ fn position_is_the_start_of_the_invalid_value() {
         (FITS.replace("containers: [", "priority: soon, containers: ["), "soon"),
         (FITS.replace("containers: [", "nodeName: [n1], containers: ["), "[n1]"),
         (NODE.replace("cpu: '4'", "cpu: '4 cores'"), "'4 cores'"),
-        (NODE.replace("metadata: {name: n1}", "metadata: {name: n1, labels: {a: [b]}}"), "[b]"),
+        (NODE.replace("labels: {", "labels: {a: [b], "), "[b]"),
         ("apiVersion: v1\nkind: Pod\nmetadata:\n\tname: x\n".to_owned(), "name: x"),
     ] {
         let stderr = error_for(&text);

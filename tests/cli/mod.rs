@@ -16,6 +16,7 @@ mod history;
 mod input;
 mod input_admission;
 mod input_files;
+mod input_handwritten;
 mod input_incomplete;
 mod input_manifests;
 mod input_schedulers;
@@ -164,7 +165,7 @@ const SOURCE: &str = "Source: cluster.yaml; Kubernetes v1.36.8 (assumed); defaul
 
 const NODE: &str = "apiVersion: v1
 kind: Node
-metadata: {name: n1}
+metadata: {name: n1, labels: {kubernetes.io/hostname: n1}}
 status: {allocatable: {cpu: '4', memory: 8Gi, pods: '10'}}
 ";
 const FITS: &str = "apiVersion: v1

@@ -451,10 +451,11 @@ status:
 
 #[test]
 fn a_redacted_run_has_every_input_although_a_pod_already_has_the_schedulers_message() {
-    let rival = "---\napiVersion: v1\nkind: Pod\nmetadata: {name: a}\n\
-                 spec: {containers: [{name: c, image: i, resources: {requests: {cpu: 2}}}]}";
+    let rival = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\n\
+                 spec: {containers: [{name: c, image: i, resources: {requests: {cpu: 2}}}]}\n---\n";
     let true_at_once = rejected_pod("3", "Preemption is not helpful for scheduling");
-    let true_after_a_cycle = rejected_pod("2", "No preemption victims found for incoming pod") + rival;
+    let true_after_a_cycle =
+        rival.to_owned() + &rejected_pod("2", "No preemption victims found for incoming pod");
 
     for (cluster, n_snapshots) in [(true_at_once, 0), (true_after_a_cycle, 1)] {
         let dir = TestDir::with(&[("cluster.yaml", &cluster)]);

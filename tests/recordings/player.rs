@@ -69,7 +69,7 @@ fn random_session(seed: u64, n_inputs: u64) -> Vec<u8> {
 /// binding.
 fn three_pod_recording() -> Vec<u8> {
     let nodes = node("a", "2") + &node("b", "2");
-    let pods = pod("one", "2", "", "") + &pod("two", "2", "", "") + &pod("three", "2", "", "");
+    let pods = pod("one", "2", "", "") + &pod("three", "2", "", "") + &pod("two", "2", "", "");
     let (sandbox, recorder, memory) = recorded(&(nodes + &pods), RecorderOptions::default());
     let mut backend = SandboxBackend::new(sandbox);
     backend.command(RunCommand::StepCycle);

@@ -2,6 +2,7 @@
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
+use schedscope_scheduler::config::Gate;
 use schedscope_scheduler::view::{QueueRow, View};
 
 use super::text::listed;
@@ -42,6 +43,8 @@ pub struct GangMember {
 pub struct Gang {
     /// The name of the PodGroup.
     pub name: NamespacedName,
+    /// Whether the scheduler has the feature gate without which it ignores groups.
+    pub is_enabled: bool,
     /// Whether the PodGroup object exists.
     pub exists: bool,
     /// Number of members that must be reserved before any is bound, or `None` if the group is not a gang.
@@ -106,6 +109,7 @@ pub fn gang(view: &View, pod: &Pod) -> Option<Gang> {
         .find(|object| object.metadata.name == *group && object.metadata.namespace == *namespace);
     Some(Gang {
         name: NamespacedName::new(namespace.clone(), group.clone()),
+        is_enabled: view.gates.is_enabled(Gate::GenericWorkload),
         exists: object.is_some(),
         min_count: object.and_then(|object| object.gang_min_count()),
         members,
@@ -128,6 +132,9 @@ fn pending_reason(row: &QueueRow) -> String {
 pub fn gang_headline(gang: &Gang) -> String {
     let n_placed = gang.n_placed();
     let name = &gang.name;
+    if !gang.is_enabled {
+        return format!("Group {name} is ignored: the feature gate GenericWorkload is disabled.");
+    }
     if !gang.exists {
         return format!("PodGroup {name} does not exist: its pods wait for it.");
     }

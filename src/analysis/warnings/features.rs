@@ -25,14 +25,13 @@ impl Feature {
     }
 
     /// An API server drops the fields of a disabled feature, so a pod of a cluster that has them shows that it is enabled.
+    /// The author of a handwritten group expects that too.
     fn is_ignored(self, gates: &FeatureGates, inventory: &Inventory) -> bool {
         let (gate, kind) = match self {
             Self::PodGroups => (Gate::GenericWorkload, "PodGroup"),
             Self::ResourceClaims => (Gate::DynamicResourceAllocation, "DeviceClass"),
         };
-        let is_unsupported = gates.release().unsupported_gates().contains(&gate);
-        !gates.is_enabled(gate)
-            && (inventory.is_snapshot || is_unsupported && *inventory.coverage(kind) != Coverage::Absent)
+        !gates.is_enabled(gate) && (inventory.is_snapshot || *inventory.coverage(kind) != Coverage::Absent)
     }
 
     fn has_other_gates(self, inventory: &Inventory) -> bool {
@@ -46,6 +45,14 @@ impl Feature {
             }
             UnusedSetting::EmulatedVersion { .. } | UnusedSetting::ServerVersion(_) => false,
         })
+    }
+
+    /// Returns the value of `--feature-gates` that enables the feature in the releases that simulate it.
+    pub(super) const fn usual_gates(self) -> &'static str {
+        match self {
+            Self::PodGroups => "GenericWorkload=true,GangScheduling=true",
+            Self::ResourceClaims => "DynamicResourceAllocation=true",
+        }
     }
 
     pub(super) const fn name(self) -> &'static str {

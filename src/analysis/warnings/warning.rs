@@ -468,9 +468,10 @@ impl Warning {
             WarningSubject::UntrustedSchedulers(_) => {
                 "If they are those of a scheduler of this cluster, pass its ConfigMap with --config.".to_owned()
             }
-            WarningSubject::UnsimulatedFeature(_) => {
-                "Pass the scheduler's --feature-gates. If they are not simulated, rely on the pod's Events.".to_owned()
-            }
+            WarningSubject::UnsimulatedFeature(feature) => format!(
+                "Pass the scheduler's --feature-gates, such as {}. If they are not simulated, rely on the pod's Events.",
+                feature.usual_gates()
+            ),
             WarningSubject::NotSimulated(_) => "Add the pods or workloads that they create to the input.".to_owned(),
             WarningSubject::Disagreement(VerdictDifference::Fits, reasons)
                 if reasons.contains(&LikelyReason::ChangeOrConfiguration) =>

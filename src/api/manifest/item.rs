@@ -279,6 +279,8 @@ pub(super) type KindName = Cow<'static, str>;
 pub(super) struct DecodedObject {
     pub kind: KindName,
     pub has_generated_name: bool,
+    /// Whether the source has a status, which the decoded object does not show if all its numbers are 0.
+    pub has_status: bool,
     pub object: Option<Object>,
     pub controller_object: Option<ControllerObject>,
     /// The newest time in the object's conditions.
@@ -348,9 +350,8 @@ pub(super) struct Revision {
 
 impl Revision {
     fn new(metadata: &ObjectMeta, observed: Option<Time>) -> Self {
-        let ObjectMeta { uid, resource_version, creation_timestamp: created, .. } = metadata;
-        let is_stored = !uid.is_empty() || !resource_version.is_empty() || created.is_some();
-        Self { is_stored, version: resource_version.parse().ok(), created: *created, observed }
+        let version = metadata.resource_version.parse().ok();
+        Self { is_stored: metadata.is_stored(), version, created: metadata.creation_timestamp, observed }
     }
 
     /// Returns whether this copy is known to be newer than `other`. A field that one copy lacks does not count,

@@ -12,6 +12,7 @@ use super::parts::{field_place, locate};
 use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::inventory::{InvalidObject, Inventory, SkippedObject};
 use crate::names::generate_name;
+use crate::node_registration::CompletedNodes;
 use crate::workloads::{ControllerObject, ControllerObjectKind};
 use crate::{Kind, NamespacedName, Object, Rng, Str};
 
@@ -107,6 +108,8 @@ pub struct Loaded {
     pub controller_objects: Vec<ControllerObject>,
     /// Errors in the objects for the simulated controllers. They are ignored if the controllers are disabled.
     pub controller_object_errors: ManifestErrors,
+    /// The PodDisruptionBudgets that were written by hand and without a status.
+    pub new_budgets: Vec<NamespacedName>,
     /// What the sources cover and report about their cluster.
     pub inventory: Inventory,
     /// The distinct scheduler configurations in the sources.
@@ -180,6 +183,26 @@ impl Loaded {
         }
     }
 
+    /// Puts the objects of `base` before these, except for those that these replace. The result is a whole cluster, and
+    /// not a snapshot that may lack objects.
+    pub fn add_to(&mut self, base: Self) {
+        let own: FxHashSet<_> = self.objects.iter().map(|it| (it.kind(), it.key())).collect();
+        let kept = base
+            .objects
+            .into_iter()
+            .zip(base.origins)
+            .filter(|(it, _)| !own.contains(&(it.kind(), it.key())));
+        let (objects, origins): (Vec<_>, Vec<_>) = kept.unzip();
+        self.objects.splice(..0, objects);
+        self.origins.splice(..0, origins);
+
+        // Of two workloads with the same key, the later is used.
+        self.controller_objects.splice(..0, base.controller_objects);
+        self.generated.clear();
+        self.report.documents += base.report.documents;
+        self.inventory.is_snapshot = false;
+    }
+
     /// Returns whether there are generated names, and every object with a name of its own is of an `except` kind.
     pub fn has_only_generated_names(&self, except: &[Kind]) -> bool {
         !self.generated.is_empty()
@@ -202,6 +225,8 @@ pub struct LoadReport {
     pub finished_pods: usize,
     /// Number of copies of objects that were dropped without a warning of their own, as is normal in a dump.
     pub duplicates: usize,
+    /// The handwritten nodes that lacked what a kubelet sets. The loader leaves them as they are.
+    pub completed_nodes: CompletedNodes,
     /// The errors of the objects and documents that were skipped.
     pub skipped: ManifestErrors,
     /// The first 20 warnings.
@@ -218,8 +243,8 @@ impl LoadReport {
         self.warnings_total += 1;
     }
 
-    /// Returns one line for each notice to show the user: skipped kinds, finished pods, duplicates, skipped
-    /// objects and warnings.
+    /// Returns one line for each notice to show the user: skipped kinds, finished pods, duplicates, completed
+    /// nodes, skipped objects and warnings.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if !self.unknown.is_empty() {
@@ -233,6 +258,9 @@ impl LoadReport {
         if self.duplicates > 0 {
             let noun = if self.duplicates == 1 { "object" } else { "objects" };
             notes.push(format!("skipped {} duplicate {noun}; the newest copy is used", self.duplicates));
+        }
+        if !self.completed_nodes.is_empty() {
+            notes.push(printable_text(&self.completed_nodes.to_string()));
         }
 
         for error in self.skipped.errors.iter().take(MAX_SKIPPED_NOTES) {

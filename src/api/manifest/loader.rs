@@ -618,6 +618,13 @@ impl Loader {
         for (index, (decoded, origin)) in objects.into_iter().enumerate() {
             add_to_inventory(&decoded, &mut loaded.inventory);
 
+            if let Some(Object::PodDisruptionBudget(budget)) = &decoded.object
+                && !decoded.has_status
+                && !budget.metadata.is_stored()
+            {
+                loaded.new_budgets.push(decoded.key());
+            }
+
             let prefix = decoded.has_generated_name.then(|| decoded.key());
             let DecodedObject { kind, object, controller_object, offset, .. } = *decoded;
             if let Some(prefix) = prefix {

@@ -453,6 +453,7 @@ impl<'t> ObjectReader<'t, '_> {
             unready_container,
             kind: name.into(),
             has_generated_name: self.name_prefix(root).is_some(),
+            has_status: self.has_status(root),
             object,
             controller_object,
             observed: facts::newest_condition_time(self.nodes, root),
@@ -462,6 +463,10 @@ impl<'t> ObjectReader<'t, '_> {
         let invalid = self.validate(root, version, kind, Some(&decoded));
         into.items.push(Item::Object(decoded));
         into.items.extend(invalid);
+    }
+
+    fn has_status(&self, root: usize) -> bool {
+        get(self.nodes, root, "status").is_some_and(|status| entries(self.nodes, status).next().is_some())
     }
 
     /// Reads the facts about a node or a pod that its decoded form does not have.
@@ -527,6 +532,7 @@ impl<'t> ObjectReader<'t, '_> {
             Classified::Workload(workload) => into.items.push(Item::Object(Box::new(DecodedObject {
                 kind: format!("{}/{kind}", api_group(version)).into(),
                 has_generated_name: self.name_prefix(root).is_some(),
+                has_status: self.has_status(root),
                 object: None,
                 unready_container: None,
                 pod_columns: None,

@@ -48,6 +48,11 @@ impl ObjectMeta {
     pub fn controller(&self) -> Option<&OwnerReference> {
         self.owner_references.iter().find(|owner| owner.controller)
     }
+
+    /// Returns whether the object has a field that only an API server sets: a UID, a resourceVersion or a creation time.
+    pub fn is_stored(&self) -> bool {
+        !self.uid.is_empty() || !self.resource_version.is_empty() || self.creation_timestamp.is_some()
+    }
 }
 
 api_types! {

@@ -26,9 +26,9 @@ pub enum Sample {
 /// Flags for the sample cluster and the simulated controllers.
 #[derive(Clone, Debug, Default, Args)]
 pub struct ControllerArgs {
-    /// Load the built-in sample cluster, or the one with this name
+    /// Load the built-in sample cluster, or the one with this name; -f adds objects to it
     #[arg(long, value_name = "NAME", value_enum, num_args = 0..=1, require_equals = true,
-          default_missing_value = "static", conflicts_with = "filenames")]
+          default_missing_value = "static")]
     pub sample: Option<Sample>,
     /// Run these simulated controllers: kubelets, nodes, workloads, budgets, autoscaler, or all; -NAME
     /// excludes one. The volume and device controllers always run with them; `resources` runs only those two,
@@ -101,6 +101,7 @@ impl ControllerArgs {
 /// unused. `is_requested` is whether the optional controllers run, which makes an invalid one an error.
 pub(crate) fn take_input(
     loaded: &mut Loaded,
+    args: &ControllerArgs,
     is_requested: bool,
 ) -> anyhow::Result<(ClusterInput, Vec<String>)> {
     let errors = &loaded.controller_object_errors;
@@ -127,7 +128,14 @@ pub(crate) fn take_input(
         notes.extend(listing("no nodes are added without --controllers", &groups));
     }
 
-    Ok((ClusterInput::new(&loaded.objects, objects, loaded.inventory.is_snapshot), notes))
+    let budgets = std::mem::take(&mut loaded.new_budgets);
+    if !is_requested && !args.is_scheduler_only() {
+        let names: Vec<String> = budgets.iter().map(ToString::to_string).collect();
+        notes.extend(listing("computed the status of new PodDisruptionBudgets", &names));
+    }
+
+    let input = ClusterInput::new(&loaded.objects, objects, loaded.inventory.is_snapshot);
+    Ok((input.with_new_budgets(budgets), notes))
 }
 
 /// Returns notices about the workloads of a newly loaded sandbox: those whose pods it has created, and those whose

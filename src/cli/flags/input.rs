@@ -69,7 +69,12 @@ impl InputArgs {
 
     /// Returns whether the arguments select the default sample cluster.
     pub(crate) fn is_static_sample(&self) -> bool {
-        self.filenames.is_empty() && self.controllers.sample.unwrap_or_default() == Sample::Static
+        self.has_sample() && self.controllers.sample.unwrap_or_default() == Sample::Static
+    }
+
+    /// Returns whether the cluster is a built-in sample, to which the files are added.
+    pub(crate) const fn has_sample(&self) -> bool {
+        self.filenames.is_empty() || self.controllers.sample.is_some()
     }
 }
 

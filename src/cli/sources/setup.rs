@@ -44,6 +44,10 @@ pub(crate) const START: Time = Time::from_secs(1_767_225_600);
 /// What to do about an input that lacks essential objects.
 const DUMP_ADVICE: &str = "Create a complete dump with: schedscope dump -o cluster.tar.gz";
 
+/// What to do about manifests that need a cluster to run in.
+const NO_NODES_ADVICE: &str = "To use those of the built-in sample, add --sample. For other nodes, add -f with the output of \
+                               schedscope generate, or with a dump: schedscope dump -o cluster.tar.gz";
+
 /// A sandbox that is ready to run.
 pub(crate) struct Setup {
     /// The sandbox.
@@ -138,18 +142,7 @@ pub(crate) fn build_prepared(
     prepare: Option<Box<Prepare<'_>>>,
 ) -> anyhow::Result<Setup> {
     let configuration = read_configuration(args, args.is_static_sample(), program)?;
-    let (input, source) = if args.filenames.is_empty() {
-        let mut sample = LoadedInput::from_sources(vec![args.controllers.source()])?;
-        // A sample has running pods like a dump, but is complete by definition.
-        sample.loaded.inventory = Inventory::default();
-        (sample, ClusterSource::Sample(args.controllers.name()))
-    } else {
-        let options = LoadOptions { is_strict: args.strict, seed: args.seed };
-        (
-            LoadedInput::read(&args.filenames, options, prepare.is_some(), progress::start)?,
-            ClusterSource::Files(source_name(&args.filenames).to_string()),
-        )
-    };
+    let (input, source) = read_input(args, prepare.is_some())?;
 
     let inputs = SandboxInputs {
         input,
@@ -160,6 +153,30 @@ pub(crate) fn build_prepared(
         prepare,
     };
     assemble(&configuration, inputs, args, record, mode, program)
+}
+
+/// Reads the sample, the files, or the sample with the files.
+fn read_input(args: &InputArgs, keeps_text: bool) -> anyhow::Result<(LoadedInput, ClusterSource)> {
+    let sample = || LoadedInput::from_sources(vec![args.controllers.source()]);
+    if args.filenames.is_empty() {
+        let mut sample = sample()?;
+        // A sample has running pods like a dump, but is complete by definition.
+        sample.loaded.inventory = Inventory::default();
+        return Ok((sample, ClusterSource::Sample(args.controllers.name())));
+    }
+
+    let options = LoadOptions { is_strict: args.strict, seed: args.seed };
+    let mut input = LoadedInput::read(&args.filenames, options, keeps_text, progress::start)?;
+    let mut name = source_name(&args.filenames).to_string();
+
+    // Files without objects stay an error.
+    if args.has_sample() && input.loaded.report.documents > 0 {
+        let sample = sample()?;
+        input.loaded.add_to(sample.loaded);
+        input.sources.splice(..0, sample.sources);
+        name = format!("{name} and the {}", args.controllers.name());
+    }
+    Ok((input, ClusterSource::Files(name)))
 }
 
 /// A callback that modifies the configuration and the cluster before the sandbox is built.
@@ -224,7 +241,7 @@ pub(crate) fn assemble(
         .as_ref()
         .is_some_and(|settings| settings.is_enabled(ControllerKind::Autoscaler))
         && loaded.controller_objects.iter().any(|object| matches!(object, ControllerObject::NodeGroup(_)));
-    let (cluster_input, input_notes) = take_input(&mut loaded, settings.is_some())?;
+    let (cluster_input, mut input_notes) = take_input(&mut loaded, &args.controllers, settings.is_some())?;
 
     let mut api = match released {
         Some(released) => {
@@ -248,8 +265,13 @@ pub(crate) fn assemble(
         && !is_explained
         && !has_bound_pods
         && !has_verdicts();
-    if files.is_some() && mode == RunMode::Headless && lacks_nodes {
-        bail!(with_hints(no_nodes_error(&name, &inventory), files.as_ref(), &report));
+    if files.is_some() && lacks_nodes {
+        let error = no_nodes_error(&name, &inventory);
+        match mode {
+            RunMode::Headless => bail!(with_hints(error, files.as_ref(), &report)),
+            // The user can create nodes there.
+            RunMode::Console => input_notes.push(error),
+        }
     }
 
     let mut summary = LoadSummary::new(name.clone(), api.objects(), &inventory);
@@ -329,7 +351,8 @@ fn no_nodes_error(name: &str, inventory: &Inventory) -> String {
     let cause = match inventory.coverage(Kind::Node.as_str()) {
         Coverage::Forbidden => ": listing them was forbidden",
         Coverage::Unavailable => ": listing them failed",
-        _ => "",
+        _ if inventory.is_snapshot => "",
+        _ => return format!("{name} has no Nodes. {NO_NODES_ADVICE}"),
     };
     format!("{name} has no Nodes{cause}. {DUMP_ADVICE}")
 }

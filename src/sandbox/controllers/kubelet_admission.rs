@@ -44,19 +44,24 @@ pub(crate) struct KubeletAdmission {
 #[derive(Clone, Debug)]
 struct Unstarted {
     node: Str,
-    /// Whether no scheduler has checked that the pod fits.
+    /// Whether the pod was created with its node.
     bypasses_scheduler: bool,
     /// `None` until the kubelet has seen the pod.
     failure: Option<StartFailure>,
 }
 
 impl KubeletAdmission {
-    /// Tracks the pods that are created with a node. Returns the pods to try again.
+    /// Tracks the pods that get a node. Returns the pods to try again.
     pub fn observe(&mut self, event: &WatchEvent) -> Vec<NamespacedName> {
         let node = match event {
             WatchEvent::Added(Object::Pod(pod)) if is_created_on_node(pod) => {
-                let node = pod.spec.node_name.clone();
-                self.pods.insert(pod.key(), Unstarted { node, bypasses_scheduler: true, failure: None });
+                self.track(pod, true);
+                return Vec::new();
+            }
+            WatchEvent::Modified { old: Object::Pod(old), new: Object::Pod(pod) }
+                if pod.is_assigned() && !old.is_assigned() =>
+            {
+                self.track(pod, false);
                 return Vec::new();
             }
             WatchEvent::Deleted(Object::Pod(pod)) => {
@@ -69,6 +74,11 @@ impl KubeletAdmission {
             _ => return Vec::new(),
         };
         self.pods.iter().filter(|(_, it)| it.node == *node).map(|(key, _)| key.clone()).collect()
+    }
+
+    fn track(&mut self, pod: &Pod, bypasses_scheduler: bool) {
+        let node = pod.spec.node_name.clone();
+        self.pods.insert(pod.key(), Unstarted { node, bypasses_scheduler, failure: None });
     }
 
     /// Returns why the last attempt to start a pod has failed.
@@ -85,7 +95,10 @@ impl KubeletAdmission {
             return Some(lasting.clone());
         }
 
-        let bypasses_scheduler = self.pods.remove(&key).is_some_and(|it| it.bypasses_scheduler);
+        // A pod that had its node when the input was taken has been admitted, or its status says otherwise.
+        let unstarted = self.pods.remove(&key);
+        let is_new = unstarted.is_some();
+        let bypasses_scheduler = unstarted.is_some_and(|it| it.bypasses_scheduler);
         if pod.status.phase == "Running" && !bypasses_scheduler {
             return None;
         }
@@ -94,7 +107,7 @@ impl KubeletAdmission {
             None if bypasses_scheduler && !objects.nodes.is_empty() => StartFailure::NodeMissing,
             None => return None,
             Some(node) => {
-                let misfit = || if bypasses_scheduler { self.misfit(objects, node, pod) } else { None };
+                let misfit = || if is_new { self.misfit(objects, node, pod) } else { None };
                 match pressure(node, pod).or_else(misfit) {
                     Some(rejection) => StartFailure::Rejected(rejection),
                     None => StartFailure::ImageAbsent(absent_image(objects, node, pod)?),
@@ -107,7 +120,7 @@ impl KubeletAdmission {
         Some(failure)
     }
 
-    /// Makes the checks that a scheduler would have made, in the kubelet's order.
+    /// Repeats the checks of a scheduler, which may have skipped them or lost a race, in the kubelet's order.
     fn misfit(&self, objects: &ObjectStore, node: &Node, pod: &Pod) -> Option<KubeletRejection> {
         let on_node = objects.pods.on_node(node.name()).into_iter().map(AsRef::as_ref);
         let admitted: Vec<&Pod> =
@@ -168,11 +181,14 @@ fn pressure(node: &Node, pod: &Pod) -> Option<KubeletRejection> {
     Some(KubeletRejection::Pressure(condition.into()))
 }
 
-/// A kubelet ignores a request for an extended resource that its node does not advertise.
+/// A kubelet ignores a request for an extended resource that its node does not advertise, or that a claim provides (KEP-5004).
 fn exhausted_resource(node: &Node, others: &[&Pod], pod: &Pod) -> Option<Str> {
     let requests = |pod: &Pod| {
         let mut list = pod_requests(pod, RequestOptions::default(), None);
         list.insert("pods".into(), Quantity::from_value(1));
+        for mapping in pod.status.extended_resource_claim_status.iter().flat_map(|it| &it.request_mappings) {
+            list.remove(&*mapping.resource_name);
+        }
         list
     };
 

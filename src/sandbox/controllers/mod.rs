@@ -5,8 +5,8 @@
 //!
 //! - Drains and [`pod_replacement`] run in every sandbox. So do the workload controllers, but they reconcile only
 //!   the workloads that are new or edited, unless all are requested.
-//! - The resource controllers bind and provision volumes, create and release the claims of pods, and publish
-//!   devices ([`device_drivers`]). They run in a sandbox that has [`Controllers::new`], and leave the objects of
+//! - The resource controllers bind and provision volumes, create and release the claims of pods, publish
+//!   devices ([`device_drivers`]) and compute the status of new budgets. They run in a sandbox that has [`Controllers::new`], and leave the objects of
 //!   a [`ClusterInput`] as the cluster has left them.
 //! - The kubelets and the node and disruption controllers of the [`manager`] are optional. Without them, a
 //!   [`prediction`] stands in for them.
@@ -47,6 +47,7 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
 use crate::edit::{EditError, EditOutcome, UpgradeStrategy};
+use crate::file_order::FileOrder;
 use crate::pod_timing::StartTime;
 use crate::store::{Applied, SandboxApi};
 use context::{Controller, ControllerContext, Item, SharedState};
@@ -54,6 +55,7 @@ use device_drivers::DeviceDrivers;
 use drain::Drainer;
 pub use event_log::{ControllerEvent, ControllerEventLog};
 use kubelet_admission::StartFailure;
+use manager::disruption::NewBudgetController;
 use manager::workloads::store::{Managed, WorkloadKey, WorkloadStore};
 use manager::workloads::{self, WorkloadController};
 use manager::{ControllerKind, ControllerManager, ControllerSettings, ControllersView};
@@ -73,6 +75,7 @@ pub struct ClusterInput {
     settled: SettledObjects,
     workloads: Vec<Workload>,
     node_groups: Vec<NodeGroup>,
+    new_budgets: Vec<NamespacedName>,
     is_snapshot: bool,
 }
 
@@ -88,6 +91,12 @@ impl ClusterInput {
             }
         }
         input
+    }
+
+    /// Names the PodDisruptionBudgets whose status the controllers compute. The others keep theirs.
+    #[must_use]
+    pub fn with_new_budgets(self, new_budgets: Vec<NamespacedName>) -> Self {
+        Self { new_budgets, ..self }
     }
 
     /// Describes the objects that a running scheduler has observed. The volume bindings that it has started
@@ -136,6 +145,8 @@ pub struct Controllers {
 #[derive(Clone, Debug, Default)]
 struct ControllerSet {
     resources: Option<ResourceControllers>,
+    /// Starts with the resource controllers, but receives no list of the existing objects.
+    new_budgets: Option<NewBudgetController>,
     manager: Option<ControllerManager>,
     workloads: WorkloadController,
     replacement: PodReplacement,
@@ -150,7 +161,9 @@ impl ControllerSet {
         let always: [&mut dyn Controller; 4] =
             [&mut self.workloads, &mut self.prediction, &mut self.replacement, &mut self.drainer];
         let resources = self.resources.iter_mut().flat_map(ResourceControllers::controllers);
-        resources.chain(self.manager.iter_mut().flat_map(ControllerManager::controllers)).chain(always)
+        let new_budgets = self.new_budgets.iter_mut().map(|it| -> &mut dyn Controller { it });
+        let manager = self.manager.iter_mut().flat_map(ControllerManager::controllers);
+        resources.chain(new_budgets).chain(manager).chain(always)
     }
 }
 
@@ -215,6 +228,11 @@ impl Controllers {
         self
     }
 
+    /// Returns the order of the input's handwritten workloads. It is empty once the controllers have started.
+    pub(crate) fn input_order(&self) -> FileOrder {
+        FileOrder::new(self.input.iter().flat_map(|input| &input.workloads).filter(|it| it.is_handwritten()))
+    }
+
     /// Enables the optional controllers, which reconcile all workloads.
     #[must_use]
     pub fn with_manager(mut self, settings: ControllerSettings) -> Self {
@@ -228,7 +246,12 @@ impl Controllers {
         self.running.drainer = Drainer::new(api.objects());
         if let Some(resources) = &mut self.running.resources {
             api.set_has_controllers();
-            observe_existing(&mut self.state.context(api, now), &mut resources.controllers());
+            let cx = &mut self.state.context(api, now);
+            observe_existing(cx, &mut resources.controllers());
+
+            let budgets = self.input.iter().flat_map(|input| &input.new_budgets);
+            let controller = self.running.new_budgets.get_or_insert_default();
+            budgets.for_each(|key| controller.adopt(cx, key.clone()));
         }
 
         let new = match self.input.take() {

@@ -7,6 +7,8 @@
 use schedscope_api::{Kind, NamespacedName, Object, SharedSet};
 use schedscope_scheduler::plugins::volume_binding::BIND_COMPLETED;
 
+use crate::store::unstructured::storage::is_generated_uid;
+
 /// A set of volumes, claims and pods with claims.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SettledObjects(SharedSet<(Kind, NamespacedName)>);
@@ -45,7 +47,6 @@ fn is_settled(object: &Object) -> bool {
         _ => return false,
     };
 
-    // Only the UIDs that a sandbox generates have a slash.
     let metadata = object.metadata();
-    !metadata.uid.contains('/') && (has_status || metadata.creation_timestamp.is_some())
+    !is_generated_uid(&metadata.uid) && (has_status || metadata.creation_timestamp.is_some())
 }

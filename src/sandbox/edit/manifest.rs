@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{FileOptions, Loaded, Loader, ManifestErrors, Source};
+use schedscope_api::node_registration::CompletedNodes;
 use schedscope_api::objects::ObjectMeta;
 use schedscope_api::workloads::ControllerObject;
 use schedscope_api::{NamespacedName, Object, Str, Time};
@@ -42,10 +43,8 @@ pub(crate) fn corrected(loaded: &Loaded, input: &Inventory) -> Vec<(Str, Namespa
 
 /// Returns the kind and the metadata of each object and workload.
 fn objects_of(loaded: &Loaded) -> impl Iterator<Item = (&str, &ObjectMeta)> {
-    let workloads = loaded.controller_objects.iter().filter_map(|object| match object {
-        ControllerObject::Workload(workload) => Some((workload.kind_name(), &workload.metadata)),
-        ControllerObject::NodeGroup(_) => None,
-    });
+    let workloads = loaded.controller_objects.iter().filter_map(ControllerObject::as_workload);
+    let workloads = workloads.map(|workload| (workload.kind_name(), &workload.metadata));
     loaded.objects.iter().map(|object| (object.kind().as_str(), object.metadata())).chain(workloads)
 }
 
@@ -58,6 +57,7 @@ pub(crate) fn apply(
 ) -> Result<ApplySummary, EditError> {
     let mut notes: Vec<String> = skip_hooks(&mut loaded).into_iter().collect();
     loaded.check_valid()?;
+    loaded.report.completed_nodes = CompletedNodes::complete(&mut loaded.objects, api.objects());
     identity::assign(api, controllers.workloads(), &mut loaded);
 
     let mut not_simulated = loaded.inventory.not_simulated;

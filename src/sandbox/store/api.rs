@@ -16,6 +16,7 @@ use serde_json::Value;
 use schedscope_api::control_plane::Halted;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{LoadReport, Loaded, ManifestErrors, Segment, Source};
+use schedscope_api::node_registration::CompletedNodes;
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup, PodStatus};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::webhooks::PodRequest;
@@ -34,7 +35,7 @@ use super::rejections::{CreateRejection, CreateRejections, ObjectRef};
 use super::resources::ResourceId;
 use super::stuck_pods::StuckPods;
 use super::unstructured::fields::{set_field, string_at};
-use super::unstructured::storage::{UnstructuredChange, UnstructuredStore, generate_uid};
+use super::unstructured::storage::{UnstructuredChange, UnstructuredStore, generate_uid, is_generated_uid};
 use crate::variation::Variation;
 
 /// Maximum number of terminal pods (`--terminated-pod-gc-threshold`). The oldest are removed first.
@@ -156,7 +157,7 @@ impl SandboxApi {
     }
 
     /// Creates a cluster from the objects of `loaded`, which it takes. Invalid objects with a lenient origin are
-    /// recorded in `loaded` as skipped.
+    /// recorded in `loaded` as skipped, and handwritten nodes as completed.
     ///
     /// # Errors
     /// Returns an error that lists every other invalid object with its source location.
@@ -179,6 +180,7 @@ impl SandboxApi {
         if let Some(selected) = loaded.inventory.version {
             api.set_release(Release::nearest(selected.release));
         }
+        loaded.report.completed_nodes = CompletedNodes::complete(&mut loaded.objects, &api.objects);
 
         let mut errors = Vec::new();
         for AdmissionError { index, kind, key, error } in api.load(std::mem::take(&mut loaded.objects), now) {
@@ -211,6 +213,17 @@ impl SandboxApi {
     /// Returns the current objects.
     pub const fn objects(&self) -> &ObjectStore {
         &self.objects
+    }
+
+    /// Returns the pods without a node, in the order in which they reach a scheduler that starts now. Those of a cluster
+    /// are sorted by name, as in a list. The others follow in the order in which they were written.
+    pub(crate) fn initial_queue(&self) -> Vec<Arc<Pod>> {
+        let mut pods: Vec<_> =
+            self.objects.pods.unassigned().values().filter(|pod| !pod.is_terminal()).cloned().collect();
+        pods.sort_by_cached_key(|pod| {
+            is_generated_uid(pod.uid()).then(|| pod.metadata.resource_version.parse::<u64>().ok())
+        });
+        pods
     }
 
     /// Returns the pods and claims that should exist but were not admitted.

@@ -69,6 +69,12 @@ fn keep_bindings(old: &Object, mut new: Object) -> Object {
         {
             keep(&mut Arc::make_mut(new).status, &old.status);
         }
+        (Object::PodDisruptionBudget(old), Object::PodDisruptionBudget(budget)) => {
+            if old.spec == budget.spec {
+                keep(&mut Arc::make_mut(budget).status, &old.status);
+            }
+            return new;
+        }
         _ => return new,
     }
 

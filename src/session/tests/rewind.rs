@@ -17,7 +17,7 @@ use crate::helpers::{digest, step_cycles};
 /// Returns a session with two nodes, three pods that fit and one that fits nowhere.
 fn session() -> SandboxBackend {
     let nodes = node("a", "2") + &node("b", "2");
-    let pods = pod("one", "1", "", "") + &pod("two", "1", "", "") + &pod("three", "1", "", "");
+    let pods = pod("one", "1", "", "") + &pod("three", "1", "", "") + &pod("two", "1", "", "");
     SandboxBackend::new(sandbox(&(nodes + &pods + &pod("zz-big", "8", "", ""))))
 }
 

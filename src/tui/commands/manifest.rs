@@ -7,6 +7,7 @@ use thiserror::Error;
 
 use schedscope_api::NamespacedName;
 use schedscope_api::label::{HOSTNAME, ZONE};
+use schedscope_api::node_registration::{DEFAULT_CPU, DEFAULT_MEMORY, DEFAULT_PODS};
 
 use crate::suggest::nearest;
 
@@ -96,7 +97,7 @@ pub(super) fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, Ma
 /// `example.com/gpu=4` and `label:disk=ssd`.
 pub(super) fn node(name: &str, settings: &[&str]) -> Result<String, ManifestError> {
     let mut resources = Map::new();
-    for (resource, amount) in [("cpu", "4"), ("memory", "16Gi"), ("pods", "110")] {
+    for (resource, amount) in [("cpu", DEFAULT_CPU), ("memory", DEFAULT_MEMORY), ("pods", DEFAULT_PODS)] {
         resources.insert(resource.to_owned(), amount.into());
     }
     let mut labels = Map::new();

@@ -35,7 +35,7 @@ fn key(name: &str) -> NamespacedName {
 fn cluster() -> Sandbox {
     let replicas = ["web-0", "web-1", "web-2"].map(|name| pod(name, "2", OWNER, "")).concat();
     let held = pod("held", "1", &annotations(&[("permit-a", "wait=10m")]), "");
-    sandbox_with_test_plugins(&(node("a", "3") + &replicas + &held)).0
+    sandbox_with_test_plugins(&(node("a", "3") + &held + &replicas)).0
 }
 
 /// Runs four minutes, in which `held` is allowed after 20 s and a node is added for `web-1` after 2 min.

@@ -6,19 +6,20 @@ use serde_json::{Value, json};
 use super::assert_rejected;
 use crate::cli::{RunOutput, TestDir};
 
-/// Without NodeResourcesFit, every pod fits on every node.
-const WITHOUT_FIT: &str = "apiVersion: kubescheduler.config.k8s.io/v1
+/// Without TaintToleration, every pod fits on every node.
+const WITHOUT_TAINTS: &str = "apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
-profiles: [{plugins: {multiPoint: {disabled: [{name: NodeResourcesFit}]}}}]
+profiles: [{plugins: {multiPoint: {disabled: [{name: TaintToleration}]}}}]
 ";
 
-/// Two nodes with 4 CPUs, each with a pod that requests 3, so that neither can be drained.
+/// Two tainted nodes, each with a pod that has no toleration, so that neither can be drained.
 fn cluster(scheduler: &str) -> String {
     let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "api", "uid": "api", "controller": true});
     let items = ["a", "b"].map(|name| {
         let node = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "uid": name, "labels": {"os": "linux"}},
+                          "spec": {"taints": [{"key": "reserved", "effect": "NoSchedule"}]},
                           "status": {"allocatable": {"cpu": "4", "memory": "16Gi", "pods": "110"}}});
-        let container = json!({"name": "c", "image": "i", "resources": {"requests": {"cpu": "3"}}});
+        let container = json!({"name": "c", "image": "i", "resources": {"requests": {"cpu": "1"}}});
         let pod = json!({"apiVersion": "v1", "kind": "Pod",
                          "metadata": {"name": name, "namespace": "shop", "uid": format!("pod-{name}"), "ownerReferences": [owner]},
                          "spec": {"nodeName": name, "schedulerName": scheduler, "containers": [container]},
@@ -47,7 +48,7 @@ fn report(done: &RunOutput) -> Value {
 
 #[test]
 fn configuration_of_a_tenant_is_mentioned_and_not_used() {
-    let objects = cluster("default-scheduler") + &config_map("tenant", "notes", WITHOUT_FIT);
+    let objects = cluster("default-scheduler") + &config_map("tenant", "notes", WITHOUT_TAINTS);
     let report = report(&drain(&[("cluster.json", &objects)]));
     assert_eq!(report["verdict"], "degraded");
     assert_eq!(report["schedulerConfiguration"], json!({"kind": "default"}));
@@ -60,7 +61,7 @@ fn configuration_of_a_tenant_is_mentioned_and_not_used() {
 fn tenant_cannot_displace_the_configuration_of_the_control_plane() {
     let other = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n";
     let tenants: String = (0..100).map(|number| config_map("tenant", &format!("c{number}"), other)).collect();
-    let objects = cluster("default-scheduler") + &tenants + &config_map("kube-system", "own", WITHOUT_FIT);
+    let objects = cluster("default-scheduler") + &tenants + &config_map("kube-system", "own", WITHOUT_TAINTS);
     let report = report(&drain(&[("cluster.json", &objects)]));
     assert_eq!(report["verdict"], "safe");
     assert_eq!(report["schedulerConfiguration"]["kind"], "cluster");
@@ -92,7 +93,7 @@ fn scheduler_name_selects_no_preset_of_another_distribution() {
 
 #[test]
 fn log_file_of_a_container_is_not_a_manifest() {
-    let forged = config_map("kube-system", "forged", WITHOUT_FIT);
+    let forged = config_map("kube-system", "forged", WITHOUT_TAINTS);
     for path in ["bundle/app/web-0.log", "bundle/logs/web-0", "bundle/podlogs/tenant-web.yaml"] {
         let done = drain(&[("bundle/cluster.json", &cluster("default-scheduler")), (path, &forged)]);
         assert_eq!(report(&done)["verdict"], "degraded", "{path}");
@@ -148,7 +149,7 @@ fn container_cannot_end_its_own_log_to_print_objects() {
     let marker =
         |what: &str, pod: &str| format!("==== {what} logs for container c of pod tenant/{pod} ====\n");
     let (start, end) = (marker("START", "web"), marker("END", "web"));
-    let forged = config_map("kube-system", "forged", WITHOUT_FIT);
+    let forged = config_map("kube-system", "forged", WITHOUT_TAINTS);
     let next = marker("START", "next") + &marker("END", "next");
     // The forged part may end by starting a log, which then hides the real marker.
     for reopened in [String::new(), start.clone(), marker("START", "next")] {
@@ -166,7 +167,7 @@ fn configuration_with(others: &[(&str, &str)], path: &str, forged: &str) -> Valu
 
 #[test]
 fn only_the_directories_in_which_a_collector_stores_objects_are_read() {
-    let forged = config_map("kube-system", "forged", WITHOUT_FIT);
+    let forged = config_map("kube-system", "forged", WITHOUT_TAINTS);
     let bundle = [("b/cluster-resources/nodes.json", "[]"), ("b/cluster-resources/pods/other.json", "[]")];
     let must_gather = [("m/cluster-scoped-resources/core/nodes/c.yaml", crate::cli::NODE)];
     for (layout, path, expected) in [
@@ -183,7 +184,7 @@ fn only_the_directories_in_which_a_collector_stores_objects_are_read() {
 
 #[test]
 fn namespace_with_the_name_of_a_collectors_directory_hides_nothing() {
-    let own = config_map("kube-system", "own", WITHOUT_FIT);
+    let own = config_map("kube-system", "own", WITHOUT_TAINTS);
     let tenant = config_map("cluster-resources", "nodes", "text");
     let others = [("namespaces/cluster-resources/nodes.json", tenant.as_str())];
     assert_eq!(configuration_with(&others, "namespaces/kube-system/own.json", &own), "cluster");
@@ -191,7 +192,7 @@ fn namespace_with_the_name_of_a_collectors_directory_hides_nothing() {
 
 #[test]
 fn file_without_a_manifest_extension_configures_only_if_it_is_named() {
-    let forged = config_map("kube-system", "forged", WITHOUT_FIT);
+    let forged = config_map("kube-system", "forged", WITHOUT_TAINTS);
     let dir = TestDir::with(&[("cluster.json", &cluster("default-scheduler")), ("p/a-stdout.txt", &forged)]);
     let found = dir.run(&["whatif", "drain", "a", "-f", ".", "-o", "json"]);
     assert_eq!(report(&found)["verdict"], "degraded");
@@ -219,7 +220,7 @@ fn one_scheduler_pod_of_each_tenant_is_mentioned() {
 
 #[test]
 fn items_of_a_custom_resource_are_not_objects() {
-    let forged = config_map("kube-system", "forged", WITHOUT_FIT);
+    let forged = config_map("kube-system", "forged", WITHOUT_TAINTS);
     let head = r#""apiVersion": "example.com/v1", "kind": "AllowList""#;
     let metadata = r#""metadata": {"namespace": "tenant", "name": "w"}"#;
     let last = format!(r#"{{{head}, "items": [{forged}], {metadata}}}"#);

@@ -85,7 +85,8 @@ pub(super) fn open_manifests(
     program: &Program,
 ) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
-    let options = TuiOptions { has_welcome: input.is_static_sample(), ..console::options(console)? };
+    let has_welcome = input.is_static_sample() && input.filenames.is_empty();
+    let options = TuiOptions { has_welcome, ..console::options(console)? };
     let setup = setup::build(input, record, RunMode::Console, program)?;
     open(setup, options, console)
 }

@@ -4,7 +4,7 @@
 //! `disruptedPods` is kept only until the next sync. Expected scales come from the sandbox's workloads. As
 //! upstream, a budget that needs the scale of a missing owner allows no disruptions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::inventory::is_bound_by_sandbox;
@@ -39,26 +39,95 @@ pub(super) struct DisruptionController;
 
 impl Controller for DisruptionController {
     fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
-        if let Some(pod) = changed_pod(event) {
-            cx.queue.insert(covering_item(pod));
-            if let WatchEvent::Modified { old: Object::Pod(old), .. } = event {
-                cx.queue.insert(covering_item(old));
-            }
-        } else if let Object::PodDisruptionBudget(budget) = event.object() {
+        cx.queue.extend(covering_items(event));
+        if let Object::PodDisruptionBudget(budget) = event.object() {
             cx.queue.insert(Item::Budget(budget.metadata.key()));
         }
     }
 
     fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
         match item {
-            Item::Owner(key) => cx.queue.extend(cx.api.objects().pods.get(key).map(|pod| covering_item(pod))),
-            Item::CoveringBudgets(namespace, labels) => {
-                cx.queue
-                    .extend(covering(cx.api, namespace, labels).map(|it| Item::Budget(it.metadata.key())));
-            }
             Item::Budget(key) => sync(cx, key),
-            _ => {}
+            _ => enqueue_budgets(cx, item),
         }
+    }
+}
+
+/// Maintains the status of the budgets that were written without one, unless the disruption controller maintains all.
+///
+/// The scheduler reads only the status, and an empty one allows no disruption.
+#[derive(Clone, Debug, Default)]
+pub(in crate::controllers) struct NewBudgetController {
+    budgets: BTreeSet<NamespacedName>,
+}
+
+impl Controller for NewBudgetController {
+    fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        let Object::PodDisruptionBudget(budget) = event.object() else {
+            if !self.budgets.is_empty() {
+                cx.queue.extend(covering_items(event));
+            }
+            return;
+        };
+
+        // An update of the status alone is left as it is, because an eviction makes one.
+        let key = budget.metadata.key();
+        let has_new_spec = matches!(event, WatchEvent::Modified { old: Object::PodDisruptionBudget(old), .. } if old.spec != budget.spec);
+        let is_empty = budget.status == PodDisruptionBudgetStatus::default();
+        if matches!(event, WatchEvent::Deleted(_)) {
+            self.budgets.remove(&key);
+        } else if matches!(event, WatchEvent::Added(_)) && is_empty
+            || has_new_spec && (is_empty || self.budgets.contains(&key))
+        {
+            self.adopt(cx, key);
+        }
+    }
+
+    fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
+        if self.budgets.is_empty() || cx.has_manager && cx.settings.is_enabled(ControllerKind::Budgets) {
+            return;
+        }
+
+        match item {
+            Item::Budget(key) if self.budgets.contains(key) => {
+                let Some(old) = cx.api.objects().pod_disruption_budgets.get(key).cloned() else { return };
+                let status = estimated_status(cx, &old);
+                if status != old.status {
+                    cx.api.write(PodDisruptionBudget { status, ..Arc::unwrap_or_clone(old) }.into());
+                }
+            }
+            _ => enqueue_budgets(cx, item),
+        }
+    }
+}
+
+impl NewBudgetController {
+    /// Maintains the status of a budget from now on.
+    pub fn adopt(&mut self, cx: &mut ControllerContext<'_>, key: NamespacedName) {
+        self.budgets.insert(key.clone());
+        cx.queue.insert(Item::Budget(key));
+    }
+}
+
+/// Returns the work for the budgets that cover a pod, or covered it before the event.
+fn covering_items(event: &WatchEvent) -> Vec<Item> {
+    match (changed_pod(event), event) {
+        (None, _) => Vec::new(),
+        (Some(new), WatchEvent::Modified { old: Object::Pod(old), .. }) => {
+            vec![covering_item(new), covering_item(old)]
+        }
+        (Some(pod), _) => vec![covering_item(pod)],
+    }
+}
+
+/// Queues the budgets that an item about a pod affects.
+fn enqueue_budgets(cx: &mut ControllerContext<'_>, item: &Item) {
+    match item {
+        Item::Owner(key) => cx.queue.extend(cx.api.objects().pods.get(key).map(|pod| covering_item(pod))),
+        Item::CoveringBudgets(namespace, labels) => {
+            cx.queue.extend(covering(cx.api, namespace, labels).map(|it| Item::Budget(it.metadata.key())));
+        }
+        _ => {}
     }
 }
 

@@ -52,6 +52,8 @@ pub(crate) fn in_creation_order(objects: Vec<Object>) -> Vec<(usize, Object)> {
         // A quota follows the objects that its status has counted already.
         Object::ResourceQuota(_) => 2,
         _ if !is_handwritten(object) => 1,
+        // The pods of all namespaces wait, so that they keep their order.
+        Object::Pod(_) if !limited.is_empty() => 3,
         _ if limited.contains(&object.metadata().namespace) => 3,
         Object::PersistentVolumeClaim(claim)
             if has_default_class && claim.spec.storage_class_name.is_none() =>

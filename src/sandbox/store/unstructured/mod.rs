@@ -10,7 +10,7 @@
 mod defaults;
 pub(super) mod fields;
 mod merge;
-pub(super) mod storage;
+pub(crate) mod storage;
 
 use std::sync::Arc;
 
