@@ -186,6 +186,32 @@ pub struct InvalidObject {
     pub is_decisive: bool,
 }
 
+/// Something that the user passed and that has no effect, or not the intended one.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct IgnoredInput {
+    /// What is ignored.
+    pub part: InputPart,
+    /// The name of the file or the scenario.
+    pub source: String,
+    /// One line that starts with the location and gives the reason. It is not sanitized for a terminal.
+    pub message: String,
+}
+
+/// The kinds of [`IgnoredInput`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum InputPart {
+    /// The rest of a recording that may end within its first list of objects, so that its state may never have existed.
+    InitialList,
+    /// The rest of a recording that is truncated or damaged later.
+    RecordingEnd,
+    /// A step or an arrival of a scenario.
+    Step,
+    /// A part of the scheduler's configuration.
+    Setting,
+    /// A definition or a field in a manifest.
+    Manifest,
+}
+
 /// A workload whose status counts more ready pods than the input has.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -322,6 +348,8 @@ pub struct Inventory {
     pub skipped_objects: Vec<SkippedObject>,
     /// The invalid objects that were loaded, by kind and key.
     pub invalid_objects: Arc<BTreeMap<(Str, NamespacedName), InvalidObject>>,
+    /// The parts of the user's files that have no effect. A recording does not store them.
+    pub ignored: BTreeSet<IgnoredInput>,
     /// The kinds of which a list is truncated, damaged or only one page, each with such a file.
     pub truncated_kinds: BTreeMap<Str, String>,
     /// Whether the collector gathers only chosen namespaces, as OpenShift must-gather does. The Namespace

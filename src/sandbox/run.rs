@@ -1,8 +1,9 @@
 //! Runs a sandbox headless until it is idle. Implements `schedscope run`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use schedscope_api::{Duration, NamespacedName, PodTable, Str, Time, Uid};
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, NamespacedName, Object, PodTable, Str, Time, Uid};
 use schedscope_scheduler::config::NotEvaluated;
 
 use crate::controllers::ControllerEventLog;
@@ -70,7 +71,7 @@ impl PodState {
 pub struct RunSummary {
     /// Pods that were pending at the start, and pods that were created later and still exist, sorted by name.
     pub pods: Vec<PodResult>,
-    /// Preempted pods, sorted by name. Empty with simulated controllers.
+    /// Preempted pods, sorted by name.
     pub evicted: Vec<NamespacedName>,
     /// The pods and claims that admission rejected, and that are still missing.
     pub rejected: Vec<CreateRejection>,
@@ -109,15 +110,24 @@ pub fn run_with_cycle_time(
 ) -> RunSummary {
     let before = sandbox.api().objects().pods.clone();
     let mut flushes = FlushObserver::new(sandbox.scheduler());
+    let mut evicted = BTreeSet::new();
     let result = run_with_observer(sandbox, cycle_time, &mut |sandbox, step| {
+        evicted.extend(sandbox.last_events().iter().filter_map(preempted_pod));
         flushes.observe(sandbox.scheduler(), sandbox.last_events());
         observer(sandbox, step)
     });
     RunSummary {
+        evicted: evicted.into_iter().collect(),
         missed_requeue: flushes.missed_requeue(),
         preemption_loop: result.err(),
         ..summary(sandbox, &before)
     }
+}
+
+/// Returns the pod that an event marks as a victim. Its deletion does not show that, because controllers delete pods too.
+fn preempted_pod(event: &WatchEvent) -> Option<NamespacedName> {
+    let WatchEvent::Modified { old: Object::Pod(old), new: Object::Pod(new) } = event else { return None };
+    (new.is_preempted() && !old.is_preempted()).then(|| new.key())
 }
 
 /// Runs scheduling cycles and advances time until the sandbox is idle. Calls `observer` after each step and
@@ -232,25 +242,12 @@ fn summary(sandbox: &Sandbox, before: &PodTable) -> RunSummary {
         .filter(|(_, pod)| !pod.is_terminal())
         .map(|(key, pod)| (key, pod.uid()))
         .collect();
-    let changes: Vec<_> = sandbox.api().objects().pods.changes_since(before).collect();
-    let created = changes.iter().filter(|change| change.old.is_none());
+    let created = sandbox.api().objects().pods.changes_since(before).filter(|change| change.old.is_none());
     pending.extend(created.filter_map(|change| Some((change.key, change.new?.uid()))));
     let results = pending.iter().map(|(key, uid)| pod_result(sandbox, key, uid)).collect();
 
-    // With the optional controllers or a scenario, pods are deleted for many reasons.
-    let is_dynamic = sandbox.controllers.has_manager() || sandbox.scenario().is_some();
-    // Otherwise only the scheduler deletes pods, apart from those that were already terminating.
-    let evicted = changes
-        .iter()
-        .filter_map(|change| Some((change.old?, change.new)))
-        .filter(|(old, _)| !is_dynamic && old.is_assigned() && !old.is_terminating())
-        .filter(|(old, new)| new.is_none_or(|new| new.uid() != old.uid()))
-        .map(|(old, _)| old.key())
-        .collect();
-
     RunSummary {
         pods: results,
-        evicted,
         rejected: sandbox.api().rejections().iter().cloned().collect(),
         cycles: sandbox.scheduler().counts().cycles,
         simulated_ms: u64::try_from(sandbox.elapsed().as_millis()).unwrap_or(u64::MAX),

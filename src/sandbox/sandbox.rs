@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use schedscope_api::autoscaling::Autoscaler;
 use schedscope_api::control_plane::Halted;
-use schedscope_api::inventory::Inventory;
+use schedscope_api::inventory::{InputPart, Inventory};
 use schedscope_api::manifest::{Loaded, ManifestErrors, Source};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::watch::WatchEvent;
@@ -311,6 +311,7 @@ impl Sandbox {
         self.input(Input::Command(Command::Configure { configuration }));
 
         let current = self.scheduler.extender_urls();
+        self.inventory_mut().ignored.retain(|it| it.part != InputPart::Setting);
         self.inventory_mut().set_extenders_omitted(earlier, false);
         self.inventory_mut().set_extenders_omitted(current, true);
     }
@@ -418,10 +419,14 @@ impl Sandbox {
     pub fn apply_manifest(&mut self, loaded: Loaded) -> Result<ApplySummary, EditError> {
         let pools = Arc::clone(&loaded.inventory.autoscaling);
         let corrected = edit::manifest::corrected(&loaded, &self.inventory);
+        let ignored = edit::manifest::still_ignored(&loaded, &self.inventory);
         let order =
             FileOrder::new(loaded.controller_objects.iter().filter_map(ControllerObject::as_workload));
         let mut summary = edit::manifest::apply(&mut self.controllers, &mut self.api, loaded, self.now)?;
         corrected.iter().for_each(|id| self.forget_invalid(id));
+        if ignored != self.inventory.ignored {
+            self.inventory_mut().ignored = ignored;
+        }
 
         for pool in pools.groups.values().filter(|it| it.autoscaler == Autoscaler::Karpenter) {
             let result = match Arc::make_mut(&mut self.inventory_mut().autoscaling).apply(pool) {
@@ -540,7 +545,7 @@ impl Sandbox {
     #[must_use]
     pub fn with_scenario(mut self, plan: Arc<Plan>) -> Self {
         self.controllers.set_starts_manager_on_apply(true);
-        self.scenario = Some(Scenario::new(plan, self.now));
+        self.scenario = Some(Scenario::new(plan, self.api.objects(), self.now));
         scenario::run::run_due(&mut self);
         self
     }

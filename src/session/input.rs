@@ -9,7 +9,7 @@ use schedscope_analysis::warnings::{
 };
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
-use schedscope_api::summary::LoadSummary;
+use schedscope_api::summary::{LoadSummary, counted};
 use schedscope_api::{Kind, NamespacedName, ObjectStore, Uid};
 use schedscope_debugger::Target;
 use schedscope_sandbox::Sandbox;
@@ -24,6 +24,16 @@ pub struct LoadMessages {
     pub summary: LoadSummary,
     /// The messages about skipped or changed objects.
     pub notes: Vec<String>,
+}
+
+impl LoadMessages {
+    /// Returns the summary, and where to find the notes if there are any.
+    pub fn headline(&self) -> String {
+        match self.notes.len() {
+            0 => self.summary.to_string(),
+            n => format!("{}; :show input has {}", self.summary, counted(n, "notice")),
+        }
+    }
 }
 
 /// The coverage of the displayed cluster, and its consequences.

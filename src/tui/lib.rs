@@ -147,7 +147,11 @@ pub fn run_with(
         tracing::warn!(target: "settings", "{warning}");
     }
 
+    let first_warning = options.appearance.warnings.first().cloned();
     let mut shell = Shell::new(session.view(), options.appearance);
+    if let Some(warning) = first_warning {
+        shell.notify(schedscope_session::NoticeLevel::Warning, warning);
+    }
     if options.has_welcome {
         shell.show_welcome();
     }

@@ -132,11 +132,10 @@ impl Plain {
         }
 
         if let Some(loaded) = self.shell.view().loaded.clone() {
-            let summary = loaded.summary.to_string();
-            for line in [&summary].into_iter().chain(&loaded.notes) {
+            for line in [&loaded.summary.to_string()].into_iter().chain(&loaded.notes) {
                 writeln!(io::stderr(), "{}", clean(line))?;
             }
-            if let Some(notice) = self.shell.take_notice().filter(|notice| *notice != summary) {
+            if let Some(notice) = self.shell.take_notice().filter(|notice| *notice != loaded.headline()) {
                 print(&notice)?;
             }
         }

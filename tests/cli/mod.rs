@@ -13,6 +13,7 @@ mod export;
 mod findings;
 mod help;
 mod history;
+mod ignored_input;
 mod input;
 mod input_admission;
 mod input_files;

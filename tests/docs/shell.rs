@@ -20,7 +20,7 @@ const STANDARD: &[&str] = &["cat", "head", "mkdir", "printf", "rm", "tee", "yes"
 
 /// Scripts on `PATH`. Exit codes are logged, because a pipeline hides them.
 const SCRIPTS: [(&str, &str); 4] = [
-    ("schedscope", r#""$PROGRAM" "$@"; code=$?; echo $code >> "$CODES"; exit $code"#),
+    ("schedscope", r#""$PROGRAM" "$@"; code=$?; echo "$code $*" >> "$CODES"; exit $code"#),
     ("kubectl", r#"case "$1" in get) cat "$FILES/dump.yaml";; kustomize) cat "$FILES/release.yaml";; esac"#),
     ("helm", r#"cat "$FILES/release.yaml""#),
     ("jq", "cat"),
@@ -117,14 +117,15 @@ impl<'a> Shell<'a> {
             let done = Command::new("sh").args(["-c", &format!("exec 2>&1\n{script}")]).output()?;
             String::from_utf8(done.stdout)?
         };
-        // Exit code 1 is a negative answer, such as a pod that stays Pending.
-        let allowed: &[&str] = if example.output.is_empty() { &["0", "1"] } else { &["0", "1", "2", "3"] };
-        let codes = fs::read_to_string(&codes)?;
-        ensure!(
-            codes.lines().all(|code| allowed.contains(&code)),
-            "exit codes {codes:?}\n{}",
-            printed.trim_end()
-        );
+        for line in fs::read_to_string(&codes)?.lines() {
+            let (code, arguments) = line.split_once(' ').context("a code without arguments")?;
+            let implied = implied_codes(arguments, &example.output.join("\n"));
+            ensure!(
+                implied.contains(&code),
+                "schedscope {arguments} exits with {code}, but the page implies {implied:?}\n{}",
+                printed.trim_end()
+            );
+        }
         let lines = printed.lines().map(|line| line.trim_end().to_owned());
         Ok((!example.output.is_empty()).then(|| lines.collect()))
     }
@@ -139,6 +140,28 @@ impl<'a> Shell<'a> {
             program().display(),
             codes.display()
         )
+    }
+}
+
+/// Returns the exit codes that a reader expects of a command, given the output that the page shows for it.
+fn implied_codes(arguments: &str, output: &str) -> &'static [&'static str] {
+    /// The commands whose exit code 1 is a negative answer, such as a pod that stays Pending.
+    const QUESTIONS: [&str; 8] = ["pending", "explain", "fix", "whatif", "audit", "capacity", "diff", "run"];
+
+    let has_word = |word: &str| arguments.split(' ').any(|it| it == word);
+    let starts_line = |start: &str| output.lines().any(|line| line.starts_with(start));
+    let is_error = starts_line("error: ") || output.starts_with("schedscope: ");
+
+    if starts_line("INCONCLUSIVE") || starts_line("UNKNOWN") {
+        &["3"]
+    } else if is_error {
+        &["2"]
+    } else if output.contains("expectations are not met") {
+        &["1"]
+    } else if QUESTIONS.into_iter().any(has_word) && !has_word("--scenario") {
+        &["0", "1"]
+    } else {
+        &["0"]
     }
 }
 

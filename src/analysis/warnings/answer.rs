@@ -72,6 +72,9 @@ pub enum Aspect {
     RecordedVerdicts,
     /// The verdict is certain for a reason other than scheduling, such as a blocked eviction.
     Certain,
+    /// The verdict is whether the expectations of a scenario are met. Its files are the whole cluster, so only a feature
+    /// that is not simulated puts that in doubt.
+    Expectations,
     /// The answer compares the cluster's version with this one, so it depends on both being supported.
     Version(SelectedVersion),
     /// The verdict depends on this version lacking a fix, although its patch release is unknown.
@@ -126,8 +129,12 @@ impl<'a> Answer<'a> {
     pub(crate) fn warnings_after(&self, actions: &[Action<'_>]) -> Warnings {
         let Evidence { mut warnings, unschedulable, .. } = self.evidence(actions);
 
-        // The question is whether all pods get a node, so one that certainly does not decides it.
-        if self.has(Aspect::Certain) || !unschedulable.is_empty() {
+        if self.has(Aspect::Expectations) {
+            warnings.set_conclusive_except(|subject| {
+                matches!(subject, WarningSubject::UnsimulatedFeature(_) | WarningSubject::UnknownValue(_))
+            });
+        } else if self.has(Aspect::Certain) || !unschedulable.is_empty() {
+            // The question is whether all pods get a node, so one that certainly does not decides it.
             warnings.set_conclusive();
         }
         warnings
@@ -182,7 +189,10 @@ impl<'a> Answer<'a> {
 
         let mut findings = review.findings;
         findings.add_unread(&unwatched, inventory);
-        if self.has(Aspect::Certain) || !has_cluster_state(loaded, inventory) {
+        if self.has(Aspect::Certain)
+            || self.has(Aspect::Expectations)
+            || !has_cluster_state(loaded, inventory)
+        {
             findings.remove_suspicions();
         }
         findings.add_omissions(inventory);
@@ -453,7 +463,7 @@ impl<'a> Review<'a> {
     /// Returns something that decides about a pod, and that the simulation does not reproduce.
     fn unsimulated(&self, pod: &Pod) -> Option<WarningSubject> {
         let sandbox = self.answer.sandbox;
-        if let Some(feature) = Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory()) {
+        if let Some(feature) = Feature::unsimulated(pod, sandbox) {
             return Some(WarningSubject::UnsimulatedFeature(feature));
         }
         UnknownValue::in_pod(pod)

@@ -1,8 +1,9 @@
 //! The features of a pod that the cluster's scheduler may honor, and the simulated one does not.
 
-use schedscope_api::inventory::{Coverage, Inventory, UnusedSetting};
+use schedscope_api::inventory::{Inventory, UnusedSetting};
 use schedscope_api::objects::Pod;
-use schedscope_scheduler::config::{FeatureGates, Gate};
+use schedscope_sandbox::Sandbox;
+use schedscope_scheduler::config::Gate;
 
 /// A part of the API whose effect on scheduling depends on feature gates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -15,23 +16,24 @@ pub enum Feature {
 
 impl Feature {
     /// Returns a feature that a pod uses, and that the simulation does not evaluate as the cluster does.
-    pub(super) fn unsimulated(pod: &Pod, gates: &FeatureGates, inventory: &Inventory) -> Option<Self> {
+    pub(super) fn unsimulated(pod: &Pod, sandbox: &Sandbox) -> Option<Self> {
         let uses = [
             (Self::PodGroups, pod.spec.scheduling_group.is_some() || pod.spec.workload_ref.is_some()),
             (Self::ResourceClaims, !pod.spec.resource_claims.is_empty()),
         ];
         let mut used = uses.into_iter().filter(|(_, is_used)| *is_used).map(|(feature, _)| feature);
-        used.find(|feature| feature.is_ignored(gates, inventory) || feature.has_other_gates(inventory))
+        used.find(|feature| feature.is_ignored(sandbox) || feature.has_other_gates(sandbox.inventory()))
     }
 
     /// An API server drops the fields of a disabled feature, so a pod of a cluster that has them shows that it is enabled.
     /// The author of a handwritten group expects that too.
-    fn is_ignored(self, gates: &FeatureGates, inventory: &Inventory) -> bool {
-        let (gate, kind) = match self {
-            Self::PodGroups => (Gate::GenericWorkload, "PodGroup"),
-            Self::ResourceClaims => (Gate::DynamicResourceAllocation, "DeviceClass"),
+    fn is_ignored(self, sandbox: &Sandbox) -> bool {
+        let objects = sandbox.api().objects();
+        let (gate, is_defined) = match self {
+            Self::PodGroups => (Gate::GenericWorkload, !objects.pod_groups.is_empty()),
+            Self::ResourceClaims => (Gate::DynamicResourceAllocation, !objects.device_classes.is_empty()),
         };
-        !gates.is_enabled(gate) && (inventory.is_snapshot || *inventory.coverage(kind) != Coverage::Absent)
+        !sandbox.scheduler().gates().is_enabled(gate) && (sandbox.inventory().is_snapshot || is_defined)
     }
 
     fn has_other_gates(self, inventory: &Inventory) -> bool {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schedscope_api::inventory::{Approximation, Inventory};
+use schedscope_api::inventory::{Approximation, InputPart, Inventory};
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 
 use super::assumption::Assumption;
@@ -122,7 +122,12 @@ impl Warnings {
 
     /// Declares that the verdict does not depend on any of the warnings.
     pub(crate) fn set_conclusive(&mut self) {
-        for warning in &mut self.warnings {
+        self.set_conclusive_except(|_| false);
+    }
+
+    /// Declares that the verdict depends on no warnings but those that `matters` selects.
+    pub(super) fn set_conclusive_except(&mut self, matters: fn(&WarningSubject) -> bool) {
+        for warning in self.warnings.iter_mut().filter(|it| !matters(&it.subject)) {
             warning.severity = warning.subject.when_certain(warning.severity);
         }
         sort(&mut self.warnings);
@@ -179,6 +184,15 @@ impl Findings {
     pub(crate) fn add_omissions(&mut self, inventory: &Inventory) {
         if let Some(outage) = inventory.outage {
             self.add_general(Severity::Inconclusive, WarningSubject::Outage(outage));
+        }
+
+        for ignored in &inventory.ignored {
+            let severity = match ignored.part {
+                InputPart::InitialList | InputPart::Step => Severity::Inconclusive,
+                // A cluster would ignore the same, and the state at which a recording breaks off did exist.
+                InputPart::RecordingEnd | InputPart::Setting | InputPart::Manifest => Severity::Warning,
+            };
+            self.add_general(severity, WarningSubject::Ignored(ignored.clone()));
         }
 
         self.add_unsupported(Severity::Warning, inventory.version);

@@ -26,6 +26,7 @@ mod evidence;
 mod extenders;
 mod features;
 pub(crate) mod gaps;
+mod ignored;
 mod invalid_objects;
 mod list;
 mod recorded;

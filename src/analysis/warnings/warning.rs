@@ -1,13 +1,14 @@
 //! One warning: its subject, its stable code and its text.
 
 use schedscope_api::fact::Outage;
-use schedscope_api::inventory::{Approximation, UnusedSetting, WorkloadWithoutPods};
+use schedscope_api::inventory::{Approximation, IgnoredInput, InputPart, UnusedSetting, WorkloadWithoutPods};
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 use schedscope_scheduler::config::{Behavior, NotEvaluated, Release};
 
 use super::doubt::Doubt;
 use super::features::Feature;
 use super::gaps::GapEvidence;
+use super::ignored;
 use super::invalid_objects::InvalidObjects;
 use super::recorded::VerdictDifference;
 use super::unknown_value::UnknownValue;
@@ -18,7 +19,7 @@ use crate::explain::{counted, listed};
 const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 22] = [
+pub const CODES: [&str; 25] = [
     "verdict-disagrees",
     "watch-outage",
     "kind-missing",
@@ -28,6 +29,9 @@ pub const CODES: [&str; 22] = [
     "namespaces-missing",
     "objects-skipped",
     "object-invalid",
+    "input-ignored",
+    "step-failed",
+    "recording-truncated",
     "kind-absent",
     "files-unreadable",
     "scheduler-not-evaluated",
@@ -98,6 +102,8 @@ pub enum WarningSubject {
     Outage(Outage),
     /// An API server would refuse objects of the input.
     Invalid(InvalidObjects),
+    /// A part of the user's files has no effect.
+    Ignored(IgnoredInput),
     /// The input has evidence against an assumption of the simulation.
     Doubt(Doubt),
     /// Objects of a kind are missing.
@@ -146,7 +152,12 @@ impl WarningSubject {
 
     /// Returns whether even the objects that the input has may differ from those of the cluster.
     pub(super) const fn doubts_objects(&self) -> bool {
-        matches!(self, Self::Outage(_) | Self::Invalid(_))
+        matches!(
+            self,
+            Self::Outage(_)
+                | Self::Invalid(_)
+                | Self::Ignored(IgnoredInput { part: InputPart::InitialList, .. })
+        )
     }
 }
 
@@ -174,6 +185,7 @@ impl Warning {
             WarningSubject::Disagreement(..) => "verdict-disagrees",
             WarningSubject::Outage(_) => "watch-outage",
             WarningSubject::Invalid(_) => "object-invalid",
+            WarningSubject::Ignored(ignored) => ignored::code(ignored.part),
             WarningSubject::Doubt(_) => "assumption-doubted",
             WarningSubject::Unread(unread) => unread.code(),
             WarningSubject::Missing(_, GapEvidence::Forbidden) => "kind-forbidden",
@@ -237,6 +249,7 @@ impl Warning {
             WarningSubject::Doubt(doubt) => doubt.summary().to_owned(),
             WarningSubject::Unread(unread) => unread.summary(),
             WarningSubject::Invalid(invalid) => invalid.summary(),
+            WarningSubject::Ignored(ignored) => ignored::summary(ignored),
             WarningSubject::Missing(kind, evidence) => {
                 let state = match evidence {
                     GapEvidence::Forbidden => "forbidden",
@@ -310,6 +323,7 @@ impl Warning {
             WarningSubject::Doubt(doubt) => doubt.message(),
             WarningSubject::Unread(unread) => unread.message(),
             WarningSubject::Invalid(invalid) => invalid.message(),
+            WarningSubject::Ignored(ignored) => ignored::message(ignored),
             WarningSubject::Missing(kind, evidence) => {
                 let consequence = match self.effect {
                     _ if self.pods.is_empty() => String::new(),

@@ -3,10 +3,11 @@
 //! All values are integers, so they are identical on every machine. Ratios are in thousandths.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::{Arc, LazyLock};
 
+use schedscope_api::inventory::IgnoredInput;
 use schedscope_api::{Duration, Str};
 use schedscope_recording::comparison::{RunOutcome, Waits};
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
@@ -23,6 +24,8 @@ pub struct SimulationSummary {
     pub totals: Totals,
     /// The placements.
     pub outcome: RunOutcome,
+    /// What had no effect, such as a step of a scenario that failed.
+    pub ignored: BTreeSet<IgnoredInput>,
 }
 
 /// Summary statistics of a simulation or a recording.

@@ -1,5 +1,6 @@
 //! Outcome metrics and pod arrivals of a recorded session.
 
+use std::collections::BTreeSet;
 use std::io::BufRead;
 
 use schedscope_api::{Duration, Object};
@@ -66,7 +67,7 @@ pub fn recorded_summary<R: BufRead>(
         measures: measure(&scheduler.view().nodes).into(),
         simulated: last - start,
     };
-    Ok(SimulationSummary { totals, outcome })
+    Ok(SimulationSummary { totals, outcome, ignored: BTreeSet::new() })
 }
 
 /// Returns the pods created during a recording, in their initial state and with their offset from the start,

@@ -32,7 +32,8 @@ impl Analysis for Simulation {
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<SimulationSummary, AnalysisError> {
         let mut run = Run::new(scratch_copy(base));
         run.settle(self.cycle_time, job)?;
-        Ok(SimulationSummary { totals: run.totals(), outcome: run.observed.outcome })
+        let ignored = run.sandbox.inventory().ignored.clone();
+        Ok(SimulationSummary { totals: run.totals(), outcome: run.observed.outcome, ignored })
     }
 }
 

@@ -1,6 +1,6 @@
 //! The result of loading: objects with their origins, counts and warnings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use super::error::{ManifestError, ManifestErrors, Segment, path_text, printable_
 use super::item::KindName;
 use super::parts::{field_place, locate};
 use crate::dump::{DumpMetadata, SchedulerPod};
-use crate::inventory::{InvalidObject, Inventory, SkippedObject};
+use crate::inventory::{IgnoredInput, InputPart, InvalidObject, Inventory, SkippedObject};
 use crate::names::generate_name;
 use crate::node_registration::CompletedNodes;
 use crate::workloads::{ControllerObject, ControllerObjectKind};
@@ -244,7 +244,7 @@ impl LoadReport {
     }
 
     /// Returns one line for each notice to show the user: skipped kinds, finished pods, duplicates, completed
-    /// nodes, skipped objects and warnings.
+    /// nodes and skipped objects. The inventory has the warnings.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if !self.unknown.is_empty() {
@@ -270,12 +270,22 @@ impl LoadReport {
             let n_omitted = self.skipped.total - MAX_SKIPPED_NOTES;
             notes.push(format!("and {n_omitted} more skipped because of errors"));
         }
-
-        notes.extend(self.warnings.iter().map(LoadWarning::to_string));
-        if self.warnings_total > self.warnings.len() {
-            notes.push(format!("and {} more warnings", self.warnings_total - self.warnings.len()));
-        }
         notes
+    }
+
+    /// Returns the warnings, for the inventory.
+    pub(super) fn ignored(&self) -> BTreeSet<IgnoredInput> {
+        let n_omitted = self.warnings_total - self.warnings.len();
+        let last = self.warnings.len().saturating_sub(1);
+
+        let ignored = self.warnings.iter().enumerate().map(|(index, warning)| {
+            let mut message = warning.to_string();
+            if index == last && n_omitted > 0 {
+                message.push_str(&format!(". {n_omitted} more are not listed"));
+            }
+            IgnoredInput { part: InputPart::Manifest, source: warning.file.clone(), message }
+        });
+        ignored.collect()
     }
 
     /// Removes the kinds that the simulated controllers use from the skipped kinds. Call this when the

@@ -649,6 +649,7 @@ impl Loader {
             loaded.origins.push(Origin { offset, ..Origin::clone(&origin) });
         }
 
+        loaded.inventory.ignored = loaded.report.ignored();
         loaded.inventory.omits_namespaces = coverage.omits_namespaces();
         loaded.inventory.kinds = coverage.finish(&namespaces);
         loaded.inventory.set_captured_at(capture_time.finish());

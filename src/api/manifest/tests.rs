@@ -374,7 +374,7 @@ fn later_duplicate_object_replaces_the_earlier_one() {
     assert_eq!(loaded.objects.iter().map(object_text).collect::<Vec<_>>(), ["Node n1", "Pod default/n1"]);
     assert_eq!(loaded.objects.first().unwrap().metadata().labels.len(), 1);
     assert_eq!(
-        loaded.report.notes(),
+        loaded.inventory.ignored.iter().map(|it| &it.message).collect::<Vec<_>>(),
         [
             "test.yaml: Node n1 is cluster-scoped; its metadata.namespace is ignored",
             "test.yaml: document 3: Node n1 is a duplicate; the later definition is used"

@@ -85,12 +85,15 @@ struct ConfigResult {
 impl ConfigResult {
     /// Runs a sandbox until it is idle.
     fn simulate(name: String, sandbox: &Sandbox, cycle_time: Duration) -> anyhow::Result<Self> {
-        let SimulationSummary { totals, outcome } =
+        let SimulationSummary { totals, outcome, ignored } =
             Simulation { cycle_time }.run(sandbox, &JobHandle::default())?;
+
         let pending =
             sandbox.api().objects().pods.values().filter(|pod| !pod.is_assigned() && !pod.is_terminal());
         let pods = pending.map(|pod| (Arc::clone(pod), StatedOutcome::Counted)).collect();
-        let warnings = Answer { sandbox, pods, aspects: vec![Aspect::AllPods] }.warnings();
+        let mut warnings = Answer { sandbox, pods, aspects: vec![Aspect::AllPods] }.warnings();
+        warnings
+            .merge(cluster_warnings(&ObjectStore::default(), &Inventory { ignored, ..Inventory::default() }));
         Ok(Self { name, totals, outcome, warnings })
     }
 }
@@ -202,6 +205,7 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec
         inventory.omitted_plugins = omissions.omitted_plugins;
         inventory.omitted_extenders = omissions.omitted_extenders;
         inventory.approximations = omissions.approximations;
+        inventory.ignored.extend(omissions.ignored);
         sandbox = sandbox.with_extenders(setup::extender_policy(&configuration, &input.profiles)?);
         if !input.controllers.is_scheduler_only() {
             sandbox = sandbox.with_controllers(Controllers::new(input.seed).with_input(cluster));
@@ -261,7 +265,7 @@ fn compare_recording(
     let version = flags.select(header.version().map(|version| version.cluster));
     let gates = recorded_release::gates(&header.feature_gates().with_context(context)?, version, flags)?;
 
-    let SimulationSummary { totals, outcome } =
+    let SimulationSummary { totals, outcome, .. } =
         recorded_summary(&mut || recorded.open(), registry).with_context(context)?;
     if header.observed {
         print_notice(
@@ -300,7 +304,7 @@ fn compare_recording(
         let bytes: Arc<[u8]> = other.recording.into();
         let mut open =
             || -> Result<Box<dyn BufRead>, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&bytes)))) };
-        let SimulationSummary { totals, outcome } =
+        let SimulationSummary { totals, outcome, .. } =
             recorded_summary(&mut open, registry).with_context(|| name.clone())?;
         let warnings = cluster_warnings(&ObjectStore::default(), &omissions);
         results.push(ConfigResult { name, totals, outcome, warnings });

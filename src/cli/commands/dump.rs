@@ -7,6 +7,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_api::KubernetesVersion;
 use schedscope_api::dump::{ClusterDump, DUMP_FIELD, dump_of_state, make_creatable};
+use schedscope_api::inventory::InputPart;
 use schedscope_api::manifest::Source;
 use schedscope_api::summary::counted;
 use schedscope_recording::recorder::{new_file, remove_partial_file};
@@ -213,6 +214,14 @@ pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
 fn read_recording(location: &str, program: &Program) -> anyhow::Result<ClusterDump> {
     let mut recording = RecordedPosition::find(location)?;
     let state = recording.skipping_damage(|it| it.state(program))?;
+
+    for ignored in &state.inventory().ignored {
+        // A dump of it would pass for a whole cluster.
+        if ignored.part == InputPart::InitialList {
+            bail!("{}, within its first list of objects", ignored.message);
+        }
+        print_notice(&ignored.message);
+    }
 
     let at = recording.time.unwrap_or(state.now());
     let mut dump = dump_of_state(state.scheduler().objects(), state.inventory(), at)?;

@@ -3,6 +3,7 @@
 use clap::Args;
 use schedscope_analysis::causes::{ClusterState, unknown_cause};
 use schedscope_analysis::document::{Column, Table};
+use schedscope_analysis::explain::first_and_more;
 use schedscope_analysis::warnings::{Answer, Aspect};
 use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
@@ -22,7 +23,7 @@ use crate::cli::sources::setup::{self, Recording, RunMode};
 /// Arguments of `schedscope run`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 all pods are scheduled, or all scenario expectations are met; 1 some pods are pending, or an expectation is not met; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
+    after_help = "Exit codes: 0 all pods are scheduled, or all scenario expectations are met; 1 some pods are pending, a step fails, or an expectation is not met; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 pub struct RunArgs {
     /// The cluster to load. Defaults to the built-in sample.
@@ -44,6 +45,9 @@ pub struct RunArgs {
 
 /// The schema identifier of the JSON output.
 const SCHEMA: &str = "schedscope.dev/run/v1";
+
+/// Maximum number of evicted pods that the summary line names.
+const MAX_NAMED_VICTIMS: usize = 10;
 
 /// Runs the simulation, prints the result and returns the exit code.
 pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
@@ -67,8 +71,13 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
     }
 
     let mut answer = Answer::for_run(&setup.sandbox, &summary.pods);
-    // The expectations of a scenario are about the simulation itself, and admission precedes scheduling.
-    answer.aspects.extend((scenario.is_some() || !summary.rejected.is_empty()).then_some(Aspect::Certain));
+    let played = setup.sandbox.scenario();
+    answer.aspects.extend(match played {
+        Some(scenario) if scenario.n_failed_steps() == 0 => Some(Aspect::Expectations),
+        Some(_) => Some(Aspect::Certain),
+        // Admission precedes scheduling.
+        None => (!summary.rejected.is_empty()).then_some(Aspect::Certain),
+    });
     let warnings = answer.warnings();
     let cluster = ClusterState::of(&setup.sandbox);
     for result in summary.pods.iter_mut().filter(|result| result.state.is_pending()) {
@@ -91,17 +100,17 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
                 },
             )?;
         }
-        OutputFormat::Json => print_json(&document(&summary), &warnings, &setup.provenance)?,
+        OutputFormat::Json => print_json(&document(&summary, played), &warnings, &setup.provenance)?,
     }
-    if let Some(scenario) = setup.sandbox.scenario() {
-        let (report, n_failed) = scenario::report(&scenario.plan().name, scenario);
+    if let Some(scenario) = played {
+        let report = scenario::report(scenario);
         // A program that reads standard output expects only the JSON or the rows.
         if args.output == OutputFormat::Table && !args.no_headers {
             print(&format!("\n{report}"))?;
         } else {
             report.lines().for_each(print_notice);
         }
-        return Ok(exit_code::from_answer(n_failed == 0, &warnings));
+        return Ok(exit_code::from_answer(scenario::has_passed(scenario), &warnings));
     }
     let has_pending = summary.pods.iter().any(|pod| pod.state.is_pending()) || !summary.rejected.is_empty();
     Ok(exit_code::from_answer(!has_pending, &warnings))
@@ -148,8 +157,8 @@ fn summary_line(summary: &RunSummary) -> String {
         text.push_str(&format!(", {n} rejected by admission"));
     }
     if !summary.evicted.is_empty() {
-        let names: Vec<String> = summary.evicted.iter().map(|key| visible(&key.to_string())).collect();
-        text.push_str(&format!(", {} evicted ({})", names.len(), names.join(", ")));
+        let names = visible(&first_and_more(summary.evicted.iter(), MAX_NAMED_VICTIMS));
+        text.push_str(&format!(", {} evicted ({names})", summary.evicted.len()));
     }
 
     let simulated = Duration::from_millis(summary.simulated_ms);
@@ -168,6 +177,8 @@ struct Report<'a> {
     evicted: Vec<String>,
     attempts: u64,
     simulated_milliseconds: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    scenario: Option<serde_json::Value>,
 }
 
 #[derive(Serialize)]
@@ -183,7 +194,7 @@ struct PodReport<'a> {
     message: &'a str,
 }
 
-fn document(summary: &RunSummary) -> Report<'_> {
+fn document<'a>(summary: &'a RunSummary, scenario: Option<&Scenario>) -> Report<'a> {
     let pods = summary.pods.iter().map(|pod| PodReport {
         pod: pod.pod.to_string(),
         // The schema has its own name for this state.
@@ -200,5 +211,6 @@ fn document(summary: &RunSummary) -> Report<'_> {
         evicted: summary.evicted.iter().map(ToString::to_string).collect(),
         attempts: summary.cycles,
         simulated_milliseconds: summary.simulated_ms,
+        scenario: scenario.map(scenario::document),
     }
 }

@@ -11,15 +11,15 @@ use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use schedscope_api::control_plane::{OPENSHIFT_NAMESPACE, OWN_NAME};
-use schedscope_api::inventory::{Approximation, Inventory};
+use schedscope_api::inventory::{Approximation, IgnoredInput, InputPart, Inventory};
 use schedscope_api::manifest::{FoundConfiguration, Loaded, Source};
 use schedscope_api::workloads::ControllerObject;
 use schedscope_api::{Object, SelectedVersion, Str};
 use schedscope_recording::{BranchReader, Open, ReplayError};
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{
-    ConfigReadOptions, FeatureGates, ImportError, ImportedConfig, PluginCatalog, Preset, SchedulerConfig,
-    UnknownPlugins,
+    ConfigReadOptions, Diagnostics, FeatureGates, ImportError, ImportedConfig, PluginCatalog, Preset,
+    SchedulerConfig, UnknownPlugins,
 };
 
 use crate::cli::output::provenance::ConfigurationSource;
@@ -303,6 +303,7 @@ impl ConfigSelection {
         }
 
         config.drop_unavailable_plugins(&|name| program.registry.contains(name));
+        inventory.ignored.extend(ignored_settings(&config.warnings));
         notes.extend(configuration_notes(&config, &flags));
         Ok(ResolvedConfig { config, version, origin, source, notes, is_verbatim })
     }
@@ -490,12 +491,20 @@ pub(crate) fn import(
     ImportedConfig::read(&source.text, options, unknown)
 }
 
+/// Returns the warnings of a configuration, without the lines that they quote.
+fn ignored_settings(warnings: &Diagnostics) -> impl Iterator<Item = IgnoredInput> {
+    warnings.list.iter().map(|warning| {
+        let source = warnings.source.clone();
+        let text = Diagnostics { source: source.clone(), are_warnings: false, list: vec![warning.clone()] }
+            .to_string();
+        let message = text.lines().next().unwrap_or_default().to_owned();
+        IgnoredInput { part: InputPart::Setting, source, message }
+    })
+}
+
 /// Returns the notices about the settings of a configuration.
 fn configuration_notes(configuration: &SchedulerConfig, flags: &ProfileArgs) -> Vec<String> {
     let mut notes = Vec::new();
-    if !configuration.warnings.is_empty() {
-        notes.push(configuration.warnings.to_string());
-    }
     if !configuration.left_out.is_empty() {
         let plugins = configuration.left_out.join(", ");
         notes.push(format!("omitted from all profiles because they are not implemented yet: {plugins}"));

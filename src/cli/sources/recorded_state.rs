@@ -53,9 +53,9 @@ impl RecordedPosition {
         let mut found =
             Self { name: source.name(), index: source.index()?, position, time: None, configuration: None };
         for damage in found.index.damage() {
-            match damage.error {
-                ReadError::Truncated { .. } => print_notice(&damage.to_string()),
-                _ => print_notice(&format!("{damage}; the rest is ignored")),
+            // The state has a warning about a truncation.
+            if !matches!(damage.error, ReadError::Truncated { .. }) {
+                print_notice(&format!("{damage}; the rest is ignored"));
             }
         }
 
@@ -233,6 +233,7 @@ impl RecordedPosition {
         let name = &self.name;
         let session =
             RecordedSession::of_segments(self.index.segments().get(segments.clone()).unwrap_or_default());
+        let reaches_end = segments.end() + 1 >= self.index.segments().len();
         let is_complete = session.as_ref().is_ok_and(|it| matches!(it.ending, Ending::Complete(_)));
         if !is_complete && !self.index.has_rewinds() {
             let damage = |segment| {
@@ -241,14 +242,19 @@ impl RecordedPosition {
             segments.into_iter().find_map(damage).map_or(Ok(()), Err)?;
         }
 
-        let session = session.with_context(|| name.clone())?;
-        let is_damaged = match &session.ending {
-            Ending::Complete(_) => !self.index.damage().is_empty(),
-            Ending::Truncated(reason) | Ending::Corrupt(reason) => {
-                print_notice(&format!("{name}: {reason}; the rest is ignored"));
-                true
-            }
-        };
+        let mut session = session.with_context(|| name.clone())?;
+        if is_complete
+            && reaches_end
+            && let Some(damage) = self.index.damage().last()
+        {
+            // The index has only the readable part.
+            session.ending = match damage.error {
+                ReadError::Truncated { .. } => Ending::Truncated(damage.to_string()),
+                _ if self.index.segments().len() == 1 => Ending::Corrupt(damage.to_string()),
+                _ => session.ending,
+            };
+        }
+        let is_damaged = !is_complete || !self.index.damage().is_empty();
 
         let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
             .with_context(|| name.clone())?;

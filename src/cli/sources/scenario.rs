@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use schedscope_analysis::whatif::recorded::recorded_arrivals;
+use schedscope_api::summary::counted;
 use schedscope_api::text::clean;
 use schedscope_api::time::human_duration;
-use schedscope_api::{Duration, Object, Str};
+use schedscope_api::{Duration, Object};
 use schedscope_debugger::recorded::bundled as bundled_recordings;
 use schedscope_files::BaseDirectory;
 use schedscope_input::{ConfinedReader, InputError, LoadedInput};
@@ -13,6 +14,7 @@ use schedscope_sandbox::edit::parse::ReadFileError;
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_sandbox::scenario::bundled::{self, BUNDLED};
 use schedscope_sandbox::scenario::file::{ExternalSources, ScenarioFile, read};
+use serde_json::{Value, json};
 
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::flags::{InputArgs, RecordArgs};
@@ -120,9 +122,13 @@ pub(crate) fn build(
     Ok(setup)
 }
 
-/// Formats the result of a scenario, including unmet expectations and failed steps. Also returns the number
-/// of unmet expectations.
-pub(crate) fn report(name: &Str, scenario: &Scenario) -> (String, usize) {
+/// Returns whether every step has run and every expectation is met.
+pub(crate) const fn has_passed(scenario: &Scenario) -> bool {
+    scenario.n_failed() == 0 && scenario.n_failed_steps() == 0
+}
+
+/// Formats the result of a scenario, including unmet expectations and failed steps.
+pub(crate) fn report(scenario: &Scenario) -> String {
     let mut text = String::new();
     for (arrivals, n) in scenario.arrival_counts() {
         text.push_str(&format!("  {}: arrived {n} times\n", clean(arrivals)));
@@ -132,12 +138,30 @@ pub(crate) fn report(name: &Str, scenario: &Scenario) -> (String, usize) {
     }
 
     let n_results = scenario.results().len();
-    let n_failed = scenario.n_failed();
-    let verdict = match (n_results, n_failed) {
-        (0, _) => "no expectations are defined".to_owned(),
-        (_, 0) => format!("all {n_results} expectations are met"),
-        _ => format!("{n_failed} of {n_results} expectations are not met"),
+    let verdict = match (scenario.n_failed_steps(), n_results, scenario.n_failed()) {
+        (n @ 1.., _, 0) => format!("{} failed", counted(n, "step")),
+        (n @ 1.., _, unmet) => {
+            format!("{} failed, and {unmet} of {n_results} expectations are not met", counted(n, "step"))
+        }
+        (0, 0, _) => "no expectations are defined".to_owned(),
+        (0, _, 0) => format!("all {n_results} expectations are met"),
+        (0, _, unmet) => format!("{unmet} of {n_results} expectations are not met"),
     };
-    text.push_str(&format!("{}: {verdict}\n", clean(name)));
-    (text, n_failed)
+    text.push_str(&format!("{}: {verdict}\n", clean(&scenario.plan().name)));
+    text
+}
+
+/// Returns the result of a scenario as JSON.
+pub(crate) fn document(scenario: &Scenario) -> Value {
+    let expectations = scenario.results().iter().map(|result| {
+        let message = result.mismatch.as_ref().map(ToString::to_string);
+        json!({"line": result.line, "met": message.is_none(), "message": message})
+    });
+
+    json!({
+        "name": &*scenario.plan().name,
+        "passed": has_passed(scenario),
+        "failedSteps": scenario.n_failed_steps(),
+        "expectations": expectations.collect::<Value>(),
+    })
 }

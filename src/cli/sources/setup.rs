@@ -6,7 +6,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail};
 use schedscope_analysis::warnings::RecordedVerdict;
 use schedscope_api::dump::SchedulerPod;
-use schedscope_api::inventory::{Coverage, Inventory};
+use schedscope_api::inventory::{Coverage, IgnoredInput, InputPart, Inventory};
 use schedscope_api::manifest::{LoadOptions, LoadReport, Source};
 use schedscope_api::summary::{LoadSummary, counted};
 use schedscope_api::time::human_duration;
@@ -22,7 +22,7 @@ use schedscope_sandbox::controllers::manager::{ControllerKind, ControllerSetting
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::{Sandbox, sample};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::SchedulerConfig;
+use schedscope_scheduler::config::{Gate, SchedulerConfig};
 use schedscope_scheduler::extender_policy::ExtenderPolicy;
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::Extender;
@@ -307,6 +307,19 @@ pub(crate) fn assemble(
         notes.push(format!(
             "gang scheduling is not simulated for {release}, so the sample's PodGroup is ignored"
         ));
+    } else if mode == RunMode::Console
+        && !api.objects().pod_groups.is_empty()
+        && !configuration.gates.is_enabled(Gate::GenericWorkload)
+    {
+        // A report has a warning for each pod that this affects.
+        let message = format!(
+            "{name}: its PodGroups are ignored, because the feature gate GenericWorkload is disabled"
+        );
+        inventory.ignored.insert(IgnoredInput {
+            part: InputPart::Manifest,
+            source: name.to_string(),
+            message,
+        });
     }
 
     let options = SchedulerOptions { is_grouping, ..options(&configuration, args.seed, mode) };

@@ -12,6 +12,7 @@ use std::io::{self, BufRead, Write};
 use std::sync::Arc;
 
 use schedscope_api::Time;
+use schedscope_api::inventory::{IgnoredInput, InputPart};
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::lazy::{LazyRecord, read_lazily};
 use schedscope_recording::{
@@ -219,7 +220,20 @@ impl RecordedSession {
 
     /// Returns a replay that is positioned before the first input.
     pub(crate) fn initial_target(&self, registry: &Registry) -> Result<Target, HeaderError> {
-        Ok(Target::Replay(Replay::new(self.header.scheduler(registry, true)?, &self.header)))
+        let mut replay = Replay::new(self.header.scheduler(registry, true)?, &self.header);
+        Arc::make_mut(&mut replay.inventory).ignored.extend(self.unread_rest());
+        Ok(Target::Replay(replay))
+    }
+
+    /// Describes the part after the truncation or the damage, if there is one.
+    fn unread_rest(&self) -> Option<IgnoredInput> {
+        let (Ending::Truncated(reason) | Ending::Corrupt(reason)) = &self.ending else { return None };
+
+        // No record marks the end of the list, so only another kind of input shows that it is complete.
+        let mut groups = self.branches.iter().flat_map(|branch| &branch.groups);
+        let is_loading = groups.all(|group| group.kind == InputGroupKind::Load);
+        let part = if is_loading { InputPart::InitialList } else { InputPart::RecordingEnd };
+        Some(IgnoredInput { part, source: self.header.source.clone(), message: reason.clone() })
     }
 
     /// Builds a history that contains all input groups. It is positioned on the final branch, just after the initial

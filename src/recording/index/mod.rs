@@ -280,6 +280,11 @@ impl RecordingIndex {
         &self.damage
     }
 
+    /// Returns the damage that is a truncation, if there is any.
+    pub fn truncation(&self) -> Option<&Damage> {
+        self.damage.iter().find(|damage| matches!(damage.error, ReadError::Truncated { .. }))
+    }
+
     /// Shortens a segment that cannot be read to the lines before its damage, or else removes it. A gap follows it.
     /// Returns false, and changes nothing, if no segment would remain.
     pub fn skip_damage(&mut self, segment: usize) -> bool {

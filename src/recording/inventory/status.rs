@@ -110,6 +110,8 @@ impl RecordedStatus {
             lifecycle: _,
             // This is set only on a copy for a diagnosis.
             own_bindings: _,
+            // This quotes the files, and a replay has none.
+            ignored: _,
         } = inventory.clone();
 
         for (key, pod) in &mut pending_pods {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use schedscope_api::inventory::Inventory;
+use schedscope_api::inventory::{IgnoredInput, InputPart, Inventory};
 use schedscope_api::manifest::{FileOptions, Loaded, Loader, ManifestErrors, Source};
 use schedscope_api::node_registration::CompletedNodes;
 use schedscope_api::objects::ObjectMeta;
@@ -39,6 +39,14 @@ pub(crate) fn corrected(loaded: &Loaded, input: &Inventory) -> Vec<(Str, Namespa
             && loaded.inventory.invalid_objects.get(id).is_none_or(|it| !it.is_decisive)
     };
     objects_of(loaded).map(|(kind, metadata)| (kind.into(), metadata.key())).filter(is_corrected).collect()
+}
+
+/// Returns what is ignored once `loaded` is applied. Its warnings replace those of an earlier version of its file.
+pub(crate) fn still_ignored(loaded: &Loaded, input: &Inventory) -> BTreeSet<IgnoredInput> {
+    let file = loaded.origins.first().map(|origin| &*origin.file);
+    let earlier =
+        input.ignored.iter().filter(|it| it.part != InputPart::Manifest || Some(&*it.source) != file);
+    earlier.chain(&loaded.inventory.ignored).cloned().collect()
 }
 
 /// Returns the kind and the metadata of each object and workload.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use schedscope_api::label::ZONE;
 use schedscope_api::objects::Pod;
-use schedscope_api::{NamespacedName, Str, wildcard};
+use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::Scheduler;
 
 use super::plan::{Count, Expect, ExpectedPodState, PodFilter};
@@ -70,7 +70,7 @@ fn check_total(subject: &str, expected: Option<Count>, n: u64) -> Result<(), Mis
     Err(Mismatch { expected: format!("{expected} {subject}"), actual: n.to_string() })
 }
 
-fn describe(filter: &PodFilter) -> String {
+pub(super) fn describe(filter: &PodFilter) -> String {
     let mut parts =
         vec![filter.pattern.as_deref().map_or("the pods".to_owned(), |pattern| format!("pods {pattern}"))];
     if !filter.labels.is_empty() {
@@ -84,8 +84,7 @@ fn describe(filter: &PodFilter) -> String {
 
 fn is_selected(api: &SandboxApi, pod: &Pod, filter: &PodFilter) -> bool {
     !pod.is_terminating()
-        && filter.pattern.as_ref().is_none_or(|pattern| wildcard::matches(pattern, &pod.key().to_string()))
-        && filter.labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value))
+        && filter.names(pod)
         && filter.node.as_ref().is_none_or(|node| pod.spec.node_name == *node)
         && filter.zone.as_ref().is_none_or(|zone| zone_of(api, &pod.spec.node_name).as_ref() == Some(zone))
 }
@@ -98,14 +97,19 @@ fn zone_of(api: &SandboxApi, node: &Str) -> Option<Str> {
     label_of(api, node, ZONE)
 }
 
+/// Parses the name in an expectation about one pod.
+pub(super) fn pod_key(name: &str) -> NamespacedName {
+    let (namespace, name) = name.split_once('/').unwrap_or(("default", name));
+    NamespacedName::new(namespace, name)
+}
+
 fn check_pod(
     api: &SandboxApi,
     scheduler: &Scheduler,
     name: &Str,
     state: &ExpectedPodState,
 ) -> Result<(), Mismatch> {
-    let (namespace, short) = name.split_once('/').unwrap_or(("default", name));
-    let key = NamespacedName::new(namespace, short);
+    let key = pod_key(name);
     let pod = api.objects().pods.get(&key);
 
     let actual = match pod {

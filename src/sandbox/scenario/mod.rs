@@ -16,6 +16,7 @@ pub mod bundled;
 mod check;
 pub mod file;
 pub mod plan;
+mod references;
 pub(crate) mod run;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,11 +24,12 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, NamespacedName, Object, Rng, Str, Time, Uid};
+use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, Rng, Str, Time, Uid};
 
 use arrivals::{Arrival, Arrivals};
 pub use check::Mismatch;
 use plan::{Plan, StepAction};
+use references::OpenReferences;
 
 const MAX_LOG_ENTRIES: usize = 1_000;
 
@@ -66,6 +68,8 @@ pub struct Scenario {
     running: BTreeSet<(Time, NamespacedName, Uid)>,
     results: Arc<Vec<ExpectationResult>>,
     n_failed: usize,
+    n_failed_steps: usize,
+    open_references: OpenReferences,
     log: VecDeque<ScenarioLogEntry>,
     /// Whether the final expectations have been evaluated.
     is_evaluated: bool,
@@ -78,13 +82,16 @@ enum Due {
 }
 
 impl Scenario {
-    /// Starts a plan at `start`.
-    pub fn new(plan: Arc<Plan>, start: Time) -> Self {
+    /// Starts a plan at `start`, in a cluster that has `objects`.
+    pub(crate) fn new(plan: Arc<Plan>, objects: &ObjectStore, start: Time) -> Self {
+        let mut open_references = OpenReferences::new(&plan);
+        objects.iter().for_each(|object| open_references.observe(&object));
+
         let mut seeds = Rng::new(plan.seed);
         let arrivals =
             plan.arrivals.iter().map(|plan| Arrivals::new(Arc::clone(plan), seeds.next_u64(), start));
         let arrivals = arrivals.collect();
-        Self { plan, start, arrivals, ..Self::default() }
+        Self { plan, start, arrivals, open_references, ..Self::default() }
     }
 
     /// Returns the plan.
@@ -100,6 +107,11 @@ impl Scenario {
     /// Returns the number of failed expectations.
     pub const fn n_failed(&self) -> usize {
         self.n_failed
+    }
+
+    /// Returns the number of steps and arrivals that have failed, or were skipped in part.
+    pub const fn n_failed_steps(&self) -> usize {
+        self.n_failed_steps
     }
 
     /// Returns the recent log entries.
@@ -139,8 +151,9 @@ impl Scenario {
         self.is_evaluated
     }
 
-    /// Starts or drops a pod's lifetime in response to a watch event.
+    /// Notes what exists, and starts or drops a pod's lifetime, in response to a watch event.
     pub(super) fn observe(&mut self, event: &WatchEvent, now: Time) {
+        self.open_references.observe(event.object());
         if self.waiting.is_empty() {
             return;
         }
@@ -195,6 +208,20 @@ impl Scenario {
             self.log.pop_front();
         }
         self.log.push_back(ScenarioLogEntry { at, text: text.into(), is_error });
+    }
+
+    /// Fails the expectations that were met only because what they name never existed.
+    fn fail_open_references(&mut self) {
+        for (line, mismatch) in self.open_references.take_failures() {
+            let is_in_line = |result: &ExpectationResult| result.line == line;
+            if self.results.iter().any(|result| is_in_line(result) && result.mismatch.is_some()) {
+                continue;
+            }
+            if let Some(index) = self.results.iter().position(is_in_line) {
+                let met = Arc::make_mut(&mut self.results).remove(index);
+                self.record_result(met.at, line, Some(mismatch));
+            }
+        }
     }
 
     fn record_result(&mut self, at: Duration, line: usize, mismatch: Option<Mismatch>) {

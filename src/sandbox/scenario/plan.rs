@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use schedscope_api::{Duration, Str};
+use schedscope_api::objects::Pod;
+use schedscope_api::{Duration, Str, wildcard};
 
 use super::arrivals::ArrivalPlan;
 use crate::edit::Edit;
@@ -113,7 +114,7 @@ pub enum ExpectedPodState {
 /// A filter for the pods to count.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodFilter {
-    /// A `namespace/name` pattern in which `*` matches any characters.
+    /// A pattern in which `*` matches any characters: of `namespace/name`, or without a slash, of the name.
     pub pattern: Option<Str>,
     /// Required labels.
     pub labels: Vec<(Str, Str)>,
@@ -121,6 +122,19 @@ pub struct PodFilter {
     pub zone: Option<Str>,
     /// Required node.
     pub node: Option<Str>,
+}
+
+impl PodFilter {
+    /// Returns whether a pod has the name and the labels, wherever it is.
+    pub(super) fn names(&self, pod: &Pod) -> bool {
+        let matches = |pattern: &Str| {
+            let name =
+                if pattern.contains('/') { pod.key().to_string() } else { pod.metadata.name.to_string() };
+            wildcard::matches(pattern, &name)
+        };
+        self.pattern.as_ref().is_none_or(matches)
+            && self.labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value))
+    }
 }
 
 /// An inclusive range of acceptable counts.

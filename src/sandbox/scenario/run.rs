@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use schedscope_api::inventory::{IgnoredInput, InputPart};
 use schedscope_api::objects::Pod;
+use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, Str};
 
 use super::arrivals::Arrival;
@@ -11,6 +13,10 @@ use super::{Due, check};
 use crate::edit::apply::apply;
 use crate::edit::{Edit, EditError, EditOutcome};
 use crate::sandbox::Sandbox;
+use crate::store::ApiError;
+
+/// Maximum number of failed steps that get a warning. The log of the scenario has the others.
+const MAX_STEP_WARNINGS: usize = 3;
 
 /// Runs the actions that are due, then the final expectations if the scenario's duration has elapsed.
 pub(crate) fn run_due(sandbox: &mut Sandbox) {
@@ -32,7 +38,16 @@ pub(crate) fn run_due(sandbox: &mut Sandbox) {
         scenario.is_evaluated = true;
         let plan = Arc::clone(&scenario.plan);
         plan.finally.iter().for_each(|expectation| evaluate(sandbox, expectation));
+        check_references(sandbox);
     }
+}
+
+fn check_references(sandbox: &mut Sandbox) {
+    let Some(scenario) = &mut sandbox.scenario else { return };
+    if sandbox.api.rejections().iter().next().is_some() {
+        scenario.open_references.close_pods();
+    }
+    scenario.fail_open_references();
 }
 
 fn run_step(sandbox: &mut Sandbox, action: StepAction, line: usize) {
@@ -45,10 +60,11 @@ fn run_step(sandbox: &mut Sandbox, action: StepAction, line: usize) {
     }
     match action {
         StepAction::Edit(edit) => match sandbox.edit(&edit) {
-            Ok(outcome) => log(sandbox, at, outcome.to_string(), omits_workloads(&outcome)),
-            Err(error) => log(sandbox, at, format!("line {line}: {error}"), true),
+            Ok(outcome) if omits_workloads(&outcome) => fail(sandbox, at, &format!("line {line}: {outcome}")),
+            Ok(outcome) => log(sandbox, at, outcome.to_string()),
+            Err(error) => fail(sandbox, at, &format!("line {line}: {error}")),
         },
-        StepAction::Mark(text) | StepAction::Note(text) => log(sandbox, at, text, false),
+        StepAction::Mark(text) | StepAction::Note(text) => log(sandbox, at, text),
         StepAction::Expect(expectation) => evaluate(sandbox, &expectation),
     }
 }
@@ -68,19 +84,22 @@ fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes:
     match arrival {
         // An arrival is load, which a recording does not list among the changes.
         Arrival::Manifest(text) => match apply(sandbox, &Edit::Apply { source: name.to_string(), text }) {
-            Ok(outcome) if omits_workloads(&outcome) => log(sandbox, at, format!("{name}: {outcome}"), true),
+            Ok(outcome) if omits_workloads(&outcome) => fail(sandbox, at, &format!("{name}: {outcome}")),
             result => last_error = result.err(),
         },
         Arrival::Objects(objects) => {
             for object in objects {
                 keys.push(object.key());
-                let result = sandbox.change(|api, now| api.apply(object, now));
-                last_error = result.err().map(EditError::from).or(last_error);
+                match sandbox.change(|api, now| api.apply(object, now)) {
+                    // A full quota is an outcome of the scenario.
+                    Err(error @ ApiError::Forbidden { .. }) => log(sandbox, at, format!("{name}: {error}")),
+                    result => last_error = result.err().map(EditError::from).or(last_error),
+                }
             }
         }
     }
     if let Some(error) = last_error {
-        log(sandbox, at, format!("{name}: {error}"), true);
+        fail(sandbox, at, &format!("{name}: {error}"));
     }
 
     if lifetimes.is_empty() {
@@ -111,8 +130,21 @@ fn evaluate(sandbox: &mut Sandbox, expectation: &Expectation) {
     }
 }
 
-fn log(sandbox: &mut Sandbox, at: Duration, text: impl Into<Str>, is_error: bool) {
+fn log(sandbox: &mut Sandbox, at: Duration, text: impl Into<Str>) {
     if let Some(scenario) = &mut sandbox.scenario {
-        scenario.append_log(at, text, is_error);
+        scenario.append_log(at, text, false);
+    }
+}
+
+/// Records a step or an arrival that was not carried out, or only in part.
+fn fail(sandbox: &mut Sandbox, at: Duration, text: &str) {
+    let Some(scenario) = &mut sandbox.scenario else { return };
+    scenario.n_failed_steps += 1;
+    scenario.append_log(at, text, true);
+
+    if scenario.n_failed_steps <= MAX_STEP_WARNINGS {
+        let source = scenario.plan.name.to_string();
+        let message = format!("at {}, {text}", human_duration(at));
+        sandbox.inventory_mut().ignored.insert(IgnoredInput { part: InputPart::Step, source, message });
     }
 }

@@ -214,13 +214,17 @@ finally:
         .filter_map(|result| result.mismatch.as_ref())
         .map(|mismatch| format!("{}: {}", mismatch.expected, mismatch.actual))
         .collect();
-    assert_eq!(scenario.n_failed(), 3);
+    assert_eq!(scenario.n_failed(), 4);
     assert!(
         mismatches[0].starts_with("pod default/web pending because of \"Insufficient cpu\": it is on "),
         "{mismatches:?}"
     );
     assert_eq!(mismatches[1], "at least 2 of pods default/* on a node: 1 are");
     assert_eq!(mismatches[2], "at least 1 evicted pods: 0");
+    assert!(
+        mismatches[3].starts_with("a pod default/lost at some time: there never was one"),
+        "{mismatches:?}"
+    );
 }
 
 #[test]

@@ -569,7 +569,7 @@ pub(crate) fn is_first_screen(view: &SessionView) -> bool {
 /// Returns the lines below the table: what it lacks, or else what was loaded.
 fn footnote(view: &SessionView, width: u16) -> Vec<String> {
     let Some(live) = &view.live else {
-        let summary = view.loaded.iter().map(|loaded| loaded.summary.to_string());
+        let summary = view.loaded.iter().map(|loaded| loaded.headline());
         return summary.flat_map(|summary| text::wrap(&summary, usize::from(width))).collect();
     };
     if view.fetcher.is_some() {

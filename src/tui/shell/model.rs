@@ -76,7 +76,7 @@ impl Model {
         // The pending table has its own line for this.
         let notice = match &view.loaded {
             Some(loaded) if !pending::is_first_screen(&view) => {
-                Some(FooterNotice::new(NoticeLevel::Info, loaded.summary.to_string(), Duration::ZERO))
+                Some(FooterNotice::new(NoticeLevel::Info, loaded.headline(), Duration::ZERO))
             }
             _ => None,
         };
@@ -164,7 +164,7 @@ impl Model {
             && let Some(loaded) = &self.view.loaded
             && !pending::is_first_screen(&self.view)
         {
-            self.notify_from_session(NoticeLevel::Info, loaded.summary.to_string());
+            self.notify_from_session(NoticeLevel::Info, loaded.headline());
         }
         if let Some(notice) = new_notice(&old, &self.view) {
             self.notify_from_session(notice.level, notice.text.clone());

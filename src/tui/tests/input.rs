@@ -86,7 +86,11 @@ fn load_summary_is_shown_at_the_start_and_by_the_input_command() {
     let mut shell = dark_shell(backend.view(0));
     let line = "Loaded 1 node, 1 pod (1 pending) from a.yaml";
     let start = screen(&mut shell, (80, 24));
-    assert!(start.lines().nth_back(1).unwrap().contains(line) && !start.contains(":show input"), "{start}");
+    assert!(
+        start.lines().nth_back(1).unwrap().contains(&format!("{line}; :show input has 1 notice")),
+        "{start}"
+    );
+    assert_eq!(start.matches(":show input").count(), 1, "a notice has no banner: {start}");
     type_command(&mut shell, "show input");
     assert_in_order(&screen(&mut shell, (80, 24)), &[line, "There are no warnings", "skipped 1 ConfigMap"]);
 }

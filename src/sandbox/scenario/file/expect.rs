@@ -82,6 +82,10 @@ fn count_condition(table: &Table<'_>, pods: &Field<'_>) -> Option<Expect> {
         table.report("specify a count: placed, pending, count or perNode");
     }
 
+    if pending.is_some() && (filter.node.is_some() || filter.zone.is_some()) {
+        table.report("a pending pod has no node, so pending cannot be combined with node or zone");
+    }
+
     Some(Expect::Pods { filter, placed, pending, count: total, per_node })
 }
 
@@ -97,8 +101,13 @@ fn totals(table: &Table<'_>) -> Option<Expect> {
 }
 
 fn count(field: &Field<'_>) -> Option<Count> {
-    Count::parse(&field.text()?)
-        .or_else(|| field.invalid("a number such as 3, \">=3\", \"<5\" or 3-5 is expected"))
+    match Count::parse(&field.text()?) {
+        None => field.invalid("a number such as 3, \">=3\", \"<5\" or 3-5 is expected"),
+        Some(Count { min: 0, max: u64::MAX }) => {
+            field.invalid("every number is at least 0, so this tests nothing")
+        }
+        count => count,
+    }
 }
 
 fn pair(text: &str) -> Option<(Str, Str)> {

@@ -110,7 +110,7 @@ fn read_root(root: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opti
         manifests.map(|field| cluster(&field, seed, &mut has_sample, sources)).unwrap_or_default();
     let controllers = table.get("controllers").and_then(|field| controllers(&field));
 
-    let steps = table.get("steps").map(|field| steps::read(&field, sources)).unwrap_or_default();
+    let steps = table.get("steps").map(|field| steps::read(&field, lasts, sources)).unwrap_or_default();
     let end_of_steps = steps.last().map_or(Duration::ZERO, |step| step.at);
     let arrivals =
         table.get("arrivals").map(|field| arrivals::read(&field, lasts, sources)).unwrap_or_default();

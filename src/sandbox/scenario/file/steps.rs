@@ -1,5 +1,8 @@
 //! Parses the `steps` section of a scenario file.
 
+use schedscope_api::Duration;
+use schedscope_api::time::go_duration;
+
 use super::fields::Field;
 use super::{ExternalSources, expect, manifest};
 use crate::edit::manifest::decode_valid;
@@ -10,17 +13,27 @@ use crate::scenario::plan::{ScenarioStep, StepAction};
 /// The action fields of a step. A step has exactly one of them in addition to `at`.
 const ACTIONS: &str = "do, apply, mark, note or expect";
 
-/// Parses the steps and sorts them by time, keeping file order for equal times.
-pub(super) fn read(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioStep> {
+/// Parses the steps and sorts them by time, keeping file order for equal times. `lasts` is when the scenario ends.
+pub(super) fn read(
+    field: &Field<'_>,
+    lasts: Option<Duration>,
+    sources: ExternalSources<'_>,
+) -> Vec<ScenarioStep> {
     let mut steps: Vec<ScenarioStep> =
-        field.list().iter().flat_map(|step| read_step(step, sources)).collect();
+        field.list().iter().flat_map(|step| read_step(step, lasts, sources)).collect();
     steps.sort_by_key(|step| step.at);
     steps
 }
 
-fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioStep> {
+fn read_step(field: &Field<'_>, lasts: Option<Duration>, sources: ExternalSources<'_>) -> Vec<ScenarioStep> {
     let Some(table) = field.table() else { return Vec::new() };
     let at = table.require("at", "the time since the start, such as 5m").and_then(|at| at.duration());
+    if let Some((at, lasts)) = at.zip(lasts)
+        && at > lasts
+    {
+        let [at, lasts] = [at, lasts].map(go_duration);
+        table.report(format!("the step at {at} would never run, because the scenario lasts {lasts}"));
+    }
 
     let mut actions: Vec<(StepAction, usize)> = Vec::new();
     let mut n_kinds = 0;
