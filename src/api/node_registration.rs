@@ -53,9 +53,33 @@ impl CompletedNodes {
         completed
     }
 
+    /// Completes a node that a client has just created.
+    pub fn complete_created(node: &mut Node) -> Self {
+        Self(register(node).into_iter().map(|field| (field, vec![node.name().clone()])).collect())
+    }
+
     /// Returns whether no node lacked anything.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+}
+
+/// Makes the extended resources allocatable whose capacity a client has changed since `old`, as the next status update of a
+/// kubelet does ("Advertise Extended Resources for a Node"). An amount that the client has set in both lists stays.
+pub fn follow_capacity(node: &mut Node, old: &Node) {
+    let names = node.status.capacity.keys().chain(old.status.capacity.keys());
+    let extended: Vec<Str> = names.filter(|name| name.contains('/')).cloned().collect();
+
+    for name in extended {
+        let capacity = node.status.capacity.get(&name).copied();
+        let is_unchanged = node.status.allocatable.get(&name) == old.status.allocatable.get(&name);
+        if !is_unchanged || capacity.as_ref() == old.status.capacity.get(&name) {
+            continue;
+        }
+        match capacity {
+            Some(amount) => node.status.allocatable.insert(name, amount),
+            None => node.status.allocatable.remove(&name),
+        };
     }
 }
 

@@ -20,21 +20,25 @@ const KUBERNETES_VERSION: &str = "v1.36.3";
 const OPENAPI_V2_PROTOBUF: &str = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
 const AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 const VERBS: [&str; 8] = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"];
-/// The review APIs, by group. They are served, but store no objects.
-const REVIEWS: [(&str, &[(&str, &str)]); 2] = [
+/// The resources that can be created but store no objects, by group.
+const ACTIONS: [(&str, &[Action]); 3] = [
+    ("", &[("bindings", "Binding", true)]),
     (
         "authentication.k8s.io",
-        &[("selfsubjectreviews", "SelfSubjectReview"), ("tokenreviews", "TokenReview")],
+        &[("selfsubjectreviews", "SelfSubjectReview", false), ("tokenreviews", "TokenReview", false)],
     ),
     (
         "authorization.k8s.io",
         &[
-            ("selfsubjectaccessreviews", "SelfSubjectAccessReview"),
-            ("selfsubjectrulesreviews", "SelfSubjectRulesReview"),
-            ("subjectaccessreviews", "SubjectAccessReview"),
+            ("selfsubjectaccessreviews", "SelfSubjectAccessReview", false),
+            ("selfsubjectrulesreviews", "SelfSubjectRulesReview", false),
+            ("subjectaccessreviews", "SubjectAccessReview", false),
         ],
     ),
 ];
+
+/// The plural and the kind of a resource, and whether it is namespaced.
+type Action = (&'static str, &'static str, bool);
 
 /// Returns the response for a discovery, version or OpenAPI path, or `None` for any other path.
 pub(super) fn handle(path: &str, accept: &str) -> Option<ApiResponse> {
@@ -107,8 +111,8 @@ fn version() -> Value {
 
 /// Returns the names of all groups except the core group.
 fn groups() -> Vec<String> {
-    let mut groups: Vec<String> = REVIEWS.iter().map(|(group, _)| (*group).to_owned()).collect();
-    groups.extend(ResourceId::all().map(|id| id.get().group.to_owned()).filter(|group| !group.is_empty()));
+    let all = ACTIONS.iter().map(|(group, _)| *group).chain(ResourceId::all().map(|id| id.get().group));
+    let mut groups: Vec<String> = all.filter(|group| !group.is_empty()).map(str::to_owned).collect();
     groups.sort_unstable();
     groups.dedup();
     groups
@@ -116,7 +120,7 @@ fn groups() -> Vec<String> {
 
 /// Returns the versions of a group, the preferred one first.
 fn versions(group: &str) -> Vec<&'static str> {
-    if !reviews_in(group).is_empty() {
+    if !actions_in(group).is_empty() {
         return vec!["v1"];
     }
     let mut versions: Vec<&str> =
@@ -154,8 +158,8 @@ fn subresources(
     subresources
 }
 
-fn reviews_in(group: &str) -> &'static [(&'static str, &'static str)] {
-    REVIEWS.iter().find(|(name, _)| *name == group).map_or(&[], |(_, reviews)| reviews)
+fn actions_in(group: &str) -> &'static [Action] {
+    ACTIONS.iter().find(|(name, _)| *name == group).map_or(&[], |(_, actions)| actions)
 }
 
 fn resources_in(group: &str, version: &str) -> impl Iterator<Item = &'static Resource> {
@@ -172,14 +176,14 @@ fn add_aliases(entry: &mut Value, resource: &Resource) {
 }
 
 fn resource_list(group: &str, version: &str) -> Vec<Value> {
-    let review = |(plural, kind): &(&str, &str)| {
-        json!({"name": plural, "singularName": kind.to_lowercase(), "namespaced": false, "kind": kind,
+    let action = |(plural, kind, is_namespaced): &Action| {
+        json!({"name": plural, "singularName": kind.to_lowercase(), "namespaced": is_namespaced, "kind": kind,
             "verbs": ["create"]})
     };
 
     let mut list = Vec::new();
     if version == "v1" {
-        list.extend(reviews_in(group).iter().map(review));
+        list.extend(actions_in(group).iter().map(action));
     }
 
     for resource in resources_in(group, version) {
@@ -235,14 +239,14 @@ fn aggregated_resources(group: &str, version: &str) -> Vec<Value> {
     let scope = |is_namespaced: bool| if is_namespaced { "Namespaced" } else { "Cluster" };
     let kind_of =
         |group: &str, version: &str, kind: &str| json!({"group": group, "version": version, "kind": kind});
-    let review = |&(plural, kind): &(&str, &str)| {
+    let action = |&(plural, kind, is_namespaced): &Action| {
         json!({
-            "resource": plural, "responseKind": kind_of(group, version, kind), "scope": "Cluster",
+            "resource": plural, "responseKind": kind_of(group, version, kind), "scope": scope(is_namespaced),
             "singularResource": kind.to_lowercase(), "verbs": ["create"],
         })
     };
 
-    let mut list: Vec<Value> = reviews_in(group).iter().map(review).collect();
+    let mut list: Vec<Value> = actions_in(group).iter().map(action).collect();
     for resource in resources_in(group, version) {
         let mut entry = json!({
             "resource": resource.plural,

@@ -17,6 +17,7 @@ use crate::discovery;
 use crate::field_manager::manager_of;
 use crate::field_validation;
 use crate::filter::Filter;
+use crate::protobuf;
 use crate::publish::SessionWriter;
 use crate::read::{self, Representation};
 use crate::route::{Query, Route, Target, parse};
@@ -60,6 +61,12 @@ pub(super) async fn handle(
                 StatusDetails { name: target.name.clone().unwrap_or_default(), resource: Some(target.id) };
             objects(&state, request, target).await
         }
+        Some(Route::Bindings(_)) if request.method() != Method::POST => Err(method_not_allowed()),
+        Some(Route::Bindings(namespace)) => {
+            let subresource = Some("binding".to_owned());
+            let target = Target { id: ResourceId::PODS, namespace: Some(namespace), name: None, subresource };
+            objects(&state, request, target).await
+        }
         Some(Route::Review(group, resource)) => review(request, &group, &resource).await,
         _ => Err(unknown_resource()),
     };
@@ -100,7 +107,11 @@ async fn objects(state: &HandlerState, request: Request<RequestBody>, target: Ta
     let method = request.method().clone();
     let content_type = header(&request, CONTENT_TYPE).to_owned();
     let manager = manager_of(&target, query, header(&request, USER_AGENT))?;
-    let body = body::read(request.into_body(), &content_type).await?;
+    let mut body = body::read(request.into_body(), &content_type).await?;
+    if let Some(body) = &mut body {
+        protobuf::quantities_to_strings(target.id, body);
+    }
+
     let warnings = match &body {
         Some(body) if method != Method::DELETE => field_validation::check(&target, query, body)?,
         _ => Vec::new(),

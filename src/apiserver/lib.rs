@@ -24,6 +24,7 @@
 //! [`schedscope_sandbox::store::resources`]. Admission webhooks, API aggregation and custom resources are not supported.
 
 mod body;
+mod container_statuses;
 mod credentials;
 mod discovery;
 mod events;
@@ -43,3 +44,5 @@ mod table;
 mod watch;
 pub mod watch_cache;
 mod write;
+
+pub use protobuf::quantities_to_strings;

@@ -13,8 +13,9 @@ use std::sync::LazyLock;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Map, Value, json};
 
-use schedscope_api::{Duration, Time};
+use schedscope_api::{Duration, Quantity, Time};
 use schedscope_sandbox::store::requests::StatusError;
+use schedscope_sandbox::store::resources::ResourceId;
 
 const MAGIC: &[u8] = b"k8s\0";
 const MAX_DEPTH: usize = 64;
@@ -116,6 +117,45 @@ fn parse_field(text: &'static str) -> Option<Field> {
         message => Type::Message(message.parse().ok()?),
     };
     Some(Field { number, name, cardinality, type_ })
+}
+
+/// Replaces each quantity that is written as a number, such as `cpu: 1`, with a string. Typed clients accept nothing else.
+///
+/// `object` is an object of the resource, or a part of one such as a merge patch. The protobuf schema is the only table
+/// that has the types of fields.
+pub fn quantities_to_strings(id: ResourceId, object: &mut Value) {
+    let resource = id.get();
+    if let Some(message) = SCHEMA.message_of(&resource.api_version(), resource.kind) {
+        convert_quantities(Type::Message(message), object);
+    }
+}
+
+fn convert_quantities(type_: Type, value: &mut Value) {
+    match (type_, &*value) {
+        (Type::Quantity, Value::Number(number)) => {
+            if let Ok(quantity) = number.to_string().parse::<Quantity>() {
+                *value = quantity.to_string().into();
+            }
+        }
+        (Type::Message(message), Value::Object(_)) => {
+            for field in SCHEMA.messages.get(message).into_iter().flatten() {
+                let convert = |value: &mut Value| convert_quantities(field.type_, value);
+                if field.cardinality == Cardinality::Inline {
+                    convert(value);
+                    continue;
+                }
+
+                match (field.cardinality, value.get_mut(field.name)) {
+                    (Cardinality::List, Some(Value::Array(items))) => items.iter_mut().for_each(convert),
+                    (Cardinality::Map, Some(Value::Object(entries))) => {
+                        entries.values_mut().for_each(convert)
+                    }
+                    (_, single) => single.into_iter().for_each(convert),
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Decodes a protobuf-encoded object into JSON.

@@ -20,6 +20,8 @@ pub(super) enum Route {
     Version(String, String),
     /// A collection, an object or a subresource.
     Objects(Target),
+    /// The resource `bindings` in this namespace, which is another way to the subresource `pods/binding`.
+    Bindings(String),
     /// A resource that is never stored, such as `selfsubjectaccessreviews`.
     Review(String, String),
 }
@@ -63,6 +65,10 @@ pub(super) fn parse(path: &str) -> Option<Route> {
         && let [resource] = rest
     {
         return Some(Route::Review(group.to_owned(), (*resource).to_owned()));
+    }
+
+    if let ("", "v1", ["namespaces", namespace, "bindings"]) = (group, version, rest) {
+        return Some(Route::Bindings((*namespace).to_owned()));
     }
 
     let find = |plural: &str| ResourceId::of(group, plural).filter(|id| id.get().version == version);

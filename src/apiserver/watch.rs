@@ -60,6 +60,8 @@ pub(super) fn watch(
     query: &Query,
     representation: Representation,
 ) -> ApiResult {
+    cache.on_watch(id);
+
     let sends_initial_events = query.is_set("sendInitialEvents");
     let version = requested_version(query)?;
     if sends_initial_events && query.get("resourceVersionMatch") != "NotOlderThan" {

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hyper::body::Bytes;
 use serde_json::Value;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use schedscope_api::objects::Labels;
 use schedscope_api::{NamespacedName, Str, Time};
@@ -43,6 +43,10 @@ pub struct CachedObject {
 
 impl CachedObject {
     fn new(id: ResourceId, mut value: Value, version: u64) -> Self {
+        if id == ResourceId::PODS {
+            crate::container_statuses::add(&mut value);
+        }
+
         let store_version = string_at(&value, "/metadata/resourceVersion").to_owned();
         let uid = string_at(&value, "/metadata/uid").to_owned();
         let labels = value.pointer("/metadata/labels").and_then(Value::as_object);
@@ -102,6 +106,8 @@ pub struct WatchCache {
     state: Mutex<State>,
     /// Publishes the latest resource version.
     version_updates: watch::Sender<u64>,
+    /// Has a permit once a client has watched pods.
+    pods_watched: Notify,
 }
 
 /// The result of a list request.
@@ -126,7 +132,11 @@ impl WatchCache {
     /// Creates an empty cache whose resource versions start after `version`.
     pub fn new(version: u64, now: Time) -> Arc<Self> {
         let state = State { version, start: version, now, resources: BTreeMap::new() };
-        Arc::new(Self { state: Mutex::new(state), version_updates: watch::Sender::new(version) })
+        Arc::new(Self {
+            state: Mutex::new(state),
+            version_updates: watch::Sender::new(version),
+            pods_watched: Notify::new(),
+        })
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -136,6 +146,17 @@ impl WatchCache {
     /// Subscribes to the latest resource version.
     pub(crate) fn version_updates(&self) -> watch::Receiver<u64> {
         self.version_updates.subscribe()
+    }
+
+    /// Waits until a client has watched pods, which a scheduler does when it is ready. Only one task may wait.
+    pub async fn pods_watched(&self) {
+        self.pods_watched.notified().await;
+    }
+
+    pub(crate) fn on_watch(&self, id: ResourceId) {
+        if id == ResourceId::PODS {
+            self.pods_watched.notify_one();
+        }
     }
 
     /// Returns the simulated time.

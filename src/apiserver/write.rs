@@ -49,7 +49,7 @@ impl WriteHandler<'_> {
 
         match (method.as_str(), self.target.name.is_some(), subresource) {
             ("POST", false, None) => self.create(body?).await,
-            ("POST", true, Some("binding")) => self.bind(&body?).await,
+            ("POST", _, Some("binding")) => self.bind(&body?).await,
             ("POST", true, Some("eviction")) => {
                 let body = body?;
                 let options = &body["deleteOptions"];
@@ -151,7 +151,9 @@ impl WriteHandler<'_> {
         let api_version = string_at(&value, "/apiVersion");
         let kind = string_at(&value, "/kind");
         if kind == "Binding" && self.target.id == ResourceId::PODS {
-            return Err(StatusError::bad_request("a Binding must be posted to pods/NAME/binding"));
+            return Err(StatusError::bad_request(
+                "a Binding must be posted to bindings or pods/NAME/binding",
+            ));
         }
         if !kind.is_empty() && (kind != resource.kind || api_version != resource.api_version()) {
             return Err(StatusError::bad_request(format!(
@@ -238,8 +240,18 @@ impl WriteHandler<'_> {
         Ok(self.respond(code, written))
     }
 
-    async fn bind(&self, binding: &Value) -> ApiResult {
+    async fn bind(mut self, binding: &Value) -> ApiResult {
         let text = |pointer: &str| Some(string_at(binding, pointer)).filter(|text| !text.is_empty());
+        self.resolve_namespace(string_at(binding, "/metadata/namespace"))?;
+        match (&self.target.name, text("/metadata/name")) {
+            (None, Some(name)) => self.target.name = Some(name.to_owned()),
+            (None, None) => return Err(StatusError::bad_request("a Binding must have the name of its pod")),
+            (Some(in_path), Some(name)) if in_path != name => {
+                return Err(StatusError::bad_request("name in URL does not match name in Binding object"));
+            }
+            (Some(_), _) => {}
+        }
+
         let kind = text("/target/kind").unwrap_or("Node");
         let node = string_at(binding, "/target/name");
         if kind != "Node" || node.is_empty() {

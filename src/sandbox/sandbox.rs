@@ -28,7 +28,7 @@ use crate::backlog::DormantPods;
 use crate::change_feed::{ChangeFeed, FeedEntry};
 use crate::controllers::kubelet_admission::StartFailure;
 use crate::controllers::manager::{ControllersView, workloads};
-use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, workload_status};
+use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, node_status, workload_status};
 use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome, EditTarget, EditableManifest};
 use crate::faults::{FaultsView, Injector};
 use crate::file_order::FileOrder;
@@ -739,10 +739,17 @@ impl Sandbox {
     /// Returns the error status if the request is rejected. The cluster is unchanged in that case.
     pub fn execute_request(&mut self, request: &ClientRequest) -> RequestResult {
         self.now += TICK;
+        let is_for_node = request.resource.get().projection == Some(Kind::Node);
+        let old_node = self.api.objects().node(&request.key.name).cloned();
+
         let result = workload_status::validate(&self.controllers, &self.api, self.now, request)
             .and_then(|()| requests::execute(&mut self.api, request, self.now));
         if result.is_ok() {
             workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
+            if is_for_node && self.controllers.is_running() {
+                let cx = &mut self.controllers.context(&mut self.api, self.now);
+                node_status::report(cx, &request.key.name, old_node.as_deref());
+            }
 
             let id = (request.resource.get().kind.into(), request.key.clone());
             if self.inventory.invalid_objects.contains_key(&id)

@@ -24,6 +24,7 @@ use schedscope_recording::{Divergence, SavedView};
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::controllers::manager::ControllersView;
 use schedscope_sandbox::faults::FaultsView;
+use schedscope_sandbox::scenario::Scenario;
 use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::internals::Internals;
 use schedscope_scheduler::view::View;
@@ -49,6 +50,8 @@ pub struct SessionView {
     pub loaded: Option<Arc<LoadMessages>>,
     /// The simulated controllers that run.
     pub running_controllers: RunningControllers,
+    /// The scenario, once it has ended.
+    pub finished_scenario: Option<Arc<Scenario>>,
     /// Number of sent commands that have been executed.
     pub n_processed: u64,
     /// Whether the session is running or paused.
@@ -133,6 +136,7 @@ impl SessionView {
             input: Arc::default(),
             loaded: None,
             running_controllers: RunningControllers::None,
+            finished_scenario: None,
             n_processed: 0,
             run_state: RunState::Paused,
             speed: Speed::Times(1),

@@ -47,13 +47,17 @@ pub fn live_incompleteness(informers: &[InformerRow], input: &InputView) -> Opti
     live_headline(informers, true).or_else(|| input.warnings.headline())
 }
 
-/// Returns the header's warning: the disagreements with the cluster's scheduler, and what the input lacks.
+/// Returns the header's warning: a scenario that has failed, the disagreements with the cluster's scheduler, and what the
+/// input lacks.
 pub(crate) fn headline(view: &SessionView) -> Option<String> {
     let n = view.input.n_disagreements();
     let disagreements = (n > 0).then(|| format!("the cluster disagrees on {}", counted(n, "pod")));
     let best_match = best_match(view).map(|best| format!("the cluster's decisions match {}", best.name()));
+    let n_unmet = view.finished_scenario.as_ref().map_or(0, |scenario| scenario.n_failed());
+    let unmet = (n_unmet > 0).then(|| format!("the scenario has {}", counted(n_unmet, "unmet expectation")));
+
     let parts: Vec<String> =
-        best_match.into_iter().chain(disagreements).chain(incompleteness(view)).collect();
+        unmet.into_iter().chain(best_match).chain(disagreements).chain(incompleteness(view)).collect();
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
@@ -89,7 +93,7 @@ pub(crate) fn controllers(view: &SessionView) -> Option<String> {
 /// Returns the text of `:show input`: the load summary, every warning in full, and what is simulated.
 pub(crate) fn report(view: &SessionView) -> String {
     let summary = view.loaded.iter().map(|loaded| loaded.summary.to_string());
-    let mut sections: Vec<Vec<String>> = vec![summary.collect()];
+    let mut sections: Vec<Vec<String>> = vec![summary.collect(), scenario_results(view)];
 
     let disagreements =
         view.input.pod_warnings.iter().filter(|it| matches!(it.subject, WarningSubject::Disagreement(..)));
@@ -135,6 +139,18 @@ pub(crate) fn report(view: &SessionView) -> String {
     // A line break in a name must not start a line that looks like a warning.
     let section = |lines: &Vec<String>| lines.iter().map(|line| clean(line)).collect::<Vec<_>>().join("\n");
     sections.iter().filter(|lines| !lines.is_empty()).map(section).collect::<Vec<_>>().join("\n\n")
+}
+
+/// Returns how many expectations of a scenario that has ended are met, and those that are not.
+fn scenario_results(view: &SessionView) -> Vec<String> {
+    let Some(scenario) = &view.finished_scenario else { return Vec::new() };
+    let results = scenario.results();
+
+    let n_met = results.len() - scenario.n_failed();
+    let verdict =
+        format!("The scenario has ended, and meets {n_met} of {}.", counted(results.len(), "expectation"));
+    let unmet = results.iter().filter_map(|it| Some(format!("Line {}: {}", it.line, it.mismatch.as_ref()?)));
+    std::iter::once(verdict).chain(unmet).collect()
 }
 
 /// Returns the warnings that follow the result of an analysis, one per line. Empty if there are none.

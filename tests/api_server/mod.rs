@@ -7,6 +7,7 @@ mod harness;
 #[cfg(unix)]
 mod k9s;
 mod kubectl;
+mod own_clients;
 mod rewind;
 mod scheduler;
 mod verbs;

@@ -106,6 +106,15 @@ fn expectation_about_what_never_exists_fails() {
 }
 
 #[test]
+fn console_has_a_banner_for_an_unmet_expectation() {
+    let dir = TestDir::with(&[("s.yaml", "cluster: {sample: true}\nlasts: 1s\nfinally: {nodes: 1}\n")]);
+    let done = dir.run_with(&["sandbox", "--plain", "--scenario", "s.yaml"], "advance 2s\nshow input\n");
+
+    assert!(done.stdout.contains("Warning: the scenario has 1 unmet expectation"), "{done:?}");
+    assert!(done.stdout.contains("Line 3: expected 1 nodes, but 12"), "{done:?}");
+}
+
+#[test]
 fn expectation_that_cannot_fail_or_is_never_checked_is_an_error() {
     for (rest, reason) in [
         ("steps: [{at: 2m, expect: {nodes: 7}}]", "would never run"),

@@ -6,7 +6,7 @@ use schedscope_analysis::whatif::recorded::recorded_arrivals;
 use schedscope_api::summary::counted;
 use schedscope_api::text::clean;
 use schedscope_api::time::human_duration;
-use schedscope_api::{Duration, Object};
+use schedscope_api::{Duration, Object, Time};
 use schedscope_debugger::recorded::bundled as bundled_recordings;
 use schedscope_files::BaseDirectory;
 use schedscope_input::{ConfinedReader, InputError, LoadedInput};
@@ -21,7 +21,7 @@ use crate::cli::flags::{InputArgs, RecordArgs};
 use crate::cli::output::provenance::ClusterSource;
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
-use crate::cli::sources::setup::{self, RunMode, START, SandboxInputs, Setup};
+use crate::cli::sources::setup::{self, Prepare, RunMode, START, SandboxInputs, Setup};
 
 /// A scenario and the directory that confines the files that it names.
 pub(crate) struct LoadedScenario {
@@ -87,6 +87,19 @@ pub(crate) fn build(
     mode: RunMode,
     program: &Program,
 ) -> anyhow::Result<Setup> {
+    build_prepared(scenario, args, record, mode, program, START, None)
+}
+
+/// Like `build`, but starts at `start` and first calls `prepare` on the configuration and the cluster.
+pub(crate) fn build_prepared(
+    scenario: &LoadedScenario,
+    args: &InputArgs,
+    record: &RecordArgs,
+    mode: RunMode,
+    program: &Program,
+    start: Time,
+    prepare: Option<Box<Prepare<'_>>>,
+) -> anyhow::Result<Setup> {
     let configuration = configuration(scenario, args)?;
     let file = &scenario.file;
 
@@ -110,10 +123,10 @@ pub(crate) fn build(
     let inputs = SandboxInputs {
         input: LoadedInput::from_sources(manifests)?,
         source,
-        start: START,
+        start,
         controllers,
         is_grouping: true,
-        prepare: None,
+        prepare,
     };
 
     let mut setup = setup::assemble(&configuration, inputs, &args, record, mode, program)?;

@@ -21,6 +21,7 @@ mod drain;
 mod event_log;
 pub mod kubelet_admission;
 pub mod manager;
+pub(crate) mod node_status;
 mod node_upgrade;
 mod pod_claims;
 mod pod_index;

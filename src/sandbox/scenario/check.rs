@@ -112,6 +112,11 @@ fn check_pod(
     let key = pod_key(name);
     let pod = api.objects().pods.get(&key);
 
+    // Another scheduler leaves its message only in the pod.
+    let reported = pod.and_then(|pod| pod.condition("PodScheduled")).map(|it| it.message.as_str());
+    let message = pod.and_then(|pod| scheduler.last_message(pod.uid())).map(|it| &**it);
+    let message = message.or(reported).filter(|message| !message.is_empty());
+
     let actual = match pod {
         None => "it does not exist".to_owned(),
         Some(pod) if pod.is_assigned() => {
@@ -121,7 +126,7 @@ fn check_pod(
                 None => format!("it is on {node}"),
             }
         }
-        Some(pod) => match scheduler.last_message(pod.uid()) {
+        Some(_) => match message {
             Some(message) => format!("it is pending: {message}"),
             None => "it is pending".to_owned(),
         },
@@ -139,7 +144,6 @@ fn check_pod(
             format!("on a node with {label}={value}"),
         ),
         ExpectedPodState::Pending(reason) => {
-            let message = pod.and_then(|pod| scheduler.last_message(pod.uid()));
             let has_reason = reason.is_empty() || message.is_some_and(|message| message.contains(&**reason));
             let cause = if reason.is_empty() { String::new() } else { format!(" because of {reason:?}") };
             (pod.is_some() && node.is_none() && has_reason, format!("pending{cause}"))

@@ -29,6 +29,17 @@ pub struct Plan {
     pub seed: u64,
 }
 
+impl Plan {
+    /// Returns the expectations of the steps, and then the final ones.
+    pub fn expectations(&self) -> impl Iterator<Item = &Expectation> {
+        let of_steps = self.steps.iter().filter_map(|step| match &step.action {
+            StepAction::Expect(expectation) => Some(expectation),
+            _ => None,
+        });
+        of_steps.chain(&self.finally)
+    }
+}
+
 /// An action at a point in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScenarioStep {

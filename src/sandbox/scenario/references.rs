@@ -7,7 +7,7 @@ use schedscope_api::label::ZONE;
 use schedscope_api::{NamespacedName, Object, Str};
 
 use super::check::{Mismatch, describe, pod_key};
-use super::plan::{Expect, Expectation, Plan, PodFilter, StepAction};
+use super::plan::{Expect, Expectation, Plan, PodFilter};
 
 /// What an expectation names.
 #[derive(Clone, Debug)]
@@ -25,13 +25,8 @@ pub(super) struct OpenReferences(Vec<(usize, Reference)>);
 
 impl OpenReferences {
     pub fn new(plan: &Plan) -> Self {
-        let of_steps = plan.steps.iter().filter_map(|step| match &step.action {
-            StepAction::Expect(expectation) => Some(expectation),
-            _ => None,
-        });
-
         let mut open = Vec::new();
-        for Expectation { condition, line } in of_steps.chain(&plan.finally) {
+        for Expectation { condition, line } in plan.expectations() {
             open.extend(Reference::all_in(condition).into_iter().map(|reference| (*line, reference)));
         }
         Self(open)

@@ -685,6 +685,7 @@ impl Backend for SandboxBackend {
 
         let position = (!self.playback.is_running()).then(|| self.position());
         let target = self.debugger.target();
+        let scenario = target.sandbox().and_then(Sandbox::scenario);
 
         let view = SessionView {
             diagnoser: Some(self.diagnosers.of_target(target, position)),
@@ -694,6 +695,7 @@ impl Backend for SandboxBackend {
             running_controllers: target
                 .sandbox()
                 .map_or(RunningControllers::None, Sandbox::running_controllers),
+            finished_scenario: scenario.filter(|it| it.is_over()).cloned().map(Arc::new),
             n_processed,
             run_state: self.run_state(),
             speed: self.speed(),

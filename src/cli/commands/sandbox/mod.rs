@@ -42,14 +42,13 @@ pub struct SandboxArgs {
 pub struct ServeApiArgs {
     /// Serve the sandbox as a Kubernetes API for kubectl and other clients on this loopback address, or on a
     /// free port if ADDR is omitted; simulated time starts at the current time and advances automatically
-    #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:0",
-          conflicts_with = "scenario")]
+    #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:0")]
     pub serve_api: Option<SocketAddr>,
     /// Write the clients' kubeconfig to this file, readable only by you; defaults to
     /// schedscope/sandbox.kubeconfig under XDG_STATE_HOME
     #[arg(long, value_name = "FILE", requires = "serve_api")]
     pub kubeconfig_out: Option<PathBuf>,
-    /// Serve without the console until interrupted
+    /// Serve without the console until interrupted, or until the scenario ends
     #[arg(long, requires = "serve_api")]
     pub no_console: bool,
     /// Disable the built-in scheduler and leave scheduling to a client, such as a real kube-scheduler

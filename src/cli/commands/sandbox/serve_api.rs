@@ -10,18 +10,24 @@ use anyhow::{Context as _, bail};
 use schedscope_api::objects::{Namespace, ObjectMeta, PriorityClass};
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{Object, Str, Time, manifest};
+use schedscope_apiserver::quantities_to_strings;
 use schedscope_apiserver::server::{BoundListener, Server};
 use schedscope_apiserver::watch_cache::WatchCache;
 use schedscope_files::secret_file;
-use schedscope_sandbox::store::{SandboxApi, unstructured};
+use schedscope_sandbox::scenario::plan::{Expect, Expectation};
+use schedscope_sandbox::store::SandboxApi;
+use schedscope_sandbox::store::resources::ResourceId;
+use schedscope_sandbox::store::unstructured::{self, string_at};
 use schedscope_scheduler::config::SchedulerConfig;
-use schedscope_session::{SessionHandle, Speed, spawn_served};
+use schedscope_session::{RunCommand, SessionHandle, Speed, spawn_served};
+use serde_json::Value;
 
 use crate::cli::commands::sandbox::SandboxArgs;
 use crate::cli::output::{print, print_input_warnings, print_notice, print_summary};
 use crate::cli::program::Program;
 use crate::cli::signals::StopSignals;
-use crate::cli::sources::setup::{self, Recording, RunMode};
+use crate::cli::sources::scenario;
+use crate::cli::sources::setup::{self, Prepare, Recording, RunMode, Setup};
 use crate::cli::{console, directories, exit_code};
 
 /// The namespaces that every cluster has.
@@ -45,24 +51,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     let listener = BoundListener::bind(address).context("--serve-api")?;
 
     let now = now();
-    let has_scheduler = !args.api.no_scheduler;
-    let mode = RunMode::Console;
-    // Clients create their own pod groups, even in the sample cluster.
-    let is_grouping = true;
-    let setup = setup::build_prepared(
-        &args.input,
-        &args.record,
-        mode,
-        program,
-        now,
-        is_grouping,
-        Some(Box::new(|configuration, api, sources| {
-            prepare(configuration, api, has_scheduler, now);
-            for error in unstructured::serve_manifests(api, manifest::unstructured(sources), now) {
-                print_notice(&format!("not served: {error}"));
-            }
-        })),
-    )?;
+    let setup = build(args, now, program)?;
 
     if let Some(options) = &options {
         schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
@@ -72,7 +61,9 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     // Resource versions start from the clock, so that they increase across runs and clients cannot confuse
     // two runs.
     let watch_cache = WatchCache::new(now.as_nanos() / 1_000, now);
-    let speed = if args.api.paused { None } else { Some(Speed::Times(args.api.speed)) };
+    let speed = Speed::Times(args.api.speed);
+    // Nothing else tells a scenario to wait for a scheduler that is still starting.
+    let awaits_scheduler = args.api.no_console && args.api.no_scheduler && args.scenario.scenario.is_some();
     let banner = format!("serving at {}; for kubectl: {}", listener.url(), export_kubeconfig(&file)?);
     let session_cache = Arc::clone(&watch_cache);
     let loaded = setup.load_messages();
@@ -83,12 +74,12 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
         loaded,
         setup.recording_control,
         session_cache,
-        speed,
+        (!args.api.paused && !awaits_scheduler).then_some(speed),
         &banner,
     )
     .context("starting the session")?;
 
-    let server = listener.serve(watch_cache, writer);
+    let server = listener.serve(Arc::clone(&watch_cache), writer);
     write_kubeconfig(&file, &server.kubeconfig)?;
 
     let code = match options {
@@ -98,7 +89,10 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
                 print_notice(line);
             }
             print_input_warnings(&inventory);
-            serve_until_signal(&server, &file, session)?
+            if awaits_scheduler {
+                print_notice("the scenario starts when a client watches pods");
+            }
+            serve_headless(&server, &file, session, awaits_scheduler.then_some((&*watch_cache, speed)))?
         }
         Some(options) => {
             for line in &setup.notes {
@@ -119,20 +113,64 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     Ok(code)
 }
 
+/// Builds the sandbox of the files or the scenario.
+fn build(args: &SandboxArgs, now: Time, program: &Program) -> anyhow::Result<Setup> {
+    let SandboxArgs { input, record, .. } = args;
+    let mode = RunMode::Console;
+    let prepare: Box<Prepare<'_>> = Box::new(|configuration, api, sources| {
+        if args.api.no_scheduler {
+            disable_profiles(configuration);
+        }
+        add_builtin_objects(api, now);
+        for error in unstructured::serve_manifests(api, manifest::unstructured(sources).map(as_stored), now) {
+            print_notice(&format!("not served: {error}"));
+        }
+    });
+
+    let Some(name) = &args.scenario.scenario else {
+        // Clients create their own pod groups, even in the sample cluster.
+        let is_grouping = true;
+        return setup::build_prepared(input, record, mode, program, now, is_grouping, Some(prepare));
+    };
+
+    let loaded = scenario::load(name, input)?;
+    let counts_cycles = |it: &&Expectation| matches!(it.condition, Expect::Totals { preempted, attempts, .. } if preempted.or(attempts).is_some());
+    if args.api.no_scheduler
+        && let Some(expectation) = loaded.file.plan.expectations().find(counts_cycles)
+    {
+        bail!(
+            "{name}:{}: preempted and attempts count only the built-in scheduler, which --no-scheduler disables",
+            expectation.line
+        );
+    }
+    scenario::build_prepared(&loaded, input, record, mode, program, now, Some(prepare))
+}
+
+/// Returns an object of a manifest as an API server would store it.
+fn as_stored(mut object: Value) -> Value {
+    if let Some(id) = ResourceId::of_kind(string_at(&object, "/apiVersion"), string_at(&object, "/kind")) {
+        quantities_to_strings(id, &mut object);
+    }
+    object
+}
+
 fn now() -> Time {
     #[expect(clippy::disallowed_methods, reason = "the command line reads the clock")]
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Time::from_secs(since_epoch.as_secs())
 }
 
-/// Adds the default namespaces and priority classes, and disables all profiles unless `has_scheduler` is set.
-fn prepare(configuration: &mut SchedulerConfig, api: &mut SandboxApi, has_scheduler: bool, now: Time) {
-    if !has_scheduler {
-        for profile in &mut configuration.profiles {
-            profile.scheduler_name = format!("{}{IDLE_SUFFIX}", profile.scheduler_name).into();
-        }
+/// Renames all profiles, also in the document that a recording stores.
+fn disable_profiles(configuration: &mut SchedulerConfig) {
+    for (profile, written) in configuration.profiles.iter_mut().zip(&mut configuration.document.profiles) {
+        let name = format!("{}{IDLE_SUFFIX}", profile.scheduler_name);
+        profile.scheduler_name = name.as_str().into();
+        written.scheduler_name = Some(name);
     }
+}
 
+/// Adds the default namespaces and priority classes.
+fn add_builtin_objects(api: &mut SandboxApi, now: Time) {
     let mut namespaces: Vec<Str> = NAMESPACES.map(Str::from).to_vec();
     let in_use = api.objects().iter().map(|object| object.key().namespace);
     namespaces.extend(in_use.filter(|namespace| !namespace.is_empty()));
@@ -194,21 +232,38 @@ fn export_kubeconfig(file: &Path) -> anyhow::Result<String> {
     export.line(&ConnectionFlags::default()).context("--kubeconfig-out")
 }
 
-fn serve_until_signal(server: &Server, file: &Path, mut session: SessionHandle) -> anyhow::Result<u8> {
-    print(&format!("{}\n{}\n", server.url, export_kubeconfig(file)?))?;
-
+/// Serves until a stop signal or the end of the scenario. With `start`, the session is paused until a client watches pods.
+fn serve_headless(
+    server: &Server,
+    file: &Path,
+    mut session: SessionHandle,
+    mut start: Option<(&WatchCache, Speed)>,
+) -> anyhow::Result<u8> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting")?;
     runtime.block_on(async {
         let mut signals = StopSignals::new().context("waiting for signals")?;
+        print(&format!("{}\n{}\n", server.url, export_kubeconfig(file)?))?;
+
         loop {
             tokio::select! {
                 () = signals.next() => return Ok(exit_code::OK),
+                Some(speed) = async move { start?.0.pods_watched().await; Some(start?.1) } => {
+                    start = None;
+                    session.send(RunCommand::SetSpeed(speed).into());
+                    session.send(RunCommand::Continue.into());
+                }
                 is_alive = session.changed() => if !is_alive {
                     bail!("the session has ended");
                 }
             }
-            if let Some(failure) = &session.view().failure {
+
+            let view = session.view();
+            if let Some(failure) = &view.failure {
                 bail!("the session has ended: {failure}");
+            }
+            if let Some(finished) = &view.finished_scenario {
+                print(&scenario::report(finished))?;
+                return Ok(if scenario::has_passed(finished) { exit_code::OK } else { exit_code::PENDING });
             }
         }
     })

@@ -419,8 +419,8 @@ impl PodRun {
     ) -> serde_json::Value {
         let status = |container: &Container| {
             json!({
-                "name": &*container.name, "image": &*container.image, "ready": false, "started": false,
-                "restartCount": restarts,
+                "name": &*container.name, "image": &*container.image, "imageID": "", "ready": false,
+                "started": false, "restartCount": restarts,
                 "state": {"terminated": {
                     "exitCode": i32::from(!has_succeeded),
                     "reason": if has_succeeded { "Completed" } else { "Error" },
