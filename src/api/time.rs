@@ -159,9 +159,12 @@ pub fn format_age(duration: Duration) -> String {
     }
 }
 
-/// Parses a duration such as `90` (seconds), `1m30s`, `500ms`, `1.5h` or `2d`. Returns `None` if it is
-/// invalid or overflows.
+/// Parses a duration such as `90` (seconds), `1m30s`, `500ms`, `1.5h` or `2d`: any that Go accepts and that is not
+/// negative, and more. Returns `None` if it is invalid or overflows.
 pub fn parse_human_duration(text: &str) -> Option<Duration> {
+    if let Some(exact) = crate::GoDuration::parse(text) {
+        return (exact.0 >= 0).then(|| exact.to_std());
+    }
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
         return Duration::try_from_secs_f64(text.parse().ok()?).ok();
     }

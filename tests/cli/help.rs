@@ -57,7 +57,7 @@ fn every_flag_is_in_the_help_of_its_command_or_on_the_options_page() {
         }
     }
     let help = run(&["run", "--help"]).stdout;
-    assert!(["-f, --filename", "-o, --output", "table, json"].iter().all(|it| help.contains(it)), "{help}");
+    assert!(["-f, --filename", "-o, --output", "text, json"].iter().all(|it| help.contains(it)), "{help}");
     assert!(help.ends_with(": Scheduler, Simulation, Recording.\n") && !help.contains("--seed"), "{help}");
 }
 
@@ -76,7 +76,7 @@ fn invalid_arguments_are_rejected_with_a_hint() {
         (&["runn"][..], &["runn", "'run'"][..]),
         (&["--fiename"], &["--fiename"]),
         (&["run", "--filenme", "x"], &["--filenme", "--filename"]),
-        (&["run", "-o", "yaml"], &["yaml", "table", "json"]),
+        (&["run", "-o", "xml"], &["xml", "text", "json"]),
         (&["run", "extra"], &["extra"]),
         (&["run", "-f"], &["--filename"]),
         (&["run", "--seed", "x"], &["--seed", "x"]),

@@ -13,10 +13,11 @@ use schedscope_session::on_all_cores;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
+use crate::cli::flags::OutputFormat;
 use crate::cli::output::progress;
-use crate::cli::output::report::{Printer, print_json, problem_document, unmet_rule_document};
+use crate::cli::output::report::{Printer, print_data, problem_document, unmet_rule_document};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 
 /// The schema identifier of the JSON output.
 const SCHEMA: &str = "schedscope.dev/audit/v1";
@@ -39,8 +40,8 @@ pub struct AuditArgs {
     #[arg(long, value_name = "N", default_value_t = AuditQuery::new(on_all_cores).max_candidates)]
     pub max_candidates: usize,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = ReportFormat::Text)]
-    pub output: ReportFormat,
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
+    pub output: OutputFormat,
     /// The cluster to analyze.
     #[command(flatten)]
     pub target: AnalysisArgs,
@@ -65,7 +66,7 @@ pub(super) fn run(args: &AuditArgs, program: &Program) -> anyhow::Result<u8> {
         Some(format) => Printer::new(&report.warnings, &target.provenance, format, args.target.input.verbose)
             .with_verdict()
             .print(|out| write(out, &report, &line))?,
-        None => print_json(&document(&report, &line), &report.warnings, &target.provenance)?,
+        None => print_data(args.output, &document(&report, &line), &report.warnings, &target.provenance)?,
     }
     Ok(exit_code::from_verdict(report.verdict()))
 }

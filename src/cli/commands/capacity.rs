@@ -11,12 +11,12 @@ use schedscope_tui::commands::parse_duration;
 use serde::Serialize;
 
 use crate::cli::exit_code;
-use crate::cli::flags::SubjectArgs;
+use crate::cli::flags::{OutputFormat, SubjectArgs};
 use crate::cli::output::provenance::Provenance;
 use crate::cli::output::rejections::policy_document;
-use crate::cli::output::report::{Printer, print_json, print_not_evaluated};
+use crate::cli::output::report::{Printer, print_data, print_not_evaluated};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextFormat, TextOrJson};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 use crate::cli::sources::subject::{PodDenied, ResolvedPod};
 
 /// The schema identifier of the JSON output.
@@ -42,8 +42,8 @@ pub struct CapacityArgs {
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_duration)]
     pub timeout: std::time::Duration,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = TextOrJson::Text)]
-    pub output: TextOrJson,
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
+    pub output: OutputFormat,
     /// The cluster to analyze.
     #[command(flatten)]
     pub target: AnalysisArgs,
@@ -82,12 +82,12 @@ pub(super) fn run(args: &CapacityArgs, program: &Program) -> anyhow::Result<u8> 
 
 /// Prints the report and returns the exit code.
 fn print_report(report: &CapacityReport, provenance: &Provenance, args: &CapacityArgs) -> anyhow::Result<u8> {
-    match args.output {
-        TextOrJson::Text => {
-            Printer::new(&report.warnings, provenance, TextFormat::Text, args.target.input.verbose)
+    match args.output.text() {
+        Some(format) => {
+            Printer::new(&report.warnings, provenance, format, args.target.input.verbose)
                 .print(|out| report.write(out))?;
         }
-        TextOrJson::Json => print_json(&Report::new(report), &report.warnings, provenance)?,
+        None => print_data(args.output, &Report::new(report), &report.warnings, provenance)?,
     }
     Ok(exit_code::from_answer(report.n > 0, &report.warnings))
 }

@@ -32,13 +32,13 @@ use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::configuration::profiles::{ClusterSchedulers, ConfigSelection, ProfileArgs};
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
-use crate::cli::flags::{GateArgs, InputArgs, RecordArgs};
+use crate::cli::flags::{GateArgs, InputArgs, OutputFormat, RecordArgs, file_only};
 use crate::cli::output::print_notice;
 use crate::cli::output::provenance::{ConfigurationSource, Provenance};
-use crate::cli::output::report::{Printer, print_json};
+use crate::cli::output::report::{Printer, print_data};
 use crate::cli::output::totals::{largest_free_text, totals_document, waits};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 use crate::cli::sources::recording_source::RecordingSource;
 use crate::cli::sources::scenario;
 use crate::cli::sources::setup::{self, RunMode};
@@ -65,11 +65,11 @@ pub struct CompareArgs {
     #[arg(long, conflicts_with = "scenario")]
     pub reschedule: bool,
     /// Save the rerun of a whole recording with one configuration to this new file, for `replay` or `recording diff`
-    #[arg(long, value_name = "FILE", requires = "rec", conflicts_with = "reschedule")]
+    #[arg(long, value_name = "FILE", value_parser = file_only, requires = "rec", conflicts_with = "reschedule")]
     pub record: Option<PathBuf>,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = ReportFormat::Text)]
-    pub output: ReportFormat,
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
+    pub output: OutputFormat,
     /// The cluster to analyze.
     #[command(flatten)]
     pub target: AnalysisArgs,
@@ -127,7 +127,7 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     match args.output.text() {
         Some(format) => Printer::new(&warnings, &provenance, format, args.target.input.verbose)
             .print(|out| write(out, &results))?,
-        None => print_json(&document(&results), &warnings, &provenance)?,
+        None => print_data(args.output, &document(&results), &warnings, &provenance)?,
     }
     Ok(exit_code::from_answer(true, &warnings))
 }

@@ -3,14 +3,14 @@
 use std::io::{Write as _, stderr};
 use std::path::{Path, PathBuf};
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use schedscope_scheduler::config::{SchedulerConfig, view};
 
 use crate::cli::configuration::config_file::{self, ConfigError};
 use crate::cli::exit_code;
-use crate::cli::flags::GateArgs;
-use crate::cli::output::print;
+use crate::cli::flags::{GateArgs, OutputFormat};
 use crate::cli::output::report::print_version_warning;
+use crate::cli::output::{data_text, print};
 use crate::cli::program::Program;
 
 /// Arguments of `schedscope config`.
@@ -37,8 +37,8 @@ pub struct ConfigViewArgs {
     #[arg(long, conflicts_with = "output")]
     pub changed: bool,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = ConfigFormat::Table)]
-    pub output: ConfigFormat,
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::BASIC))]
+    pub output: OutputFormat,
     /// KubeSchedulerConfiguration file, or - for standard input; omit for the default configuration
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
@@ -58,15 +58,6 @@ pub struct ConfigValidateArgs {
     pub gates: GateArgs,
 }
 
-/// The output format of a configuration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum ConfigFormat {
-    /// Human-readable table.
-    Table,
-    /// Two YAML documents: the configuration and `effectivePlugins`.
-    Yaml,
-}
-
 /// Runs the subcommand and returns the exit code.
 pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
     match &args.command {
@@ -80,8 +71,9 @@ pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
                     diff if diff.is_empty() => "no differences from the default configuration\n".to_owned(),
                     diff => diff,
                 },
-                ConfigFormat::Table => view::table(&config),
-                ConfigFormat::Yaml => view::yaml(&config)?,
+                OutputFormat::Yaml => view::yaml(&config)?,
+                OutputFormat::Json => data_text(args.output, &config.document.to_document())?,
+                _ => view::table(&config),
             };
             print(&text)?;
         }

@@ -16,7 +16,7 @@ use schedscope_scheduler::config::view::yaml_documents;
 use serde_json::json;
 
 use crate::cli::exit_code;
-use crate::cli::flags::ConnectionArgs;
+use crate::cli::flags::{ConnectionArgs, output_path};
 use crate::cli::output::{print_notice, visible_json};
 use crate::cli::program::Program;
 use crate::cli::sources::dump::{failure_notes, files, permission_notes, read, unread_configuration_notes};
@@ -28,7 +28,7 @@ use crate::cli::sources::recorded_state::RecordedPosition;
 pub struct DumpArgs {
     /// Write the dump to this .tar.gz, .tar.zst, .tar, .yaml or .json file, readable only by you, or as JSON to
     /// standard output with -
-    #[arg(short = 'o', long, value_name = "FILE|-")]
+    #[arg(short = 'o', long, value_name = "FILE|-", value_parser = output_path)]
     pub output: PathBuf,
     /// Write the state of a recording or a --history-dir at its end or at a position T, as manifests that an API server
     /// accepts

@@ -22,11 +22,11 @@ use schedscope_tui::commands::parse_duration;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
-use crate::cli::flags::SubjectArgs;
+use crate::cli::flags::{OutputFormat, SubjectArgs};
 use crate::cli::output::print_notice;
-use crate::cli::output::report::{Printer, print_json};
+use crate::cli::output::report::{Printer, print_data};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextFormat, TextOrJson};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 use crate::cli::sources::subject::Subject;
 
 /// The schema identifier of the JSON output.
@@ -52,8 +52,8 @@ pub struct FixArgs {
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_duration)]
     pub timeout: Duration,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = TextOrJson::Text)]
-    pub output: TextOrJson,
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
+    pub output: OutputFormat,
     /// The cluster to analyze.
     #[command(flatten)]
     pub target: AnalysisArgs,
@@ -80,14 +80,15 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
     let query = FixQuery { pod, is_hypothetical, max_fixes: args.max.get() };
     let report = query.run(&target.cluster.to_sandbox(), &JobHandle::with_time_limit(Some(args.timeout)))?;
 
-    match args.output {
-        TextOrJson::Text => {
-            Printer::new(&report.warnings, &target.provenance, TextFormat::Text, args.target.input.verbose)
-                .print_on_one_screen(|out| write(out, &report, &target.kubectl))?
-        }
-        TextOrJson::Json => {
-            print_json(&document(&report, &target.kubectl), &report.warnings, &target.provenance)?
-        }
+    match args.output.text() {
+        Some(format) => Printer::new(&report.warnings, &target.provenance, format, args.target.input.verbose)
+            .print_on_one_screen(|out| write(out, &report, &target.kubectl))?,
+        None => print_data(
+            args.output,
+            &document(&report, &target.kubectl),
+            &report.warnings,
+            &target.provenance,
+        )?,
     }
 
     let is_resolvable = report.cause().is_none() || report.only_waits() || !report.fixes.is_empty();
@@ -108,12 +109,10 @@ fn print_missing_pods(missing: MissingPods, target: &AnalysisTarget, args: &FixA
     let report = MissingPodsReport::new(&target.cluster.to_sandbox_without_controllers(), missing);
     let MissingPodsReport { workload, summary, next_step, warnings } = &report;
 
-    match args.output {
-        TextOrJson::Text => {
-            Printer::new(warnings, &target.provenance, TextFormat::Text, args.target.input.verbose)
-                .print_on_one_screen(|out| write_missing_pods(out, &report, &target.kubectl))?
-        }
-        TextOrJson::Json => {
+    match args.output.text() {
+        Some(format) => Printer::new(warnings, &target.provenance, format, args.target.input.verbose)
+            .print_on_one_screen(|out| write_missing_pods(out, &report, &target.kubectl))?,
+        None => {
             let document = json!({
                 "schema": SCHEMA,
                 "pod": workload.key.to_string(),
@@ -128,7 +127,7 @@ fn print_missing_pods(missing: MissingPods, target: &AnalysisTarget, args: &FixA
                 "rejected": [],
                 "endedEarly": null,
             });
-            print_json(&document, warnings, &target.provenance)?;
+            print_data(args.output, &document, warnings, &target.provenance)?;
         }
     }
     Ok(exit_code::from_answer(false, warnings))

@@ -1,14 +1,14 @@
 //! `schedscope generate`: generates manifests for a cluster of a given size and workload mix.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_sandbox::generate::{GenerateOptions, WorkloadType, generate, parse_mix, parse_share};
 
 use crate::cli::exit_code;
-use crate::cli::flags::ObjectLimitArgs;
+use crate::cli::flags::{ObjectLimitArgs, output_path};
 use crate::cli::output::{print, print_notice};
 
 /// Arguments of `schedscope generate`.
@@ -41,7 +41,7 @@ pub struct GenerateArgs {
     #[arg(long, value_name = "N|SHARE%", default_value = "5%")]
     pub pending: String,
     /// Write files to this directory, creating it if necessary, instead of standard output
-    #[arg(short = 'o', long, value_name = "DIR")]
+    #[arg(short = 'o', long, value_name = "DIR|-", value_parser = output_path)]
     pub output: Option<PathBuf>,
     /// The size limit of the cluster.
     #[command(flatten)]
@@ -77,7 +77,7 @@ pub(super) fn run(args: &GenerateArgs) -> anyhow::Result<u8> {
     options.check(args.limit.max_objects).map_err(|error| anyhow::anyhow!("--{error}"))?;
 
     let generated = generate(&options);
-    match &args.output {
+    match args.output.as_ref().filter(|path| *path != Path::new("-")) {
         None => {
             for manifest in &generated.files {
                 print(&manifest.text)?;

@@ -30,6 +30,7 @@ use crate::cli::flags::{
 use crate::cli::live_session::config::{LiveConfig, LiveSchedulers, at_start};
 use crate::cli::live_session::headless::{Ending, HeadlessSession, Reporter};
 use crate::cli::live_session::{Cluster, SessionPlan, runtime};
+use crate::cli::output::data_text;
 use crate::cli::output::provenance::{ClusterSource, Provenance};
 use crate::cli::output::queued_output::{Output, queue_streams};
 use crate::cli::program::Program;
@@ -80,7 +81,7 @@ pub struct LiveArgs {
     pub paused: bool,
     /// Instead of opening the console, print each of the cluster's decisions next to the prediction, until
     /// interrupted
-    #[arg(short = 'o', long, value_enum)]
+    #[arg(short = 'o', long, value_name = "FORMAT", value_parser = OutputFormat::parser(OutputFormat::BASIC))]
     pub output: Option<OutputFormat>,
     /// Console flags.
     #[command(flatten)]
@@ -215,7 +216,8 @@ impl Reporter for Printer {
 
         match self.format {
             OutputFormat::Json => Output::Stdout.write(format!("{object}\n")),
-            OutputFormat::Table => {
+            OutputFormat::Yaml => Output::Stdout.write(format!("---\n{}", data_text(self.format, &object)?)),
+            _ => {
                 lines.iter().for_each(|line| Output::Stdout.write(format!("{}\n", clean(line))));
             }
         }

@@ -1,7 +1,7 @@
 //! `schedscope pending`: lists the Pending pods of a cluster, grouped by workload and cause.
 
 use anyhow::{Context as _, bail};
-use clap::{Args, ValueEnum};
+use clap::{Args, ValueEnum as _};
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::autoscaling::PoolReport;
 use schedscope_analysis::document::Tone;
@@ -13,15 +13,15 @@ use schedscope_cluster::list::ClusterPoller;
 use schedscope_cluster::login::Login;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
-use schedscope_scheduler::config::view::yaml_documents;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
+use crate::cli::flags::{OutputFormat, TextFormat};
 use crate::cli::output::provenance::Provenance;
 use crate::cli::output::report::{self, Printer};
-use crate::cli::output::{end_report, json_text, print, print_notice, try_print, visible};
+use crate::cli::output::{data_text, end_report, print, print_notice, try_print, visible};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{self, AnalysisArgs, AnalysisTarget, OFFLINE_SOURCES, TextFormat};
+use crate::cli::sources::analysis_target::{self, AnalysisArgs, AnalysisTarget, OFFLINE_SOURCES};
 use crate::cli::sources::{connection, dump, setup};
 
 /// The version of the JSON format, as described in docs/pending.schema.json.
@@ -44,8 +44,8 @@ pub struct PendingArgs {
     #[arg(short = 'l', long, value_name = "SELECTOR")]
     pub selector: Option<String>,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = PendingFormat::Table)]
-    pub output: PendingFormat,
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::value_variants()))]
+    pub output: OutputFormat,
     /// Print only rows to standard output, one per workload and cause
     #[arg(long)]
     pub no_headers: bool,
@@ -55,21 +55,6 @@ pub struct PendingArgs {
     /// The cluster to analyze.
     #[command(flatten)]
     pub target: AnalysisArgs,
-}
-
-/// The output format of `schedscope pending`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum PendingFormat {
-    /// One row per fault, with its workloads.
-    Table,
-    /// One row per workload and cause, with its code and the names of pods and nodes.
-    Wide,
-    /// Each pod/NAME.
-    Name,
-    /// Machine-readable JSON.
-    Json,
-    /// The JSON document as YAML.
-    Yaml,
 }
 
 /// Prints the Pending pods and returns the exit code.
@@ -147,10 +132,12 @@ fn watch(args: &PendingArgs, query: &PendingQuery, program: &Program) -> anyhow:
 
         let time = report.time.map(Time::to_rfc3339).unwrap_or_default();
         let separator = match args.output {
-            PendingFormat::Table | PendingFormat::Wide if printed.is_some() && !args.no_headers => {
+            OutputFormat::Text | OutputFormat::Wide | OutputFormat::Markdown
+                if printed.is_some() && !args.no_headers =>
+            {
                 format!("\n--- {time}\n")
             }
-            PendingFormat::Yaml => "---\n".to_owned(),
+            OutputFormat::Yaml => "---\n".to_owned(),
             _ => String::new(),
         };
         let text = separator + &render(&report, &setup.sandbox, &setup.provenance, args, &kubectl)?;
@@ -188,16 +175,16 @@ fn render(
     let is_verbose = args.target.input.verbose;
     let document = || report::json_document(&document(report), &report.warnings, provenance);
     match args.output {
-        PendingFormat::Json => return json_text(&document()?),
-        PendingFormat::Yaml => return Ok(yaml_documents([document()?])?),
-        PendingFormat::Name => {
+        OutputFormat::Json | OutputFormat::Yaml => return data_text(args.output, &document()?),
+        OutputFormat::Name => {
             report::print_context(&report.warnings, provenance, is_verbose);
             let pods = report.groups.iter().flat_map(|group| &group.pods);
             return Ok(pods.map(|pod| format!("pod/{}\n", visible(&pod.key.name))).collect());
         }
-        PendingFormat::Table | PendingFormat::Wide => {}
+        OutputFormat::Text | OutputFormat::Wide | OutputFormat::Markdown => {}
     }
-    let is_wide = args.output == PendingFormat::Wide;
+    let format = args.output.text().unwrap_or(TextFormat::Text);
+    let is_wide = args.output == OutputFormat::Wide;
     if args.no_headers {
         report::print_context(&report.warnings, provenance, is_verbose);
         return Ok(workload_table(report, is_wide).rows_as_text());
@@ -208,14 +195,18 @@ fn render(
         let selector = args.selector.iter().map(|it| format!(" with labels {it}"));
         let answer = format!("No Pending pods{}.", namespace.chain(selector).collect::<String>());
 
-        let printer =
-            Printer::new(&report.warnings.without_version(), provenance, TextFormat::Text, is_verbose);
+        let printer = Printer::new(&report.warnings.without_version(), provenance, format, is_verbose);
         return Ok(printer.render(|out| out.answer(&answer, Tone::Success)));
     };
 
     let write = if is_wide { write_workloads } else { write_faults };
-    let printer = Printer::new(&report.warnings, provenance, TextFormat::Text, is_verbose)
-        .with_next(next_command(report, worst, sandbox, &args.target, kubectl));
+    let printer = Printer::new(&report.warnings, provenance, format, is_verbose).with_next(next_command(
+        report,
+        worst,
+        sandbox,
+        &args.target,
+        kubectl,
+    ));
     Ok(printer.render(|out| write(out, report)))
 }
 

@@ -18,7 +18,7 @@ use serde::Serialize;
 use crate::cli::configuration::recorded_release;
 use crate::cli::flags::{ConsoleArgs, GateArgs, OutputFormat};
 use crate::cli::output::provenance::Provenance;
-use crate::cli::output::{json_text, print, print_notice, visible};
+use crate::cli::output::{data_text, print, print_notice, visible};
 use crate::cli::program::Program;
 use crate::cli::sources::recorded_state::RecordedPosition;
 use crate::cli::sources::recording_source::RecordingSource;
@@ -35,7 +35,7 @@ pub struct ReplayArgs {
     #[arg(long)]
     pub check: bool,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = OutputFormat::Table, requires = "check")]
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::BASIC), requires = "check")]
     pub output: OutputFormat,
     /// Recording file, --history-dir or built-in recording, optionally at a position T such as 03:10; omit to list the built-in recordings
     #[arg(value_name = "FILE[@T]")]
@@ -173,7 +173,7 @@ fn with_hint(error: &TuiError) -> anyhow::Error {
         TuiError::NotATerminal | TuiError::DumbTerminal | TuiError::LegacyConsole => {
             anyhow::anyhow!("{error}; `schedscope replay --check` verifies a recording without a terminal")
         }
-        TuiError::Io(_) | TuiError::LineTooLong => console::with_hint(error),
+        TuiError::Io(_) | TuiError::LineTooLong | TuiError::ScriptFailed(_) => console::with_hint(error),
     }
 }
 
@@ -200,15 +200,15 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
         .version
         .map(|version| Provenance::recorded(recorded.name(), report.has_only_observed, version));
 
-    match args.output {
-        OutputFormat::Table if code == exit_code::INVALID_INPUT => {}
-        OutputFormat::Table => {
+    match args.output.text() {
+        Some(_) if code == exit_code::INVALID_INPUT => {}
+        Some(_) => {
             let source = provenance.map(|it| format!("\n{}\n", visible(&it.to_string()))).unwrap_or_default();
             print(&format!("{}\n{source}", line(&report, result)))?;
         }
-        OutputFormat::Json => {
+        None => {
             let found = Report::new(&report, provenance, result, outcome.as_ref().err());
-            print(&json_text(&found)?)?;
+            print(&data_text(args.output, &found)?)?;
         }
     }
     Ok(code)

@@ -13,10 +13,9 @@ use serde::Serialize;
 
 use crate::cli::exit_code;
 use crate::cli::flags::{InputArgs, OutputFormat, RecordArgs, ScenarioArgs};
-use crate::cli::output::report::{Printer, print_context, print_json};
+use crate::cli::output::report::{Printer, print_context, print_data};
 use crate::cli::output::{print, print_notice, rejections, visible};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::TextFormat;
 use crate::cli::sources::scenario;
 use crate::cli::sources::setup::{self, Recording, RunMode};
 
@@ -36,7 +35,7 @@ pub struct RunArgs {
     #[command(flatten)]
     pub record: RecordArgs,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = OutputFormat::Table)]
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
     pub output: OutputFormat,
     /// Print only the rows of the table to standard output
     #[arg(long)]
@@ -86,26 +85,24 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
             result.message = cause.to_string();
         }
     }
-    match args.output {
-        OutputFormat::Table if args.no_headers => {
+    match args.output.text() {
+        Some(_) if args.no_headers => {
             print_context(&warnings, &setup.provenance, args.input.verbose);
             print(&table(&summary).rows_as_text())?;
         }
-        OutputFormat::Table => {
-            Printer::new(&warnings, &setup.provenance, TextFormat::Text, args.input.verbose).print(
-                |out| {
-                    out.table(table(&summary));
-                    out.gap();
-                    out.paragraph(summary_line(&summary));
-                },
-            )?;
+        Some(format) => {
+            Printer::new(&warnings, &setup.provenance, format, args.input.verbose).print(|out| {
+                out.table(table(&summary));
+                out.gap();
+                out.paragraph(summary_line(&summary));
+            })?;
         }
-        OutputFormat::Json => print_json(&document(&summary, played), &warnings, &setup.provenance)?,
+        None => print_data(args.output, &document(&summary, played), &warnings, &setup.provenance)?,
     }
     if let Some(scenario) = played {
         let report = scenario::report(scenario);
         // A program that reads standard output expects only the JSON or the rows.
-        if args.output == OutputFormat::Table && !args.no_headers {
+        if args.output.text().is_some() && !args.no_headers {
             print(&format!("\n{report}"))?;
         } else {
             report.lines().for_each(print_notice);

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use schedscope_tui::commands::{DurationError, parse_duration};
+use schedscope_tui::commands::parse_duration;
 
 /// kubectl's flags for selecting a cluster and a user.
 #[derive(Clone, Default, Args)]
@@ -62,7 +62,7 @@ pub struct ConnectionArgs {
     #[arg(long, conflicts_with = "certificate_authority")]
     pub insecure_skip_tls_verify: bool,
     /// Timeout for a single request, such as 30s; 0 means no timeout
-    #[arg(long, value_name = "DURATION", value_parser = request_timeout)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub request_timeout: Option<std::time::Duration>,
 }
 
@@ -76,11 +76,4 @@ impl std::fmt::Debug for ConnectionArgs {
 fn key_and_value(text: &str) -> anyhow::Result<(String, String)> {
     let (key, value) = text.split_once('=').ok_or_else(|| anyhow::anyhow!("expected KEY=VALUE"))?;
     Ok((key.to_owned(), value.to_owned()))
-}
-
-fn request_timeout(text: &str) -> Result<std::time::Duration, DurationError> {
-    match text.parse::<u64>() {
-        Ok(seconds) => Ok(std::time::Duration::from_secs(seconds)),
-        Err(_) => parse_duration(text),
-    }
 }

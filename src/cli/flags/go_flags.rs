@@ -3,10 +3,8 @@
 use std::any::TypeId;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use schedscope_api::GoDuration;
 use schedscope_api::url::mask_urls;
 
 /// The subcommand that has this syntax.
@@ -14,25 +12,17 @@ const SERVE: &str = "serve";
 /// The kinds of values for which an empty one means that the flag is not set.
 const UNSET_IF_EMPTY: [&str; 5] = ["FILE", "DIR", "URL", "IP", "VERSION"];
 
-/// An error in the value of a flag.
+/// A value of a Boolean flag that Go does not accept.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ValueError {
-    #[error("expected true or false")]
-    Bool,
-    #[error("expected a duration that is not negative, such as 15s, 1.5s or 5m0s")]
-    Duration,
-}
+#[error("expected true or false")]
+struct BoolError;
 
-fn parse_bool(text: &str) -> Result<bool, ValueError> {
+fn parse_bool(text: &str) -> Result<bool, BoolError> {
     match text {
         "1" | "t" | "T" | "true" | "True" | "TRUE" => Ok(true),
         "0" | "f" | "F" | "false" | "False" | "FALSE" => Ok(false),
-        _ => Err(ValueError::Bool),
+        _ => Err(BoolError),
     }
-}
-
-pub(crate) fn parse_duration(text: &str) -> Result<Duration, ValueError> {
-    GoDuration::parse(text).filter(|it| it.0 >= 0).map(GoDuration::to_std).ok_or(ValueError::Duration)
 }
 
 /// Lets a Boolean flag take an optional value after `=`. Other flags are returned unchanged.

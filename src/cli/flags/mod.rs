@@ -17,7 +17,7 @@ mod subject;
 pub(crate) use self::audit::AuditLogArgs;
 pub(crate) use self::connection::ConnectionArgs;
 pub(crate) use self::console::{ColorWhen, ConsoleArgs};
-pub(crate) use self::format::OutputFormat;
+pub(crate) use self::format::{OutputFormat, TextFormat, file_only, output_path};
 pub(crate) use self::gates::GateArgs;
 pub(crate) use self::history::HistoryArgs;
 pub(crate) use self::input::{InputArgs, InputLimitArgs, ObjectLimitArgs, ScenarioArgs};

@@ -8,7 +8,7 @@ use clap::Args;
 #[derive(Clone, Debug, Default, Args)]
 pub struct RecordArgs {
     /// Record all scheduler inputs to this new file (.rec, or .rec.zst for compression)
-    #[arg(long = "record", value_name = "FILE")]
+    #[arg(long = "record", value_name = "FILE", value_parser = super::file_only)]
     pub file: Option<PathBuf>,
     /// Also record the value of this annotation, for out-of-tree plugins; can be repeated
     #[arg(long = "record-annotation", value_name = "KEY")]

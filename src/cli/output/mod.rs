@@ -22,8 +22,10 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::summary::LoadSummary;
 use schedscope_api::text::clean;
 use schedscope_api::{Duration, ObjectStore};
+use schedscope_scheduler::config::view::yaml_documents;
 use serde::Serialize;
 
+use crate::cli::flags::OutputFormat;
 use crate::cli::output::queued_output::Output;
 
 /// The least width to which text is wrapped.
@@ -106,8 +108,12 @@ pub(crate) fn visible(text: &str) -> String {
     clean(text).into_owned()
 }
 
-/// Serializes a report as JSON: pretty-printed on a terminal, on one line otherwise.
-pub(crate) fn json_text(report: &impl Serialize) -> anyhow::Result<String> {
+/// Serializes a report as YAML if that is the format, and otherwise as JSON: pretty-printed on a terminal, or on one line.
+pub(crate) fn data_text(format: OutputFormat, report: &impl Serialize) -> anyhow::Result<String> {
+    if format == OutputFormat::Yaml {
+        return Ok(yaml_documents([serde_json::to_value(report)?])?);
+    }
+
     let text = if stdout().is_terminal() {
         serde_json::to_string_pretty(report)?
     } else {

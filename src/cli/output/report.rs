@@ -16,11 +16,11 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
+use crate::cli::flags::{OutputFormat, TextFormat};
 use crate::cli::output::provenance::{ClusterSource, ConfigurationSource, Provenance};
 use crate::cli::output::{
-    columns_of, json_text, n_rows_after_report, print, print_after_report, print_input_warnings,
+    columns_of, data_text, n_rows_after_report, print, print_after_report, print_input_warnings,
 };
-use crate::cli::sources::analysis_target::{TextFormat, TextOrJson};
 
 /// The rows of a screen that are left for the load summary and the shell's next prompt.
 const ROWS_AROUND_REPORT: usize = 2;
@@ -171,13 +171,14 @@ pub(crate) fn print_version_warning(version: SelectedVersion) {
     print_input_warnings(&Inventory { version: Some(version), ..Inventory::default() });
 }
 
-/// Prints a report as JSON, with the keys of its warnings and its provenance.
-pub(crate) fn print_json(
+/// Prints a report as JSON or YAML, with the keys of its warnings and its provenance.
+pub(crate) fn print_data(
+    format: OutputFormat,
     report: &impl Serialize,
     warnings: &Warnings,
     provenance: &Provenance,
 ) -> anyhow::Result<()> {
-    print(&json_text(&json_document(report, warnings, provenance)?)?)
+    print(&data_text(format, &json_document(report, warnings, provenance)?)?)
 }
 
 /// Returns a report with the keys of its warnings and its provenance.
@@ -207,15 +208,16 @@ pub(crate) fn print_not_evaluated(
     pod: Arc<Pod>,
     schema: &str,
     provenance: &Provenance,
-    output: TextOrJson,
+    output: OutputFormat,
 ) -> anyhow::Result<u8> {
     let key = pod.key().to_string();
     let warnings = Answer::for_pod(sandbox, pod, StatedOutcome::Counted).warnings();
 
-    match output {
-        TextOrJson::Text => Printer::new(&warnings, provenance, TextFormat::Text, false)
+    match output.text() {
+        Some(format) => Printer::new(&warnings, provenance, format, false)
             .print(|out| out.answer(format!("Pod {key} is not evaluated."), Tone::Doubtful))?,
-        TextOrJson::Json => print_json(
+        None => print_data(
+            output,
             &json!({"schema": schema, "pod": key, "outcome": "not-evaluated"}),
             &warnings,
             provenance,

@@ -153,44 +153,6 @@ impl AnalysisArgs {
     }
 }
 
-/// The output format of a report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum ReportFormat {
-    /// Human-readable text.
-    Text,
-    /// Machine-readable JSON.
-    Json,
-    /// Markdown, for an issue or a chat.
-    Markdown,
-}
-
-impl ReportFormat {
-    /// Returns the format of the text, or `None` for JSON.
-    pub(crate) const fn text(self) -> Option<TextFormat> {
-        match self {
-            Self::Text => Some(TextFormat::Text),
-            Self::Markdown => Some(TextFormat::Markdown),
-            Self::Json => None,
-        }
-    }
-}
-
-/// The format of a report that people read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TextFormat {
-    Text,
-    Markdown,
-}
-
-/// The output format of a command that does not support Markdown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum TextOrJson {
-    /// Human-readable text.
-    Text,
-    /// Machine-readable JSON.
-    Json,
-}
-
 /// A cluster loaded for analysis.
 pub(crate) struct AnalysisTarget {
     /// The cluster: a replay for `--rec`, and otherwise a sandbox.

@@ -22,13 +22,12 @@ use crate::panes::{PaneId, Subject};
 
 const BRANCH_NUMBER: &str = "a branch number";
 
-/// Parses a duration such as `10s`, `1m30s`, `500ms` or `2h`. A bare number is in seconds.
+/// Parses a duration such as `10s`, `1m30s`, `500ms`, `1.5h` or `2d`. A bare number is in seconds.
 ///
 /// # Errors
-/// Returns an error for any other text, including fractions.
+/// Returns an error for any other text.
 pub fn parse_duration(text: &str) -> Result<Duration, DurationError> {
-    let is_whole = !text.contains('.');
-    is_whole.then(|| parse_human_duration(text)).flatten().ok_or_else(|| DurationError(text.to_owned()))
+    parse_human_duration(text).ok_or_else(|| DurationError(text.to_owned()))
 }
 
 pub(super) fn speed(call: &Invocation<'_>) -> ParseResult {

@@ -58,7 +58,8 @@ fn durations_are_parsed_like_kubectl() {
     assert_eq!(millis("500ms"), Ok(500));
     assert_eq!(millis("2h"), Ok(7_200_000));
     assert_eq!(millis("7"), Ok(7_000));
-    for invalid in ["", "s", "10x", "1m30", "-1s", "1.5s"] {
+    assert_eq!(millis("1.5s"), Ok(1_500));
+    for invalid in ["", "s", "10x", "1m30", "-1s"] {
         assert!(parse_duration(invalid).is_err(), "{invalid}");
     }
 }
@@ -96,8 +97,8 @@ fn deletions_require_confirmation() {
 #[test]
 fn create_builds_a_pod_or_prompts_for_one() {
     assert_eq!(parse_line("create pod", None), Ok(ParsedCommand::Action(Action::AddPod)));
-    let Edit::Apply { source, text } = edit("create pod shop/web cpu=1") else { unreachable!() };
-    assert_eq!(source, "create pod shop/web");
+    let Edit::Apply { source, text } = edit("create pod shop/new cpu=1") else { unreachable!() };
+    assert_eq!(source, "create pod shop/new");
     assert!(text.contains("\"namespace\":\"shop\""), "{text}");
 }
 

@@ -23,15 +23,15 @@ use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_debugger::Target;
 use schedscope_sandbox::edit::parse::node_name;
 use schedscope_sandbox::job::JobHandle;
+use schedscope_tui::commands::parse_duration;
 
 use crate::cli::exit_code;
-use crate::cli::flags::SubjectArgs;
-use crate::cli::flags::go_flags::parse_duration;
+use crate::cli::flags::{OutputFormat, SubjectArgs};
 use crate::cli::output::print_notice;
 use crate::cli::output::provenance::Provenance;
 use crate::cli::output::report::{self, Printer};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 use crate::cli::sources::recorded_state::RecordedPosition;
 use crate::cli::sources::subject::{ResolvedPod, Subject};
 
@@ -58,8 +58,8 @@ pub struct ExplainArgs {
     #[arg(long, value_name = "DURATION", requires = "rec", value_parser = parse_duration)]
     pub since: Option<Duration>,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = ReportFormat::Text)]
-    pub output: ReportFormat,
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
+    pub output: OutputFormat,
     /// The cluster to analyze.
     #[command(flatten)]
     pub target: AnalysisArgs,
@@ -225,7 +225,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
 
     let code = exit_code::from_answer(explanation.diagnosis.is_placed, &warnings);
     let Some(format) = format else {
-        report::print_json(&explanation, &warnings, &target.provenance)?;
+        report::print_data(args.output, &explanation, &warnings, &target.provenance)?;
         return Ok(code);
     };
 
@@ -292,7 +292,7 @@ fn print_history(
         exit_code::from_answer(explanation.diagnosis.is_placed, &warnings)
     };
     let Some(format) = args.output.text() else {
-        report::print_json(&explanation, &warnings, provenance)?;
+        report::print_data(args.output, &explanation, &warnings, provenance)?;
         return Ok(code);
     };
 
@@ -345,7 +345,7 @@ fn print_missing_pods(
             ],
             ..Explanation::default()
         };
-        report::print_json(&explanation, &warnings, &target.provenance)?;
+        report::print_data(args.output, &explanation, &warnings, &target.provenance)?;
     }
     Ok(exit_code::from_answer(false, &warnings))
 }

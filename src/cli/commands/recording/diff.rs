@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::OutputFormat;
-use crate::cli::output::{json_text, milliseconds, print};
+use crate::cli::output::{data_text, milliseconds, print};
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
 
@@ -29,7 +29,7 @@ use crate::cli::sources::recording_source::RecordingSource;
 )]
 pub struct DiffArgs {
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = OutputFormat::Table)]
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::BASIC))]
     pub output: OutputFormat,
     /// First recording: a file, or the name of a built-in recording
     #[arg(value_name = "A")]
@@ -53,15 +53,15 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     let a = a.provenance()?;
     let b = b.provenance()?;
 
-    let text = match args.output {
-        OutputFormat::Table => {
+    let text = match args.output.text() {
+        Some(_) => {
             let sources = format!("\nA: {}\nB: {}\n", clean(&a.to_string()), clean(&b.to_string()));
             table(&comparison, releases) + &sources
         }
-        OutputFormat::Json => {
+        None => {
             let mut document = document(&comparison, releases);
             document["recordings"] = json!({"a": a, "b": b});
-            json_text(&document)?
+            data_text(args.output, &document)?
         }
     };
     print(&text)?;

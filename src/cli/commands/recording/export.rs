@@ -24,6 +24,7 @@ use schedscope_tui::theme::load::BUILT_IN;
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 use crate::cli::exit_code;
+use crate::cli::flags::output_path;
 use crate::cli::output::{print_notice, progress};
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
@@ -96,11 +97,17 @@ pub struct ExportArgs {
     #[arg(long, group = "format", requires = "output", conflicts_with_all = ["file", "from", "to"])]
     pub built_in: bool,
     /// Write to this new file instead of standard output
-    #[arg(short = 'o', long, value_name = "OUT")]
+    #[arg(short = 'o', long, value_name = "OUT", value_parser = output_path)]
     pub output: Option<PathBuf>,
     /// Recording file, or the name of a built-in recording
     #[arg(value_name = "FILE|NAME", required_unless_present = "built_in")]
     pub file: Option<PathBuf>,
+}
+
+impl ExportArgs {
+    fn output_file(&self) -> Option<&Path> {
+        self.output.as_deref().filter(|path| *path != Path::new("-"))
+    }
 }
 
 /// Maximum number of console columns or rows.
@@ -111,7 +118,7 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
     let format = format(args)?;
     let export = parse_export(args, format)?;
     let Some(path) = &args.file else {
-        let directory = args.output.as_ref().context("--built-in requires -o DIRECTORY")?;
+        let directory = args.output_file().context("--built-in requires -o DIRECTORY")?;
         export_built_in(directory, &export, &render_options(args)?, program)?;
         return Ok(exit_code::OK);
     };
@@ -127,7 +134,7 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
             Range::new(args.from.clone(), args.to.clone())
         };
         let playback = Playback::new(&recorded, &program.registry, range, job)?;
-        match &args.output {
+        match args.output_file() {
             Some(path) => export.write_file(&playback, path)?,
             None => export.write(&playback, &mut BufWriter::new(stdout().lock()))?,
         }

@@ -19,7 +19,7 @@ use schedscope_session::serving::recording::RECORDING_PATH;
 use schedscope_tui::commands::parse_duration;
 
 use crate::cli::exit_code;
-use crate::cli::flags::ConnectionArgs;
+use crate::cli::flags::{ConnectionArgs, output_path};
 use crate::cli::output::print_notice;
 use crate::cli::sources::connection;
 
@@ -32,7 +32,7 @@ use crate::cli::sources::connection;
 )]
 pub struct SaveArgs {
     /// New file to write (.rec, or .rec.zst for compression); - writes to standard output, compressed
-    #[arg(short = 'o', long, value_name = "FILE")]
+    #[arg(short = 'o', long, value_name = "FILE|-", value_parser = output_path)]
     pub output: PathBuf,
     /// Save only the segments that cover this much time before the end of the history; by default, all
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]

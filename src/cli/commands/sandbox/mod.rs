@@ -10,7 +10,7 @@ use clap::Args;
 use schedscope_session::spawn_sandbox;
 use schedscope_tui::TuiOptions;
 
-use crate::cli::flags::{ConsoleArgs, InputArgs, RecordArgs, ScenarioArgs};
+use crate::cli::flags::{ConsoleArgs, InputArgs, RecordArgs, ScenarioArgs, file_only};
 use crate::cli::program::Program;
 use crate::cli::sources::scenario;
 use crate::cli::sources::setup::{self, Recording, RunMode, Setup};
@@ -46,7 +46,7 @@ pub struct ServeApiArgs {
     pub serve_api: Option<SocketAddr>,
     /// Write the clients' kubeconfig to this file, readable only by you; defaults to
     /// schedscope/sandbox.kubeconfig under XDG_STATE_HOME
-    #[arg(long, value_name = "FILE", requires = "serve_api")]
+    #[arg(long, value_name = "FILE", value_parser = file_only, requires = "serve_api")]
     pub kubeconfig_out: Option<PathBuf>,
     /// Serve without the console until interrupted, or until the scenario ends
     #[arg(long, requires = "serve_api")]

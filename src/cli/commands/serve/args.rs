@@ -8,10 +8,11 @@ use anyhow::{bail, ensure};
 use clap::{Args, value_parser};
 use schedscope_https::policy::TlsVersion;
 use schedscope_https::sni::NamedCertKey;
+use schedscope_tui::commands::parse_duration;
 
 use crate::cli::commands::serve::metric_flags::MetricArgs;
 use crate::cli::configuration::profiles::ProfileArgs;
-use crate::cli::flags::go_flags::{parse_duration, with_optional_bool};
+use crate::cli::flags::go_flags::with_optional_bool;
 use crate::cli::flags::{AuditLogArgs, GateArgs, HistoryArgs, RecordArgs, StallArgs};
 use crate::cli::logging::klog::LogFormat;
 

@@ -18,11 +18,12 @@ use schedscope_sandbox::job::JobHandle;
 
 use crate::cli::commands::whatif::kubectl_flags::KubectlFlags;
 use crate::cli::exit_code;
+use crate::cli::flags::OutputFormat;
 use crate::cli::output::print_notice;
-use crate::cli::output::report::{Printer, print_json};
+use crate::cli::output::report::{Printer, print_data};
 use crate::cli::output::totals::before_and_after;
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 
 /// Arguments of `schedscope whatif`.
 #[derive(Clone, Debug, Args)]
@@ -37,8 +38,8 @@ pub struct WhatIfArgs {
     #[command(flatten)]
     pub flags: KubectlFlags,
     /// Output format
-    #[arg(short = 'o', long, value_enum, default_value_t = ReportFormat::Text)]
-    pub output: ReportFormat,
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
+    pub output: OutputFormat,
     /// The cluster to analyze.
     #[command(flatten)]
     pub target: AnalysisArgs,
@@ -100,9 +101,12 @@ pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
                     out.table(before_and_after(&report.totals));
                 }
             })?,
-        None => {
-            print_json(&report::document(&report, &target.kubectl), &report.warnings, &target.provenance)?
-        }
+        None => print_data(
+            args.output,
+            &report::document(&report, &target.kubectl),
+            &report.warnings,
+            &target.provenance,
+        )?,
     }
     Ok(exit_code::from_verdict(report.verdict()))
 }

@@ -16,10 +16,11 @@ use serde_json::{Value, json};
 
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
+use crate::cli::flags::OutputFormat;
 use crate::cli::output::provenance::{Provenance, VersionDocument};
-use crate::cli::output::report::{Printer, print_json};
+use crate::cli::output::report::{Printer, print_data};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 use crate::cli::sources::recording_source::RecordingSource;
 
 /// The schema identifier of the JSON output.
@@ -31,7 +32,7 @@ const MAX_NAMES: usize = 3;
 pub(super) fn run(
     version: KubernetesVersion,
     args: &AnalysisArgs,
-    output: ReportFormat,
+    output: OutputFormat,
     program: &Program,
 ) -> anyhow::Result<u8> {
     let target = Release::select(Some(ClusterVersion { version, source: VersionSource::Flag }));
@@ -43,7 +44,7 @@ pub(super) fn run(
     match output.text() {
         Some(format) => Printer::new(&report.warnings, &provenance, format, args.input.verbose)
             .print_on_one_screen(|out| write(out, &report))?,
-        None => print_json(&document(&report), &report.warnings, &provenance)?,
+        None => print_data(output, &document(&report), &report.warnings, &provenance)?,
     }
     Ok(exit_code::from_answer(report.verdict() == VersionVerdict::Safe, &report.warnings))
 }

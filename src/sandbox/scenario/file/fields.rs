@@ -9,10 +9,11 @@ use std::fmt::{self, Display};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use schedscope_api::Duration;
 use schedscope_api::manifest::limits::MAX_OBJECT_BYTES;
 use schedscope_api::manifest::printable_text;
 use schedscope_api::manifest::value::{Document, Entry, Node, Value};
-use schedscope_api::{Duration, GoDuration};
+use schedscope_api::time::parse_human_duration;
 
 use crate::generate::parse_share;
 
@@ -196,8 +197,7 @@ impl<'a> Field<'a> {
             Value::Text(text) | Value::Number(text) => text.as_str(),
             _ => "",
         };
-        let duration = GoDuration::parse(text).filter(|duration| duration.0 >= 0).map(GoDuration::to_std);
-        duration.or_else(|| self.expected("a duration such as 90s, 5m or 1h30m"))
+        parse_human_duration(text).or_else(|| self.expected("a duration such as 90s, 5m or 1h30m"))
     }
 
     pub fn list(&self) -> Vec<Self> {
