@@ -39,12 +39,12 @@ pub enum AnalysisError {
     #[error("the input has no pods in the namespace {0:?}; check the value of --namespace")]
     EmptyNamespace(Str),
     /// No profile matches the pod's `schedulerName`.
-    #[error("pod {pod} is for another scheduler and is not evaluated: {}", NotEvaluated(.scheduler_name))]
+    #[error("pod {pod} is for another scheduler and is not evaluated: {reason}")]
     OtherScheduler {
         /// The pod.
         pod: NamespacedName,
-        /// The pod's `schedulerName`.
-        scheduler_name: Str,
+        /// Its `schedulerName`, and how to evaluate it.
+        reason: NotEvaluated,
     },
     /// An edit cannot be applied.
     #[error("{edit}: {error}")]
@@ -135,5 +135,6 @@ pub(crate) fn require_profile(base: &Sandbox, pod: &Pod) -> Result<(), AnalysisE
     if base.scheduler().has_profile(&pod.spec.scheduler_name) {
         return Ok(());
     }
-    Err(AnalysisError::OtherScheduler { pod: pod.key(), scheduler_name: pod.spec.scheduler_name.clone() })
+    let reason = base.scheduler().not_evaluated(&pod.spec.scheduler_name);
+    Err(AnalysisError::OtherScheduler { pod: pod.key(), reason })
 }

@@ -10,7 +10,6 @@ use schedscope_api::store::{Kind, ObjectStore};
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
-use schedscope_scheduler::config::NotEvaluated;
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 
 use crate::calls::{CallLog, CallsError, call_log};
@@ -100,7 +99,7 @@ fn run_query(
             )),
             None => InspectResult::Unavailable(format!(
                 "Pod {pod} is not evaluated: {}.",
-                NotEvaluated(&object.spec.scheduler_name)
+                scheduler.not_evaluated(&object.spec.scheduler_name)
             )),
         }
     };

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, NamespacedName, Object, PodTable, Str, Time, Uid};
-use schedscope_scheduler::config::NotEvaluated;
 
 use crate::controllers::ControllerEventLog;
 use crate::missed_requeue::{FlushObserver, MissedRequeue};
@@ -276,7 +275,7 @@ pub fn pod_result(sandbox: &Sandbox, key: &NamespacedName, uid: &Uid) -> PodResu
     let (state, message) = if node.is_some() {
         (PodState::Bound, String::new())
     } else if !scheduler.has_profile(&pod.spec.scheduler_name) {
-        (PodState::NotEvaluated, NotEvaluated(&pod.spec.scheduler_name).to_string())
+        (PodState::NotEvaluated, scheduler.not_evaluated(&pod.spec.scheduler_name).to_string())
     } else if let Some(plugin) = gate {
         let message = scheduler.last_message(uid).map(|message| format!(" {message}")).unwrap_or_default();
         (PodState::Gated, format!("gated by {plugin}.{message}"))

@@ -253,6 +253,11 @@ impl Scheduler {
         self.shared.profile(scheduler_name).is_some()
     }
 
+    /// Returns the message for the pods of a scheduler for which there is no profile.
+    pub fn not_evaluated(&self, scheduler_name: &Str) -> crate::config::NotEvaluated {
+        crate::config::NotEvaluated::new(scheduler_name, self.profiles().map(|profile| &profile.profile_name))
+    }
+
     /// Returns whether a pod is in activeQ, backoffQ or unschedulablePods.
     pub fn is_queued(&self, uid: &Uid) -> bool {
         self.queue.get(uid).is_some()

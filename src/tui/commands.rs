@@ -172,7 +172,9 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "export" "[FILE] [--from POSITION] [--to POSITION]" [File] "Save the session (.html, .md, .cast) or screen (.svg)" => console::export;
     "edit" "[KIND/NAME | config | workload [POD]]" [Editable] "Edit in $EDITOR, and retry on a new branch"
         => editor::edit;
-    "create" "pod | node NAME [cpu=.. memory=..]" [Word] if Sandbox "Create a pod or a node" => edit::create;
+    "create" "pod | node NAME [cpu=.. memory=..]" [Word] if Sandbox
+        "Create a pod (also priority=, count=, label:K=V, select:K=V) or a node (also pods=, zone=, label:K=V)"
+        => edit::create;
     "apply" "FILE" [File] if Sandbox "Create or update the objects of a manifest" => change::apply;
     "delete" "[KIND/NAME]" [Kind] if Sandbox "Delete an object, after confirmation" => change::change;
     "node" "[cordon | uncordon | drain | taint | label]" [] "Show the nodes, or change one" => console::nodes;
@@ -215,7 +217,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
 /// Returns the command line that an alias stands for. The resource names are those of k9s.
 fn resolve_alias(alias: &str) -> Option<&'static str> {
     Some(match alias {
-        "s" => "phase",
+        "s" | "step" => "phase",
         "n" => "cycle",
         "q" | "q!" | "exit" => "quit",
         "h" => "help",
@@ -276,6 +278,11 @@ fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
         }
         _ => Err(CommandLineError::UnexpectedArguments { command: name.to_owned() }),
     }
+}
+
+/// Returns whether the only result of a command line is a list in a pane.
+pub(crate) fn is_list(line: &str) -> bool {
+    matches!(resolve(line), Ok(Resolved::Command(info, args)) if info.name == "get" || info.name == "node" && args.is_empty())
 }
 
 fn change_verb(word: &str) -> Option<&'static str> {

@@ -30,6 +30,9 @@ pub enum TuiError {
     /// A line of standard input is too long to be a command.
     #[error("a line of standard input is longer than 1 MiB; --plain reads one command on each line")]
     LineTooLong,
+    /// This number of commands of a script have failed, and each has printed its error.
+    #[error("{} of the script failed", schedscope_api::summary::counted(*.0, "command"))]
+    ScriptFailed(usize),
     /// Terminal I/O failed. Retrying helps only with a different terminal.
     #[error("terminal error: {0}")]
     Io(#[from] io::Error),

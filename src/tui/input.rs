@@ -169,7 +169,11 @@ fn not_evaluated(view: &SessionView) -> Vec<String> {
         by_scheduler.entry(&pod.spec.scheduler_name).or_default().push(pod.key().to_string());
     }
     let line = |(name, pods): (&Str, Vec<String>)| {
-        format!("Not evaluated: {} ({}).", listed(&pods, N_NAMED_PODS), NotEvaluated(name))
+        format!(
+            "Not evaluated: {} ({}).",
+            listed(&pods, N_NAMED_PODS),
+            NotEvaluated::new(name, view.scheduler.profiles.names())
+        )
     };
     by_scheduler.into_iter().map(line).collect()
 }

@@ -22,7 +22,7 @@ use schedscope_session::{
 };
 
 use crate::action::{Action, Context};
-use crate::commands::command_names;
+use crate::commands::{command_names, is_list};
 use crate::console_view::ConsoleView;
 use crate::event_loop::editor::Editor;
 use crate::event_loop::files;
@@ -93,9 +93,16 @@ pub(crate) async fn run(
         is_interactive,
         is_alive: true,
         has_input_ended: false,
+        n_failed: 0,
     };
     let reason = plain.run().await?;
+    let n_failed = plain.n_failed;
     plain.quit().await?;
+
+    // At a prompt, the user has seen each error and could correct it.
+    if n_failed > 0 && !is_interactive && !matches!(reason, ExitReason::Signal(_)) {
+        return Err(TuiError::ScriptFailed(n_failed));
+    }
     Ok(reason)
 }
 
@@ -114,6 +121,8 @@ struct Plain {
     is_alive: bool,
     /// Whether the input has ended since the last line.
     has_input_ended: bool,
+    /// The number of lines that have caused an error.
+    n_failed: usize,
 }
 
 impl Plain {
@@ -166,7 +175,11 @@ impl Plain {
                         self.has_input_ended = false;
                         self.session.record_presence();
                         self.input.get_mut().set_limit(MAX_LINE_BYTES);
-                        self.handle_line(typed_text(&line).trim()).await?
+
+                        let n_errors = self.shell.n_errors();
+                        let reason = self.handle_line(typed_text(&line).trim()).await?;
+                        self.n_failed += usize::from(self.shell.n_errors() > n_errors);
+                        reason
                     }
                     None => self.handle_end_of_input(),
                 },
@@ -224,6 +237,12 @@ impl Plain {
         Ok(None)
     }
 
+    /// Prints an error of plain mode itself, which counts like one of the shell.
+    fn fail(&mut self, text: &str) -> io::Result<()> {
+        self.n_failed += 1;
+        print(text)
+    }
+
     fn prompt(&self) -> io::Result<()> {
         if self.is_interactive {
             let mut out = io::stdout().lock();
@@ -235,6 +254,7 @@ impl Plain {
 
     async fn handle_line(&mut self, line: &str) -> Result<Option<ExitReason>, TuiError> {
         let n_opened = self.shell.n_details_opened();
+        let n_errors = self.shell.n_errors();
         let selected = self.shell.selected().cloned();
         let is_command = !matches!(self.shell.expected_input(), Some(ExpectedInput::Text));
         let words: Vec<&str> = line.trim_start_matches(':').split_whitespace().collect();
@@ -266,6 +286,8 @@ impl Plain {
         self.print_overlays()?;
         if is_command && matches!(words[..], ["show", name, ..] if PaneId::parse(name).is_some()) {
             self.show(&words[1..])?;
+        } else if is_command && is_list(line.trim_start_matches(':')) && self.shell.n_errors() == n_errors {
+            self.show(&[])?;
         } else if self.shell.n_details_opened() > n_opened {
             self.show(&[PaneId::Details.as_str()])?;
         } else if let Some(action) =
@@ -309,7 +331,7 @@ impl Plain {
             (Some(ExpectedInput::Confirmation), _) => match line.to_ascii_lowercase().as_str() {
                 "y" | "yes" => return Ok(Some(self.shell.answer(Action::Accept))),
                 "n" | "no" => return Ok(Some(self.shell.answer(Action::Decline))),
-                _ => print("Answer yes or no.")?,
+                _ => self.fail("Answer yes or no.")?,
             },
             (Some(ExpectedInput::Text), _) => return Ok(Some(self.shell.submit_text(line))),
             (_, []) => {}
@@ -333,7 +355,7 @@ impl Plain {
             (_, ["select", kind @ ("pod" | "node"), name]) => {
                 return Ok(Some(self.shell.run_line(&format!("describe {kind} {name}"))));
             }
-            (_, ["select", ..]) => print("Usage: select pod NS/NAME, or select node NAME.")?,
+            (_, ["select", ..]) => self.fail("Usage: select pod NS/NAME, or select node NAME.")?,
             (_, ["set", "mouse", ..]) => {
                 print("Plain mode has no mouse. Type help for the commands.")?;
             }
@@ -372,14 +394,14 @@ impl Plain {
             ShellEffect::Session(command) => return self.send(command).await,
             ShellEffect::LoadFile(kind, path) => match files::read_command(kind, path) {
                 Ok(command) => return self.send(command).await,
-                Err(error) => print(&error.to_string())?,
+                Err(error) => self.fail(&error.to_string())?,
             },
             ShellEffect::Edit(target) => return self.edit(target).await,
             ShellEffect::Login => match login::run(&self.session, &mut self.signals).await {
                 Ok((_, text)) => print(&text)?,
                 Err(reason) => return Ok(Some(reason)),
             },
-            ShellEffect::Export(_) => print(
+            ShellEffect::Export(_) => self.fail(
                 "Plain mode has no screen to export. Name an .html, .md or .cast file for the session.",
             )?,
             ShellEffect::ExportSession(request) => {
@@ -403,7 +425,7 @@ impl Plain {
             Ok(Some(pod)) => self.shell.select(Subject::Pod(pod)),
             Ok(None) => {}
             Err(unapplied) => {
-                print(&unapplied.to_string())?;
+                self.fail(&unapplied.to_string())?;
                 return Ok(unapplied.signal().map(ExitReason::Signal));
             }
         }
@@ -420,7 +442,7 @@ impl Plain {
         let awaits_check = command == SessionCommand::Live(LiveCommand::PreflightCheck);
 
         if !self.session.send(command) {
-            print("The session has ended.")?;
+            self.fail("The session has ended.")?;
             return Ok(None);
         }
 
@@ -516,7 +538,7 @@ impl Plain {
         };
         let Some(id) = PaneId::parse(name) else {
             let names = PaneId::ALL.map(PaneId::as_str);
-            return print(&format!(
+            return self.fail(&format!(
                 "Unknown pane {name:?}{}; valid panes: {}.",
                 nearest(name, names),
                 names.join(", ")

@@ -376,6 +376,7 @@ impl Shell {
     /// Shows an error as a notice, or in a dialog with this title if it has several lines.
     pub(crate) fn report_error(&mut self, title: &str, text: String) {
         if text.contains('\n') {
+            self.model.n_errors += 1;
             self.overlays.open_message(title, &text);
         } else {
             self.notify(NoticeLevel::Error, text);
@@ -1266,6 +1267,11 @@ impl Shell {
 
     pub(crate) fn set_filter(&mut self, filter: Option<String>) {
         self.workspace.set_filter(filter, &self.model);
+    }
+
+    /// Returns the number of errors that the console or the session has reported.
+    pub(crate) const fn n_errors(&self) -> usize {
+        self.model.n_errors
     }
 
     pub(crate) const fn n_details_opened(&self) -> u64 {

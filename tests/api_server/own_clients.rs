@@ -134,3 +134,30 @@ fn python_scheduler_passes_its_scenario_and_is_recorded() {
         Command::schedscope().args(["replay", "--check"]).arg(&recording).output().unwrap().status.success()
     );
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn hangup_removes_the_kubeconfig_and_ends_the_recording() {
+    let directory = tempfile::tempdir().unwrap();
+    let sandbox = Command::new("env")
+        .arg("--default-signal=HUP")
+        .arg(crate::support::process::program())
+        .args([
+            "sandbox",
+            "--serve-api",
+            "--no-console",
+            "--kubeconfig-out",
+            "kubeconfig",
+            "--record",
+            "a.rec",
+        ])
+        .current_dir(&directory)
+        .spawn()
+        .unwrap();
+    sandbox.wait_for_line("the address", |_| true);
+
+    Command::new("sh").args(["-c", &format!("kill -HUP {}", sandbox.id())]).output().unwrap();
+    assert!(sandbox.wait().success());
+    assert!(!directory.path().join("kubeconfig").exists());
+    assert!(std::fs::read_to_string(directory.path().join("a.rec")).unwrap().contains("{\"end\":"));
+}

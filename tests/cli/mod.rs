@@ -41,6 +41,7 @@ mod same_answer;
 mod security;
 mod shells;
 mod sources;
+mod vocabulary;
 mod whatif;
 mod whatif_prediction;
 mod whatif_rollout;

@@ -197,6 +197,13 @@ impl Bench {
         output_of(&process)
     }
 
+    /// Runs a script of which a command fails, and returns all of its output.
+    fn run_failing(&self, line: &str, input: &str) -> String {
+        let process = self.command(line).input(input).spawn().unwrap();
+        assert_eq!(process.wait().code(), Some(2), "{line}");
+        output_of(&process)
+    }
+
     /// Runs a session until both Pending pods have had a cycle, and returns all of its output.
     fn observe(&self, line: &str) -> String {
         let directory = TempDir::new().unwrap();
@@ -329,7 +336,7 @@ fn a_configuration_can_be_changed_unless_its_extenders_are_called() {
     assert!(!output.split_once("restarted").unwrap().1.contains(WARNING), "{output}");
 
     let output =
-        bench.run_with(&format!("sandbox --plain -f cluster.json --config config.json {ALLOW}"), add_rule);
+        bench.run_failing(&format!("sandbox --plain -f cluster.json --config config.json {ALLOW}"), add_rule);
     assert!(output.contains("cannot be edited while its extenders are called"), "{output}");
 }
 
@@ -341,7 +348,7 @@ fn the_tls_files_of_an_omitted_extender_need_not_exist() {
     bench.write("config.json", &configuration);
 
     assert!(bench.run("pending -f cluster.json --config config.json").contains(WARNING));
-    let output = bench.run_with("live --plain --config config.json", "arm anyway\n");
+    let output = bench.run_failing("live --plain --config config.json", "arm anyway\n");
     assert!(output.contains("cannot arm: the tlsConfig") && output.contains("ca.crt"), "{output}");
 }
 

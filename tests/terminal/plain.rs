@@ -12,7 +12,12 @@ fn plain(args: &[&str], lines: &[&str]) -> (String, Option<i32>) {
         .input(lines.join("\n") + "\n")
         .output()
         .unwrap();
-    assert_eq!(String::from_utf8_lossy(&output.stderr), "");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let has_failed = output.status.code() == Some(2);
+    assert!(
+        if has_failed { errors.ends_with(" of the script failed\n") } else { errors.is_empty() },
+        "{errors}"
+    );
     (String::from_utf8(output.stdout).unwrap(), output.status.code())
 }
 
@@ -58,7 +63,7 @@ fn destructive_commands_require_confirmation() {
 fn prompts_and_results_are_printed_in_full() {
     let lines = ["delete node a-1", "no", "delete pod shop/nope", "whatif drain zz", "whatif drain b-2"];
     let (printed, code) = plain(&["sandbox"], &lines);
-    assert_eq!(code, Some(0), "{printed}");
+    assert_eq!(code, Some(2), "{printed}");
     assert!(printed.contains("Revert it with :undo.\n"), "{printed}");
     assert!(printed.contains("pod shop/nope not found"), "{printed}");
     assert!(printed.contains("nodes \"zz\" not found"), "{printed}");

@@ -399,7 +399,7 @@ impl<'a> Review<'a> {
         let is_confirmed = outcome != StatedOutcome::Unchanged && self.check_verdict(pod, outcome, &gaps);
         if !sandbox.scheduler().has_profile(scheduler_name) {
             if outcome != StatedOutcome::Unchanged {
-                let subject = WarningSubject::NotEvaluated(scheduler_name.clone());
+                let subject = WarningSubject::NotEvaluated(sandbox.scheduler().not_evaluated(scheduler_name));
                 self.findings.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
             }
             return false;

@@ -115,7 +115,7 @@ pub enum WarningSubject {
     /// These handwritten files are invalid or not rendered, so their workloads are missing or differ.
     UnappliedFiles(Vec<String>),
     /// No profile has this scheduler name.
-    NotEvaluated(Str),
+    NotEvaluated(NotEvaluated),
     /// Objects of these types, as `apiVersion/kind`, may create pods but are not simulated.
     NotSimulated(Vec<String>),
     /// Pods use a feature for which the simulation lacks the gates.
@@ -262,7 +262,9 @@ impl Warning {
             }
             WarningSubject::UnreadableFiles(files) => format!("{} unreadable", counted(files.len(), "file")),
             WarningSubject::UnappliedFiles(files) => format!("{} not applied", counted(files.len(), "file")),
-            WarningSubject::NotEvaluated(scheduler) => format!("scheduler {scheduler} not evaluated"),
+            WarningSubject::NotEvaluated(reason) => {
+                format!("scheduler {} not evaluated", reason.scheduler_name)
+            }
             WarningSubject::NotSimulated(_) => format!("{} not simulated", listed(&self.kinds(), 2)),
             WarningSubject::OmittedPlugins(plugins) => {
                 format!("{} omitted", counted(plugins.len(), "plugin"))
@@ -348,9 +350,7 @@ impl Warning {
                 "Not applied: {}. Pods that these files would create or change are not part of the result.",
                 listed(files, N_NAMES)
             ),
-            WarningSubject::NotEvaluated(scheduler) => {
-                format!("Not evaluated: {pods}: {}", NotEvaluated(scheduler))
-            }
+            WarningSubject::NotEvaluated(reason) => format!("Not evaluated: {pods}: {reason}"),
             WarningSubject::UnsimulatedFeature(feature) => format!(
                 "The simulation lacks feature gates for {}, so the cluster may decide otherwise for {pods}.",
                 feature.name()

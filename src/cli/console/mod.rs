@@ -91,7 +91,7 @@ pub(crate) fn with_hint(error: &TuiError) -> anyhow::Error {
         TuiError::NotATerminal | TuiError::DumbTerminal | TuiError::LegacyConsole => {
             "; `--plain` prints lines of text instead of a screen, and `schedscope run` does not require a terminal"
         }
-        TuiError::Io(_) | TuiError::LineTooLong => "",
+        TuiError::Io(_) | TuiError::LineTooLong | TuiError::ScriptFailed(_) => "",
     };
     anyhow::anyhow!("{error}{hint}")
 }

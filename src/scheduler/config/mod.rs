@@ -36,7 +36,7 @@ pub use import::{ImportError, ImportNote, ImportedConfig, UnknownPlugins};
 pub use plugin_names::PluginCatalog;
 pub use plugins::{ExtensionPoint, PluginRef, PluginSet, Plugins};
 pub use portable::{PortableConfig, PortedGates};
-pub use presets::{NotEvaluated, Preset, UnknownPreset};
+pub use presets::{DISABLED_SUFFIX, NotEvaluated, Preset, UnknownPreset};
 pub use release::{Behavior, Behaviors, Release};
 pub use rule::{Rule, RuleError, RulePoint};
 pub use scheduler_config::{

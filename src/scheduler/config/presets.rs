@@ -12,7 +12,7 @@ use super::v1::{
     DEFAULT_SCHEDULER_NAME, KubeSchedulerProfile, NodeResourcesFitArgs, PluginArgs, PluginConfig,
     ResourceSpec, ScoringStrategy,
 };
-use schedscope_api::shell;
+use schedscope_api::{Str, shell};
 
 /// A built-in scheduling profile of a Kubernetes distribution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,15 +169,41 @@ impl fmt::Display for Preset {
     }
 }
 
-/// The message for a pod with this `schedulerName`, which no profile has.
-#[derive(Clone, Copy, Debug)]
-pub struct NotEvaluated<'a>(pub &'a str);
+/// The suffix of a profile's name that disables it, because no pod has such a `schedulerName`.
+pub const DISABLED_SUFFIX: &str = "/off";
 
-impl fmt::Display for NotEvaluated<'_> {
+/// The message for a pod whose `schedulerName` no profile has.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct NotEvaluated {
+    /// The pod's `schedulerName`.
+    pub scheduler_name: Str,
+    /// The preset or the profile to suggest instead. `None` if all profiles are disabled.
+    substitute: Option<Str>,
+}
+
+impl NotEvaluated {
+    /// Creates the message for a scheduler that has `profiles`.
+    pub fn new<'a>(scheduler_name: &Str, profiles: impl Iterator<Item = &'a Str>) -> Self {
+        let enabled = profiles.filter(|name| !name.ends_with(DISABLED_SUFFIX));
+        let profile = enabled.min_by_key(|name| ***name != *DEFAULT_SCHEDULER_NAME);
+        let preset = Preset::for_scheduler_name(scheduler_name).map(|preset| Str::from(preset.as_str()));
+
+        let substitute = profile.map(|profile| preset.unwrap_or_else(|| profile.clone()));
+        Self { scheduler_name: scheduler_name.clone(), substitute }
+    }
+}
+
+impl fmt::Display for NotEvaluated {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let name = self.0;
-        let profile = Preset::for_scheduler_name(name).map_or(DEFAULT_SCHEDULER_NAME, Preset::as_str);
-        let value = shell::quote(&format!("{name}={profile}")).unwrap_or_else(|_| format!("NAME={profile}"));
+        let name = &*self.scheduler_name;
+        let Some(profile) = &self.substitute else {
+            return write!(
+                f,
+                "the built-in scheduler is disabled, so a client has to bind the pods of {name:?}"
+            );
+        };
+
+        let value = shell::quote(&format!("{name}={profile}")).unwrap_or_else(|_| "NAME=PROFILE".to_owned());
         write!(
             f,
             "no profile has the schedulerName {name:?}; evaluate the pod with --scheduler-profile {value}"

@@ -21,10 +21,16 @@ fn confirm(prompt: String, detail: impl Into<String>, edit: Edit) -> ParseResult
 }
 
 pub(super) fn create(call: &Invocation<'_>) -> ParseResult {
+    let cluster = &call.view.scheduler;
     let (kind, name, text) = match call.args {
         ["pod"] => return Ok(ParsedCommand::Action(Action::AddPod)),
-        [kind @ "pod", name, settings @ ..] => {
-            (kind, name, manifest::pods(&namespaced_name(name), settings)?)
+        [kind @ "pod", name, settings @ ..] => (
+            kind,
+            name,
+            manifest::pods(&namespaced_name(name), settings, |key| cluster.pods.contains_key(key))?,
+        ),
+        ["node", name, ..] if cluster.nodes.iter().any(|node| **node.name() == **name) => {
+            return Err(manifest::ManifestError::Exists(format!("node {name}")).into());
         }
         [kind @ "node", name, settings @ ..] => (kind, name, manifest::node(name, settings)?),
         _ => return Err(call.usage()),

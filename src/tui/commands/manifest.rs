@@ -9,7 +9,7 @@ use schedscope_api::NamespacedName;
 use schedscope_api::label::{HOSTNAME, ZONE};
 use schedscope_api::node_registration::{DEFAULT_CPU, DEFAULT_MEMORY, DEFAULT_PODS};
 
-use crate::suggest::nearest;
+use crate::suggest::nearest_or_all;
 
 /// Maximum number of pods that one command adds.
 const MAX_COUNT: u32 = 1_000;
@@ -24,17 +24,23 @@ const NODE_SETTINGS: &[&str] = &["cpu", "memory", "ephemeral-storage", "pods", "
 pub enum ManifestError {
     #[error("{0:?} is not of the form NAME=VALUE")]
     Malformed(String),
-    #[error("unknown setting {name:?}{}", nearest(name, valid.iter().copied()))]
+    #[error("unknown setting {name:?}{}", nearest_or_all(name, valid.iter().copied()))]
     UnknownSetting { name: String, valid: &'static [&'static str] },
     #[error("{name} must be an integer, not {value:?}")]
     NotAnInteger { name: String, value: String },
     #[error("count must be between 1 and {MAX_COUNT}")]
     CountOutOfRange,
+    #[error("{0} already exists: change it with :edit, or choose another name")]
+    Exists(String),
 }
 
 /// Builds pod manifests from settings such as `cpu=500m`, `memory=1Gi`, `priority=100`, `count=3`,
 /// `image=nginx`, `example.com/gpu=1`, `label:app=web` and `select:disk=ssd`.
-pub(super) fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, ManifestError> {
+pub(super) fn pods(
+    key: &NamespacedName,
+    settings: &[&str],
+    exists: impl Fn(&NamespacedName) -> bool,
+) -> Result<String, ManifestError> {
     let mut requests = Map::new();
     let mut labels = Map::new();
     let mut selector = Map::new();
@@ -86,11 +92,15 @@ pub(super) fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, Ma
         pod
     };
 
-    let items: Vec<Value> = match count {
-        1 => vec![pod(key.name.to_string())],
-        n => (0..n).map(|index| pod(format!("{}-{index}", key.name))).collect(),
+    let names: Vec<String> = match count {
+        1 => vec![key.name.to_string()],
+        n => (0..n).map(|index| format!("{}-{index}", key.name)).collect(),
     };
-    Ok(list(&items))
+    let mut keys = names.iter().map(|name| NamespacedName::new(&*key.namespace, name.as_str()));
+    if let Some(taken) = keys.find(exists) {
+        return Err(ManifestError::Exists(format!("pod {taken}")));
+    }
+    Ok(list(&names.into_iter().map(pod).collect::<Vec<_>>()))
 }
 
 /// Builds a node manifest from settings such as `cpu=8`, `memory=32Gi`, `pods=110`, `zone=a`,
@@ -150,6 +160,10 @@ fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, ManifestEr
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn pods(key: &NamespacedName, settings: &[&str]) -> Result<String, ManifestError> {
+        super::pods(key, settings, |_| false)
+    }
 
     fn items(text: &str) -> Vec<Value> {
         let list: Value = serde_json::from_str(text).unwrap();

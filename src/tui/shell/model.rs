@@ -47,6 +47,8 @@ pub(super) struct Model {
     pub(super) slow_from: Option<Duration>,
     /// Whether the introduction to the sample cluster is shown.
     pub(super) has_welcome: bool,
+    /// The number of errors that have been reported.
+    pub(super) n_errors: usize,
     /// The changes of the last step, which are highlighted.
     changes: Changes,
     pending_changes: Option<Receiver<Changes>>,
@@ -95,6 +97,7 @@ impl Model {
             is_redraw_pending: false,
             slow_from: None,
             has_welcome: false,
+            n_errors: 0,
             changes: Changes::default(),
             pending_changes: None,
             notice,
@@ -181,12 +184,14 @@ impl Model {
     }
 
     pub(super) fn notify(&mut self, level: NoticeLevel, text: String) {
+        self.n_errors += usize::from(level == NoticeLevel::Error);
         let is_protected = level != NoticeLevel::Info;
         self.notice = Some(FooterNotice { is_protected, ..FooterNotice::new(level, text, self.now) });
     }
 
     /// Shows a notice that can arrive at any moment, even between a key and the frame that shows its error.
     fn notify_from_session(&mut self, level: NoticeLevel, text: String) {
+        self.n_errors += usize::from(level == NoticeLevel::Error);
         self.deferred_notice = Some((level, text));
         let is_unread = |shown: &FooterNotice| shown.is_protected && self.now - shown.since < NOTICE_MIN_TIME;
         if !self.notice.as_ref().is_some_and(is_unread) {

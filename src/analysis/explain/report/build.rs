@@ -6,7 +6,6 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::Scheduler;
-use schedscope_scheduler::config::NotEvaluated;
 use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, RequestOptions};
 use schedscope_scheduler::full_evaluation::{NodeEvaluation, PodEvaluation, Rejection};
 use schedscope_scheduler::plugins::names;
@@ -160,7 +159,7 @@ fn other_scheduler(pod: &Pod, scheduler: &Scheduler) -> String {
     let profiles: Vec<String> =
         scheduler.profiles().map(|profile| profile.profile_name.to_string()).collect();
     let key = pod.key();
-    let reason = NotEvaluated(&pod.spec.scheduler_name);
+    let reason = scheduler.not_evaluated(&pod.spec.scheduler_name);
     let profiles = listed(&profiles, 6);
     format!(
         "Pod {key} is for another scheduler and is not evaluated: {reason} (configured profiles: {profiles})."

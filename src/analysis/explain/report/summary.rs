@@ -64,6 +64,9 @@ pub struct Summary {
     /// Whether the pod has a node, or gets one in the next scheduling cycle, and nothing else blocks it.
     #[serde(skip)]
     pub is_placed: bool,
+    /// Whether the pod gets a node in its next scheduling cycles by preempting others, and nothing else blocks it.
+    #[serde(skip)]
+    pub preempts: bool,
     /// Whether the pod gets a node if no other Pending pod takes its room. See [`Diagnosis::expects_node`].
     #[serde(skip)]
     pub expects_node: bool,
@@ -208,6 +211,7 @@ impl Summary {
                 diagnosis.outcome,
                 DiagnosisOutcome::Blocked(_) | DiagnosisOutcome::Preempts { .. }
             ),
+            preempts: matches!(diagnosis.outcome, DiagnosisOutcome::Preempts { .. }),
             expects_node: diagnosis.expects_node(),
         }
     }
@@ -305,6 +309,7 @@ impl Summary {
                 )));
                 has_other_cause = true;
                 self.is_placed = false;
+                self.preempts = false;
             }
         }
 
@@ -334,6 +339,7 @@ impl Summary {
             *self = summary;
         } else {
             self.remarks.push(summary.headline);
+            self.preempts = false;
         }
     }
 

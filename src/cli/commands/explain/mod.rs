@@ -223,7 +223,8 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         return print_history(report, &target.provenance, &target.kubectl, args);
     }
 
-    let code = exit_code::from_answer(explanation.diagnosis.is_placed, &warnings);
+    let code =
+        exit_code::from_answer(explanation.diagnosis.is_placed || explanation.diagnosis.preempts, &warnings);
     let Some(format) = format else {
         report::print_data(args.output, &explanation, &warnings, &target.provenance)?;
         return Ok(code);

@@ -72,6 +72,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     let Some(name) = &scenario.scenario else { return open_manifests(input, record, console, program) };
     let options = console::options(console)?;
     let file = scenario::load(name, input)?;
+    check_before_recording(record, &options)?;
     let setup = scenario::build(&file, input, record, RunMode::Console, program)?;
     open(setup, options, console)
 }
@@ -86,8 +87,18 @@ pub(super) fn open_manifests(
     // Validate everything before the terminal is initialized.
     let has_welcome = input.is_static_sample() && input.filenames.is_empty();
     let options = TuiOptions { has_welcome, ..console::options(console)? };
+    check_before_recording(record, &options)?;
     let setup = setup::build(input, record, RunMode::Console, program)?;
     open(setup, options, console)
+}
+
+/// Fails if a recording is requested and the console cannot open, so that no file is left. Otherwise an error in the input
+/// is more useful, and comes first.
+fn check_before_recording(record: &RecordArgs, options: &TuiOptions) -> anyhow::Result<()> {
+    if record.file.is_none() {
+        return Ok(());
+    }
+    schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))
 }
 
 fn open(setup: Setup, options: TuiOptions, console: &ConsoleArgs) -> anyhow::Result<u8> {

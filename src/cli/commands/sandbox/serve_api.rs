@@ -18,7 +18,7 @@ use schedscope_sandbox::scenario::plan::{Expect, Expectation};
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::{self, string_at};
-use schedscope_scheduler::config::SchedulerConfig;
+use schedscope_scheduler::config::{DISABLED_SUFFIX, SchedulerConfig};
 use schedscope_session::{RunCommand, SessionHandle, Speed, spawn_served};
 use serde_json::Value;
 
@@ -35,8 +35,6 @@ const NAMESPACES: [&str; 4] = ["default", "kube-node-lease", "kube-public", "kub
 /// The priority classes that every cluster has.
 const PRIORITY_CLASSES: [(&str, i32); 2] =
     [("system-cluster-critical", 2_000_000_000), ("system-node-critical", 2_000_001_000)];
-/// Suffix that disables a profile: no pod has the resulting `schedulerName`.
-const IDLE_SUFFIX: &str = "/off";
 
 /// Serves until the console exits or a stop signal arrives, and returns the exit code.
 pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
@@ -44,6 +42,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
 
     // Validate everything before the terminal is initialized.
     let options = if args.api.no_console { None } else { Some(console::options(&args.console)?) };
+    options.iter().try_for_each(|options| super::check_before_recording(&args.record, options))?;
     let file = match &args.api.kubeconfig_out {
         Some(file) => file.clone(),
         None => state_file().context("--kubeconfig-out: HOME is not set; specify a path")?,
@@ -92,15 +91,15 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
             if awaits_scheduler {
                 print_notice("the scenario starts when a client watches pods");
             }
-            serve_headless(&server, &file, session, awaits_scheduler.then_some((&*watch_cache, speed)))?
+            serve_headless(&server, &file, session, awaits_scheduler.then_some((&*watch_cache, speed)))
         }
         Some(options) => {
             for line in &setup.notes {
                 tracing::info!(target: "load", "{line}");
             }
             tracing::info!(target: "api", "{banner}");
-            let reason = schedscope_tui::run(session, options).map_err(|error| console::with_hint(&error))?;
-            exit_code::from_console(reason)
+            let reason = schedscope_tui::run(session, options).map_err(|error| console::with_hint(&error));
+            reason.map(exit_code::from_console)
         }
     };
 
@@ -110,7 +109,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     }
     drop(server);
     setup.recorder.map(Recording::finish).transpose()?;
-    Ok(code)
+    code
 }
 
 /// Builds the sandbox of the files or the scenario.
@@ -163,7 +162,7 @@ fn now() -> Time {
 /// Renames all profiles, also in the document that a recording stores.
 fn disable_profiles(configuration: &mut SchedulerConfig) {
     for (profile, written) in configuration.profiles.iter_mut().zip(&mut configuration.document.profiles) {
-        let name = format!("{}{IDLE_SUFFIX}", profile.scheduler_name);
+        let name = format!("{}{DISABLED_SUFFIX}", profile.scheduler_name);
         profile.scheduler_name = name.as_str().into();
         written.scheduler_name = Some(name);
     }
@@ -249,8 +248,8 @@ fn serve_headless(
                 () = signals.next() => return Ok(exit_code::OK),
                 Some(speed) = async move { start?.0.pods_watched().await; Some(start?.1) } => {
                     start = None;
-                    session.send(RunCommand::SetSpeed(speed).into());
-                    session.send(RunCommand::Continue.into());
+                    session.send(RunCommand::SetSpeed(speed));
+                    session.send(RunCommand::Continue);
                 }
                 is_alive = session.changed() => if !is_alive {
                     bail!("the session has ended");

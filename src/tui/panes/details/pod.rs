@@ -28,7 +28,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
     let has_cause = view.pods.get(key).is_some_and(|pod| input::cause(page, pod, cx));
     if let Some(pod) = view.foreign_pods.get(key) {
-        let reason = NotEvaluated(&pod.spec.scheduler_name);
+        let reason = NotEvaluated::new(&pod.spec.scheduler_name, view.profiles.names());
         page.text(format!("Waiting for another scheduler and not evaluated: {reason}."), Role::Warning);
         page.item("profiles", view.listeners.keys().map(AsRef::as_ref).collect::<Vec<&str>>().join(", "));
         input::warnings(page, pod, cx);
