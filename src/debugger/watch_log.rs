@@ -7,7 +7,7 @@ use std::ops::{Range, RangeInclusive};
 use std::rc::Rc;
 
 use schedscope_api::Time;
-use schedscope_api::inventory::{IgnoredInput, InputPart, Inventory};
+use schedscope_api::inventory::{InputPart, Inventory};
 use schedscope_files::InputBudget;
 use schedscope_reconstruction::{LogError, Segment, WatchLog};
 use schedscope_recording::input_group::InputGroup;
@@ -128,12 +128,7 @@ impl WatchLog for RecordingLog<'_> {
     fn inventory(&self, at: Time) -> Inventory {
         let segment = self.index.segments().get(self.index.segment_at(at));
         let mut inventory = segment.map(|segment| segment.header().inventory()).unwrap_or_default();
-
-        inventory.ignored.extend(self.index.truncation().map(|damage| IgnoredInput {
-            part: InputPart::RecordingEnd,
-            source: damage.part.clone(),
-            message: damage.to_string(),
-        }));
+        inventory.ignored.extend(self.index.damage_at_end().map(|it| it.ignored(InputPart::RecordingEnd)));
         inventory
     }
 }

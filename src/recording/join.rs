@@ -3,6 +3,7 @@
 use std::io::{self, BufRead, Write};
 
 use schedscope_api::Time;
+use schedscope_api::inventory::{IgnoredInput, InputPart};
 
 use super::header::Header;
 use super::mask::Masking;
@@ -28,6 +29,13 @@ pub struct Damage {
     pub part: String,
     /// The cause.
     pub error: ReadError,
+}
+
+impl Damage {
+    /// Describes the unreadable rest for the warnings of an answer.
+    pub fn ignored(&self, part: InputPart) -> IgnoredInput {
+        IgnoredInput { part, source: self.part.clone(), message: self.to_string() }
+    }
 }
 
 /// An error from joining recordings.

@@ -371,6 +371,11 @@ impl Sandbox {
         Workloads::new(self.controllers.workloads(), &self.api)
     }
 
+    /// Returns the PodDisruptionBudgets that were written without a status.
+    pub fn new_budgets(&self) -> Vec<NamespacedName> {
+        self.controllers.new_budgets()
+    }
+
     /// Returns which simulated controllers run.
     pub fn running_controllers(&self) -> RunningControllers {
         self.controllers.running()

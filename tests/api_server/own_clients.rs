@@ -76,6 +76,27 @@ fn extended_resource_in_the_capacity_becomes_allocatable() {
     assert_eq!(allocatable_after(json!({"op": "remove", "path": path})), json!({"cpu": "1", "pods": "110"}));
 }
 
+#[test]
+fn scenario_that_is_stopped_before_a_scheduler_connects_has_not_passed() {
+    let directory = tempfile::tempdir().unwrap();
+    let sandbox = Command::schedscope()
+        .args([
+            "sandbox",
+            "--serve-api",
+            "--no-console",
+            "--no-scheduler",
+            "--kubeconfig-out",
+            "k",
+            "--scenario",
+        ])
+        .arg(example("least_pods.yaml"))
+        .current_dir(&directory)
+        .spawn()
+        .unwrap();
+    sandbox.wait_for_line("the address", |_| true);
+    assert_eq!(sandbox.terminate().code(), Some(3));
+}
+
 fn example(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("examples").join(name)
 }

@@ -57,6 +57,9 @@ fn truncated_recording_has_a_warning_and_is_inconclusive_within_its_first_list()
         dir.write("cut.rec", lines[..n_lines].concat());
         let done = dir.run(&["pending", "--rec", "cut.rec", "-o", "json"]);
         assert_eq!((done.code, codes(&done)), (code, vec!["recording-truncated".to_owned()]), "{n_lines}");
+
+        let compared = dir.run(&["compare", "--configs", "default", "--rec", "cut.rec", "-o", "json"]);
+        assert_eq!((compared.code == 3, codes(&compared)), (code == 3, codes(&done)), "{n_lines}");
     }
     assert_eq!(codes(&dir.run(&["pending", "--rec", "whole.rec", "-o", "json"])), [""; 0]);
 }
@@ -130,8 +133,8 @@ fn expectation_that_cannot_fail_or_is_never_checked_is_an_error() {
 fn scenario_with_a_gang_that_is_not_simulated_is_inconclusive() {
     let steps = "steps: [{at: 1s, apply: [
   {apiVersion: scheduling.k8s.io/v1alpha2, kind: PodGroup, metadata: {name: g}, spec: {schedulingPolicy: {gang: {minCount: 2}}}},
-  {apiVersion: v1, kind: Pod, metadata: {name: one}, spec: {schedulingGroup: {podGroupName: g}, containers: [{name: c, image: i}]}}]}]
-finally: {pod: one, placed: true}";
+  {apiVersion: v1, kind: Pod, metadata: {name: one}, spec: {schedulingGroup: {podGroupName: g}, containers: [{name: c, image: i}]}}]},
+  {at: 2s, expect: {pod: one, placed: true}}, {at: 3s, do: delete pod one}]";
     let done = scenario(steps, &["run", "--kubernetes-version", "1.37"]);
     assert_eq!(done.code, 3, "{done:?}");
 }

@@ -98,6 +98,14 @@ fn pods_and_workloads_queue_in_the_order_of_their_file() {
 }
 
 #[test]
+fn comparison_keeps_the_order_of_the_file() {
+    let manifest = node("a", "") + &pod("web", "3", "") + &pod("batch", "2", "") + &pod("cron", "2", "");
+    let dir = TestDir::with(&[("cluster.yaml", &manifest)]);
+    let report = dir.json_of(&["compare", "--configs", "default,default", "-f", "cluster.yaml"]);
+    assert!(report.to_string().contains(r#""placed":1"#), "{report}");
+}
+
+#[test]
 fn pods_of_a_cluster_queue_by_name_as_in_a_list() {
     let report = run(&(node("a", "") + &pod("web, uid: w", "3", "") + &pod("batch, uid: b", "3", "")));
     assert_eq!(bound(&report), ["default/batch"]);
@@ -121,6 +129,23 @@ fn cluster_with_budget(status: &str, n_preemptors: usize) -> String {
 fn budget_without_a_status_allows_what_its_spec_allows() {
     assert_eq!(run(&cluster_with_budget("", 1))["evicted"], json!(["default/on-a"]));
     assert_eq!(run(&cluster_with_budget("", 2))["evicted"], json!(["default/on-a", "default/on-c"]));
+}
+
+#[test]
+fn budget_without_a_status_counts_pods_as_they_are_bound() {
+    let owner = "ownerReferences: [{apiVersion: example.com/v1, kind: Database, name: db, uid: db, controller: true}]";
+    let member = |name: &str| pod(&format!("{name}, labels: {{app: db}}, {owner}"), "3", "");
+    let budget = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: db},
+                   spec: {maxUnavailable: 1, selector: {matchLabels: {app: db}}}}\n";
+    let manifest = budget.to_owned() + &node("a", "") + &node("b", "") + &member("one") + &member("two");
+    let dir = TestDir::with(&[("cluster.yaml", &manifest)]);
+
+    let allowed_after = |script: &str| {
+        let done = dir.run_with(&["--plain", "-f", "cluster.yaml"], format!("{script}describe pdb/db\n"));
+        let allowed = done.stdout.lines().find_map(|line| line.strip_prefix("allowed"));
+        allowed.unwrap().split_whitespace().next().unwrap().to_owned()
+    };
+    assert_eq!(["", "cycle\n", "cycle\ncycle\n"].map(allowed_after), ["0", "0", "1"]);
 }
 
 #[test]

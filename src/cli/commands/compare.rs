@@ -15,7 +15,7 @@ use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome, Warnings, clu
 use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
 use schedscope_analysis::whatif::recorded::recorded_summary;
 use schedscope_analysis::whatif::{Simulation, SimulationSummary, Totals};
-use schedscope_api::inventory::Inventory;
+use schedscope_api::inventory::{InputPart, Inventory};
 use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, SelectedVersion};
 use schedscope_recording::comparison::{RunDifference, RunOutcome, WorkloadDifference};
 use schedscope_recording::recorder::new_file;
@@ -183,7 +183,9 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec
     let version = Release::select(base.inventory().version.map(|version| version.cluster));
     let selections = selections(args, version, base.scheduler().gates(), program)?;
     let now = base.now();
-    let objects: Vec<Object> = base.api().objects().iter().collect();
+    let is_queued = |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned());
+    let mut objects: Vec<Object> = base.api().objects().iter().filter(|object| !is_queued(object)).collect();
+    objects.extend(base.api().initial_queue().into_iter().map(Object::Pod));
     let schedulers = ClusterSchedulers::of_objects(&objects);
 
     let mut results = Vec::new();
@@ -195,7 +197,7 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec
         }
 
         let options = setup::options(&configuration, input.seed, RunMode::Headless);
-        let cluster = ClusterInput::new(&objects, Vec::new(), false);
+        let cluster = ClusterInput::new(&objects, Vec::new(), false).with_new_budgets(base.new_budgets());
         let mut api = SandboxApi::new(objects, now)?;
         api.quota.limit = input.limit.max_objects;
         let mut sandbox =
@@ -273,8 +275,12 @@ fn compare_recording(
              session was armed",
         );
     }
-    let mut results =
-        vec![ConfigResult { name: "as recorded".to_owned(), totals, outcome, warnings: Warnings::default() }];
+
+    // Without a cycle, nothing shows that the first list is complete.
+    let part = if totals.attempts.0 == 0 { InputPart::InitialList } else { InputPart::RecordingEnd };
+    let ignored = recorded.index()?.damage_at_end().map(|damage| damage.ignored(part)).into_iter().collect();
+    let warnings = cluster_warnings(&ObjectStore::default(), &Inventory { ignored, ..Inventory::default() });
+    let mut results = vec![ConfigResult { name: "as recorded".to_owned(), totals, outcome, warnings }];
 
     let schedulers = ClusterSchedulers::recorded(&mut || recorded.open()).with_context(context)?;
     let compression = args

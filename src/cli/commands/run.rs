@@ -4,7 +4,7 @@ use clap::Args;
 use schedscope_analysis::causes::{ClusterState, unknown_cause};
 use schedscope_analysis::document::{Column, Table};
 use schedscope_analysis::explain::first_and_more;
-use schedscope_analysis::warnings::{Answer, Aspect};
+use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome};
 use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::{PodState, RunSummary, run_with_cycle_time};
@@ -71,6 +71,9 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
 
     let mut answer = Answer::for_run(&setup.sandbox, &summary.pods);
     let played = setup.sandbox.scenario();
+    answer
+        .pods
+        .extend(played.and_then(Scenario::grouped_pod).map(|pod| (pod.clone(), StatedOutcome::Counted)));
     answer.aspects.extend(match played {
         Some(scenario) if scenario.n_failed_steps() == 0 => Some(Aspect::Expectations),
         Some(_) => Some(Aspect::Certain),

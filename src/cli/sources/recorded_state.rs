@@ -53,8 +53,9 @@ impl RecordedPosition {
         let mut found =
             Self { name: source.name(), index: source.index()?, position, time: None, configuration: None };
         for damage in found.index.damage() {
-            // The state has a warning about a truncation.
-            if !matches!(damage.error, ReadError::Truncated { .. }) {
+            // The state has a warning about a truncated end.
+            let is_at_end = found.index.damage_at_end().is_some_and(|last| std::ptr::eq(last, damage));
+            if !is_at_end || !matches!(damage.error, ReadError::Truncated { .. }) {
                 print_notice(&format!("{damage}; the rest is ignored"));
             }
         }
@@ -245,13 +246,12 @@ impl RecordedPosition {
         let mut session = session.with_context(|| name.clone())?;
         if is_complete
             && reaches_end
-            && let Some(damage) = self.index.damage().last()
+            && let Some(damage) = self.index.damage_at_end()
         {
             // The index has only the readable part.
             session.ending = match damage.error {
                 ReadError::Truncated { .. } => Ending::Truncated(damage.to_string()),
-                _ if self.index.segments().len() == 1 => Ending::Corrupt(damage.to_string()),
-                _ => session.ending,
+                _ => Ending::Corrupt(damage.to_string()),
             };
         }
         let is_damaged = !is_complete || !self.index.damage().is_empty();

@@ -280,9 +280,10 @@ impl RecordingIndex {
         &self.damage
     }
 
-    /// Returns the damage that is a truncation, if there is any.
-    pub fn truncation(&self) -> Option<&Damage> {
-        self.damage.iter().find(|damage| matches!(damage.error, ReadError::Truncated { .. }))
+    /// Returns the damage because of which the last segment is not the end of its file, if there is any.
+    pub fn damage_at_end(&self) -> Option<&Damage> {
+        let last = self.segments.last()?;
+        self.damage.iter().rfind(|damage| damage.part == last.file.name)
     }
 
     /// Shortens a segment that cannot be read to the lines before its damage, or else removes it. A gap follows it.
@@ -294,6 +295,10 @@ impl RecordingIndex {
         let is_removed = readable.is_none();
         if is_removed && self.segments.len() == 1 {
             return false;
+        }
+
+        if segment + 1 == self.segments.len() {
+            self.damage.extend(damaged.read().err());
         }
         if let Some(next) = self.segments.get_mut(segment + 1) {
             next.gap = Some(Gap::Unknown);

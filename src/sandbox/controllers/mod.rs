@@ -234,6 +234,11 @@ impl Controllers {
         FileOrder::new(self.input.iter().flat_map(|input| &input.workloads).filter(|it| it.is_handwritten()))
     }
 
+    /// Returns the budgets whose status the resource controllers compute.
+    pub(crate) fn new_budgets(&self) -> Vec<NamespacedName> {
+        self.running.new_budgets.iter().flat_map(NewBudgetController::budgets).cloned().collect()
+    }
+
     /// Enables the optional controllers, which reconcile all workloads.
     #[must_use]
     pub fn with_manager(mut self, settings: ControllerSettings) -> Self {

@@ -70,6 +70,7 @@ pub struct Scenario {
     n_failed: usize,
     n_failed_steps: usize,
     open_references: OpenReferences,
+    grouped_pod: Option<Arc<Pod>>,
     log: VecDeque<ScenarioLogEntry>,
     /// Whether the final expectations have been evaluated.
     is_evaluated: bool,
@@ -91,7 +92,8 @@ impl Scenario {
         let arrivals =
             plan.arrivals.iter().map(|plan| Arrivals::new(Arc::clone(plan), seeds.next_u64(), start));
         let arrivals = arrivals.collect();
-        Self { plan, start, arrivals, open_references, ..Self::default() }
+        let grouped_pod = objects.pods.unassigned().values().find(|pod| is_grouped(pod)).cloned();
+        Self { plan, start, arrivals, open_references, grouped_pod, ..Self::default() }
     }
 
     /// Returns the plan.
@@ -112,6 +114,11 @@ impl Scenario {
     /// Returns the number of steps and arrivals that have failed, or were skipped in part.
     pub const fn n_failed_steps(&self) -> usize {
         self.n_failed_steps
+    }
+
+    /// Returns the first pod that belonged to a group. Even if it is gone, the results depend on whether groups are simulated.
+    pub const fn grouped_pod(&self) -> Option<&Arc<Pod>> {
+        self.grouped_pod.as_ref()
     }
 
     /// Returns the recent log entries.
@@ -154,6 +161,12 @@ impl Scenario {
     /// Notes what exists, and starts or drops a pod's lifetime, in response to a watch event.
     pub(super) fn observe(&mut self, event: &WatchEvent, now: Time) {
         self.open_references.observe(event.object());
+        if let WatchEvent::Added(Object::Pod(pod)) = event
+            && is_grouped(pod)
+        {
+            self.grouped_pod.get_or_insert_with(|| Arc::clone(pod));
+        }
+
         if self.waiting.is_empty() {
             return;
         }
@@ -231,4 +244,8 @@ impl Scenario {
         }
         Arc::make_mut(&mut self.results).push(ExpectationResult { at, line, mismatch });
     }
+}
+
+fn is_grouped(pod: &Pod) -> bool {
+    pod.spec.scheduling_group.is_some()
 }

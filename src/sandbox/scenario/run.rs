@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::inventory::{IgnoredInput, InputPart};
+use schedscope_api::node_registration::CompletedNodes;
 use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, Str};
@@ -87,7 +88,12 @@ fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes:
             Ok(outcome) if omits_workloads(&outcome) => fail(sandbox, at, &format!("{name}: {outcome}")),
             result => last_error = result.err(),
         },
-        Arrival::Objects(objects) => {
+        Arrival::Objects(mut objects) => {
+            let completed = CompletedNodes::complete(&mut objects, sandbox.api.objects());
+            if !completed.is_empty() {
+                log(sandbox, at, format!("{name}: {completed}"));
+            }
+
             for object in objects {
                 keys.push(object.key());
                 match sandbox.change(|api, now| api.apply(object, now)) {

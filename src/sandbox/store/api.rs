@@ -217,7 +217,7 @@ impl SandboxApi {
 
     /// Returns the pods without a node, in the order in which they reach a scheduler that starts now. Those of a cluster
     /// are sorted by name, as in a list. The others follow in the order in which they were written.
-    pub(crate) fn initial_queue(&self) -> Vec<Arc<Pod>> {
+    pub fn initial_queue(&self) -> Vec<Arc<Pod>> {
         let mut pods: Vec<_> =
             self.objects.pods.unassigned().values().filter(|pod| !pod.is_terminal()).cloned().collect();
         pods.sort_by_cached_key(|pod| {
@@ -300,6 +300,11 @@ impl SandboxApi {
     /// Whether something has changed since [`Self::take_events`] was last called.
     pub(crate) const fn has_events(&self) -> bool {
         !self.events.is_empty() || !self.unstructured.changes.is_empty()
+    }
+
+    /// Whether a pod has changed since [`Self::take_events`] was last called.
+    pub(crate) fn has_pod_events(&self) -> bool {
+        self.events.iter().any(|event| event.object().kind() == Kind::Pod)
     }
 
     /// Drains the watch events since the last call, in order.

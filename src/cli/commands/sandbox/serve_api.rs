@@ -7,19 +7,20 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, bail};
-use schedscope_api::objects::{Namespace, ObjectMeta, PriorityClass};
+use schedscope_api::objects::{Namespace, ObjectMeta, Pod, PriorityClass};
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{Object, Str, Time, manifest};
 use schedscope_apiserver::quantities_to_strings;
 use schedscope_apiserver::server::{BoundListener, Server};
 use schedscope_apiserver::watch_cache::WatchCache;
 use schedscope_files::secret_file;
+use schedscope_sandbox::scenario::Scenario;
 use schedscope_sandbox::scenario::plan::{Expect, Expectation};
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::{self, string_at};
-use schedscope_scheduler::config::{DISABLED_SUFFIX, SchedulerConfig};
-use schedscope_session::{RunCommand, SessionHandle, Speed, spawn_served};
+use schedscope_scheduler::config::{DISABLED_SUFFIX, Gate, SchedulerConfig};
+use schedscope_session::{RunCommand, SessionHandle, SessionView, Speed, spawn_served};
 use serde_json::Value;
 
 use crate::cli::commands::sandbox::SandboxArgs;
@@ -245,7 +246,13 @@ fn serve_headless(
 
         loop {
             tokio::select! {
-                () = signals.next() => return Ok(exit_code::OK),
+                () = signals.next() => {
+                    if !session.view().input.has_scenario {
+                        return Ok(exit_code::OK);
+                    }
+                    print_notice("the scenario was stopped before its end");
+                    return Ok(exit_code::INCONCLUSIVE);
+                }
                 Some(speed) = async move { start?.0.pods_watched().await; Some(start?.1) } => {
                     start = None;
                     session.send(RunCommand::SetSpeed(speed));
@@ -261,9 +268,26 @@ fn serve_headless(
                 bail!("the session has ended: {failure}");
             }
             if let Some(finished) = &view.finished_scenario {
-                print(&scenario::report(finished))?;
-                return Ok(if scenario::has_passed(finished) { exit_code::OK } else { exit_code::PENDING });
+                return report(finished, &view);
             }
         }
     })
+}
+
+/// Prints the result of a scenario, and returns the exit code.
+fn report(finished: &Scenario, view: &SessionView) -> anyhow::Result<u8> {
+    print(&scenario::report(finished))?;
+
+    let scheduler = &view.scheduler;
+    let is_own = |pod: &&Arc<Pod>| scheduler.profiles.names().any(|name| *name == pod.spec.scheduler_name);
+    if let Some(pod) = finished.grouped_pod().filter(is_own)
+        && !scheduler.gates.is_enabled(Gate::GenericWorkload)
+    {
+        print_notice(&format!(
+            "the result is inconclusive: without feature gates, the group of {} is ignored",
+            pod.key()
+        ));
+        return Ok(exit_code::INCONCLUSIVE);
+    }
+    Ok(if scenario::has_passed(finished) { exit_code::OK } else { exit_code::PENDING })
 }

@@ -4,7 +4,7 @@
 //! `disruptedPods` is kept only until the next sync. Expected scales come from the sandbox's workloads. As
 //! upstream, a budget that needs the scale of a missing owner allows no disruptions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::inventory::is_bound_by_sandbox;
@@ -39,16 +39,25 @@ pub(super) struct DisruptionController;
 
 impl Controller for DisruptionController {
     fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
-        cx.queue.extend(covering_items(event));
-        if let Object::PodDisruptionBudget(budget) = event.object() {
+        if let Some(pod) = changed_pod(event) {
+            cx.queue.insert(covering_item(pod));
+            if let WatchEvent::Modified { old: Object::Pod(old), .. } = event {
+                cx.queue.insert(covering_item(old));
+            }
+        } else if let Object::PodDisruptionBudget(budget) = event.object() {
             cx.queue.insert(Item::Budget(budget.metadata.key()));
         }
     }
 
     fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
         match item {
+            Item::Owner(key) => cx.queue.extend(cx.api.objects().pods.get(key).map(|pod| covering_item(pod))),
+            Item::CoveringBudgets(namespace, labels) => {
+                cx.queue
+                    .extend(covering(cx.api, namespace, labels).map(|it| Item::Budget(it.metadata.key())));
+            }
             Item::Budget(key) => sync(cx, key),
-            _ => enqueue_budgets(cx, item),
+            _ => {}
         }
     }
 }
@@ -56,47 +65,43 @@ impl Controller for DisruptionController {
 /// Maintains the status of the budgets that were written without one, unless the disruption controller maintains all.
 ///
 /// The scheduler reads only the status, and an empty one allows no disruption.
+///
+/// Computing a status reads every pod of the namespace. A binding changes only the number of healthy pods, so it adjusts the
+/// last result instead.
 #[derive(Clone, Debug, Default)]
 pub(in crate::controllers) struct NewBudgetController {
-    budgets: BTreeSet<NamespacedName>,
+    /// The status of each budget, or `None` if it has to be computed again.
+    budgets: BTreeMap<NamespacedName, Option<PodDisruptionBudgetStatus>>,
 }
 
 impl Controller for NewBudgetController {
     fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
-        let Object::PodDisruptionBudget(budget) = event.object() else {
-            if !self.budgets.is_empty() {
-                cx.queue.extend(covering_items(event));
-            }
-            return;
-        };
-
-        // An update of the status alone is left as it is, because an eviction makes one.
-        let key = budget.metadata.key();
-        let has_new_spec = matches!(event, WatchEvent::Modified { old: Object::PodDisruptionBudget(old), .. } if old.spec != budget.spec);
-        let is_empty = budget.status == PodDisruptionBudgetStatus::default();
-        if matches!(event, WatchEvent::Deleted(_)) {
-            self.budgets.remove(&key);
-        } else if matches!(event, WatchEvent::Added(_)) && is_empty
-            || has_new_spec && (is_empty || self.budgets.contains(&key))
-        {
-            self.adopt(cx, key);
+        match event.object() {
+            Object::PodDisruptionBudget(budget) => self.observe_budget(cx, event, budget),
+            Object::Pod(_) if !self.budgets.is_empty() => self.observe_pod(cx, event),
+            _ => {}
         }
     }
 
     fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
-        if self.budgets.is_empty() || cx.has_manager && cx.settings.is_enabled(ControllerKind::Budgets) {
+        let Item::Budget(key) = item else { return };
+        let Some(known) = self.budgets.get_mut(key) else { return };
+        let Some(old) = cx.api.objects().pod_disruption_budgets.get(key).cloned() else { return };
+        if cx.has_manager && cx.settings.is_enabled(ControllerKind::Budgets) {
+            *known = None;
             return;
         }
 
-        match item {
-            Item::Budget(key) if self.budgets.contains(key) => {
-                let Some(old) = cx.api.objects().pod_disruption_budgets.get(key).cloned() else { return };
-                let status = estimated_status(cx, &old);
-                if status != old.status {
-                    cx.api.write(PodDisruptionBudget { status, ..Arc::unwrap_or_clone(old) }.into());
-                }
-            }
-            _ => enqueue_budgets(cx, item),
+        let mut budget =
+            PodDisruptionBudget { status: Default::default(), ..PodDisruptionBudget::clone(&old) };
+        budget.status = known.clone().unwrap_or_else(|| estimated_status(cx, &budget));
+        // The result includes the changes whose events are still to come, which must not be counted again.
+        if !cx.api.has_pod_events() {
+            *known = Some(budget.status.clone());
+        }
+
+        if budget.status != old.status {
+            cx.api.write(budget.into());
         }
     }
 }
@@ -104,30 +109,66 @@ impl Controller for NewBudgetController {
 impl NewBudgetController {
     /// Maintains the status of a budget from now on.
     pub fn adopt(&mut self, cx: &mut ControllerContext<'_>, key: NamespacedName) {
-        self.budgets.insert(key.clone());
+        self.budgets.insert(key.clone(), None);
         cx.queue.insert(Item::Budget(key));
     }
-}
 
-/// Returns the work for the budgets that cover a pod, or covered it before the event.
-fn covering_items(event: &WatchEvent) -> Vec<Item> {
-    match (changed_pod(event), event) {
-        (None, _) => Vec::new(),
-        (Some(new), WatchEvent::Modified { old: Object::Pod(old), .. }) => {
-            vec![covering_item(new), covering_item(old)]
-        }
-        (Some(pod), _) => vec![covering_item(pod)],
+    /// Returns the budgets that it maintains.
+    pub fn budgets(&self) -> impl Iterator<Item = &NamespacedName> {
+        self.budgets.keys()
     }
-}
 
-/// Queues the budgets that an item about a pod affects.
-fn enqueue_budgets(cx: &mut ControllerContext<'_>, item: &Item) {
-    match item {
-        Item::Owner(key) => cx.queue.extend(cx.api.objects().pods.get(key).map(|pod| covering_item(pod))),
-        Item::CoveringBudgets(namespace, labels) => {
-            cx.queue.extend(covering(cx.api, namespace, labels).map(|it| Item::Budget(it.metadata.key())));
+    /// An update of the status alone is left as it is, because an eviction makes one.
+    fn observe_budget(
+        &mut self,
+        cx: &mut ControllerContext<'_>,
+        event: &WatchEvent,
+        budget: &PodDisruptionBudget,
+    ) {
+        let key = budget.metadata.key();
+        let is_empty = budget.status == PodDisruptionBudgetStatus::default();
+
+        match event {
+            WatchEvent::Deleted(_) => _ = self.budgets.remove(&key),
+            WatchEvent::Added(_) if is_empty => self.adopt(cx, key),
+            WatchEvent::Modified { old: Object::PodDisruptionBudget(old), .. }
+                if old.spec != budget.spec && (is_empty || self.budgets.contains_key(&key)) =>
+            {
+                self.adopt(cx, key);
+            }
+            _ => {}
         }
-        _ => {}
+    }
+
+    fn observe_pod(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        let Object::Pod(new) = event.object() else { return };
+        let old = if let WatchEvent::Modified { old: Object::Pod(old), .. } = event { old } else { new };
+
+        let is_same_member = matches!(event, WatchEvent::Modified { .. })
+            && old.metadata.labels == new.metadata.labels
+            && old.metadata.owner_references == new.metadata.owner_references;
+        let change = i32::from(is_healthy(cx.api, new)) - i32::from(is_healthy(cx.api, old));
+
+        // An eviction has reduced the stored status, whether or not its pod was healthy.
+        if is_same_member && change == 0 && old.is_terminating() == new.is_terminating() {
+            return;
+        }
+
+        let members = if is_same_member { &[new][..] } else { &[old, new] };
+        for budget in
+            members.iter().flat_map(|pod| covering(cx.api, &pod.metadata.namespace, &pod.metadata.labels))
+        {
+            let key = budget.metadata.key();
+            let Some(known) = self.budgets.get_mut(&key) else { continue };
+            match known {
+                Some(status) if is_same_member && status.expected_pods > 0 => {
+                    status.current_healthy += change;
+                    status.disruptions_allowed = (status.current_healthy - status.desired_healthy).max(0);
+                }
+                _ => *known = None,
+            }
+            cx.queue.insert(Item::Budget(key));
+        }
     }
 }
 
