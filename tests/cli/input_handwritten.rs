@@ -191,3 +191,33 @@ fn kubelet_rejects_a_bound_pod_that_lost_a_race() {
     assert!(!done.stdout.contains("default/early: cannot start"), "{done:?}");
     assert!(done.stdout.contains("default/late: cannot start: the kubelet rejects it"), "{done:?}");
 }
+
+#[test]
+fn prediction_of_a_node_says_if_other_pending_pods_can_change_it() {
+    let alone = node("a", "") + &node("b", "") + &pod("one", "1", "");
+    let dir = TestDir::with(&[("alone.yaml", &alone), ("rival.yaml", &pod("two", "1", ""))]);
+    let has_note = |args: &[&str]| dir.run(args).stdout.contains("Other Pending pods can change the choice");
+
+    assert!(!has_note(&["explain", "one", "-f", "alone.yaml"]));
+    assert!(has_note(&["explain", "one", "-f", "alone.yaml", "-f", "rival.yaml"]));
+}
+
+#[test]
+fn scenario_in_the_help_of_run_passes() {
+    let help = TestDir::with(&[]).run(&["run", "--help"]).stdout;
+    let example =
+        help.lines().skip_while(|line| !line.contains("cluster: {")).take_while(|it| !it.is_empty());
+    let scenario: String = example.flat_map(|line| [line.trim_start(), "\n"]).collect();
+
+    let node_in = |name: &str, zone: &str| {
+        format!(
+            "---\n{{apiVersion: v1, kind: Node, metadata: {{name: {name}, labels: {{topology.kubernetes.io/zone: {zone}}}}}}}\n"
+        )
+    };
+    let nodes = node_in("node-1", "zone-b") + &node_in("node-2", "zone-a") + &node_in("node-3", "zone-b");
+    let web = deployment("web", 4, "100m", "");
+    let dir = TestDir::with(&[("test.yaml", &scenario), ("nodes.yaml", &nodes), ("web.yaml", &web)]);
+
+    let done = dir.run(&["run", "--scenario", "test.yaml"]);
+    assert_eq!(done.code, 0, "{done:?}");
+}

@@ -22,7 +22,15 @@ use crate::cli::sources::setup::{self, Recording, RunMode};
 /// Arguments of `schedscope run`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 all pods are scheduled, or all scenario expectations are met; 1 some pods are pending, a step fails, or an expectation is not met; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
+    after_help = "A scenario is a test with steps and expectations. See docs/reference/scenarios.md. For example:\n\n  \
+                  cluster: {files: [nodes.yaml, web.yaml]}\n  \
+                  controllers: all\n  \
+                  steps:\n  \
+                  - {at: 1m, do: drain node-1}\n  \
+                  finally:\n  \
+                  - {pods: 'web-*', pending: 0, perNode: '<=2'}\n  \
+                  - {pods: 'web-*', zone: zone-a, placed: 2-3}\n\n\
+                  Exit codes: 0 all pods are scheduled, or all scenario expectations are met; 1 some pods are pending, a step fails, or an expectation is not met; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 pub struct RunArgs {
     /// The cluster to load. Defaults to the built-in sample.

@@ -216,7 +216,8 @@ fn matching_controls(query: &str, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpL
     for (title, mut entries) in sections {
         if !title.to_lowercase().starts_with(query) {
             entries.retain(|(keys, text)| {
-                keys.to_lowercase().contains(query) || text.to_lowercase().contains(query)
+                let entry = format!("{keys} {text}").to_lowercase();
+                query.split_whitespace().all(|word| entry.contains(word))
             });
         }
 

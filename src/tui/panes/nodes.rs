@@ -181,7 +181,7 @@ impl Item for NodeRow {
 
 /// Returns the message for a cluster without nodes.
 pub(super) fn empty_message(cx: &Cx<'_>) -> String {
-    let none = "There are no nodes: no pod can be scheduled. Add one with :create node or :apply FILE.";
+    let none = "There are no nodes: no pod can be scheduled. Add one with :create node NAME or :apply FILE.";
     input::why_unknown(cx.view, Kind::Node).unwrap_or_else(|| none.to_owned())
 }
 

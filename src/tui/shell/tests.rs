@@ -369,6 +369,12 @@ fn help_fits_one_screen_in_every_pane_and_is_searchable() {
 }
 
 #[test]
+fn help_finds_an_entry_by_words_that_are_not_adjacent() {
+    let help = Console::with_view(session_view()).press("?").type_("add node").screen(80, 24);
+    assert!(help.contains(":add N like NODE"), "{help}");
+}
+
+#[test]
 fn ctrl_c_and_q_quit_only_without_an_overlay() {
     let mut console = Console::new();
     console.command("breakpoints").press("q : ctrl-c ? q u e u e ctrl-c ctrl-c");

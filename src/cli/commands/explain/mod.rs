@@ -40,6 +40,8 @@ const NOTHING_TO_COMPARE: &str =
 const ALONE_NOTE: &str =
     "The results for single nodes are for the pod alone. --run schedules the other Pending pods first.";
 
+const CHOICE_NOTE: &str = "Other Pending pods can change the choice of node. --run schedules them too.";
+
 /// Arguments of `schedscope explain`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. \
@@ -163,6 +165,12 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     if is_displaced {
         explanation.status = PodStatus::Pending;
         explanation.notes.push(ALONE_NOTE.to_owned());
+    }
+
+    let mut listed = competition.groups.iter().flat_map(|group| &group.pods);
+    let has_rivals = listed.any(|other| other.key != key && other.reason.is_schedulable());
+    if has_rivals && !is_displaced && !pod.is_assigned() && explanation.diagnosis.feasible > 1 {
+        explanation.diagnosis.remarks.push(CHOICE_NOTE.to_owned());
     }
 
     let outcome =

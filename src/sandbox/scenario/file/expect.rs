@@ -6,6 +6,8 @@ use schedscope_api::manifest::value::Value;
 use super::fields::{Field, Table};
 use crate::scenario::plan::{Count, Expect, Expectation, ExpectedPodState, PodFilter};
 
+const COUNT_EXAMPLE: &str = "{pods: 'web-*', zone: zone-a, placed: 2-3}";
+
 /// Parses one expectation about a pod, a set of pods, or totals.
 pub(super) fn read(field: &Field<'_>) -> Option<Expectation> {
     let table = field.table()?;
@@ -79,7 +81,7 @@ fn count_condition(table: &Table<'_>, pods: &Field<'_>) -> Option<Expect> {
     let total = count("count");
     let per_node = count("perNode");
     if placed.or(pending).or(total).or(per_node).is_none() {
-        table.report("specify a count: placed, pending, count or perNode");
+        table.report(format!("specify a count: placed, pending, count or perNode, as in {COUNT_EXAMPLE}"));
     }
 
     if pending.is_some() && (filter.node.is_some() || filter.zone.is_some()) {
@@ -95,7 +97,9 @@ fn totals(table: &Table<'_>) -> Option<Expect> {
     let attempts = count("attempts");
     let nodes = count("nodes");
     if preempted.or(attempts).or(nodes).is_none() {
-        return table.field.invalid("specify what to check: pod, pods, preempted, attempts or nodes");
+        return table.field.invalid(format!(
+            "specify what to check: pod, pods, preempted, attempts or nodes, as in {COUNT_EXAMPLE}"
+        ));
     }
     Some(Expect::Totals { preempted, attempts, nodes })
 }
