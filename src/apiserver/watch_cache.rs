@@ -47,6 +47,11 @@ impl CachedObject {
             crate::container_statuses::add(&mut value);
         }
 
+        // An API server sends even an empty spec, and clients read it without a check.
+        if id.get().kind == "Node" && value["spec"].is_null() {
+            value["spec"] = serde_json::json!({});
+        }
+
         let store_version = string_at(&value, "/metadata/resourceVersion").to_owned();
         let uid = string_at(&value, "/metadata/uid").to_owned();
         let labels = value.pointer("/metadata/labels").and_then(Value::as_object);
