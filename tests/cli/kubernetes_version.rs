@@ -169,9 +169,11 @@ fn the_sample_and_scenarios_run_with_every_release() {
     let dir = TestDir::new();
     dir.write("s.yaml", "cluster: {sample: true}\nlasts: 1s\n");
     for version in ["v1.33.13", "v1.34.13", "v1.35.12", "v1.36.8", "v1.37.4"] {
-        for source in [&[][..], &["--scenario", "s.yaml"]] {
+        // Some pods of the sample stay Pending on any release. A scenario does not pass while it ignores a PodGroup.
+        let scenario_code = if version == "v1.36.8" { 0 } else { 3 };
+        for (source, code) in [(&[][..], 1), (&["--scenario", "s.yaml"], scenario_code)] {
             let done = dir.run(&[&["run", "--kubernetes-version", version], source].concat());
-            assert!(done.code < 2 && done.stdout.contains(&format!("Kubernetes {version}")), "{done:?}");
+            assert!(done.code == code && done.stdout.contains(&format!("Kubernetes {version}")), "{done:?}");
             assert_eq!(
                 done.stderr.contains("gang scheduling is not simulated"),
                 version != "v1.36.8",

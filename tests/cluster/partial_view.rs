@@ -44,8 +44,8 @@ fn cluster() -> ControlPlane {
     cluster
 }
 
-/// Runs a paused session in plain mode as `dev`, and returns its output.
-fn plain(cluster: &ControlPlane, flags: &[&str], commands: &str) -> String {
+/// Runs a paused session in plain mode as `dev`, checks its exit code, and returns its output.
+fn plain(cluster: &ControlPlane, flags: &[&str], commands: &str, code: i32) -> String {
     let output = Command::schedscope()
         .args(["live", "--plain", "--paused", "--kubeconfig"])
         .arg(cluster.kubeconfig_of("dev"))
@@ -53,7 +53,7 @@ fn plain(cluster: &ControlPlane, flags: &[&str], commands: &str) -> String {
         .input(commands)
         .output()
         .unwrap();
-    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
+    assert_eq!(output.status.code(), Some(code), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -68,10 +68,10 @@ fn assert_contains(output: &str, parts: &[&str]) {
 #[ignore = "needs a real control plane, built with Go"]
 fn forbidden_pods_and_nodes_are_reported_instead_of_counted_as_zero() {
     let cluster = cluster();
-    let output = plain(&cluster, &["-n", "other"], "");
+    let output = plain(&cluster, &["-n", "other"], "", 0);
     assert_contains(&output, &["Warning: forbidden: pods, nodes +", "? in activeQ", "? nodes."]);
 
-    let output = plain(&cluster, &[], "cycle\nselect pod default/big\n");
+    let output = plain(&cluster, &[], "cycle\nselect pod default/big\n", 2);
     assert_contains(
         &output,
         &[
@@ -91,7 +91,7 @@ fn forbidden_pods_and_nodes_are_reported_instead_of_counted_as_zero() {
 fn pods_of_one_namespace_are_evaluated_on_the_nodes_and_arming_is_refused() {
     let cluster = cluster();
     grant(&cluster, "dev", "nodes", None);
-    let output = plain(&cluster, &["-n", "default"], "cycle\nexplain default/big\narm anyway\n");
+    let output = plain(&cluster, &["-n", "default"], "cycle\nexplain default/big\narm anyway\n", 2);
     assert_contains(
         &output,
         &[
@@ -105,6 +105,6 @@ fn pods_of_one_namespace_are_evaluated_on_the_nodes_and_arming_is_refused() {
     assert!(!output.contains("disagrees"), "{output}");
 
     cluster.create_pod_with("small", "default-scheduler", "1", json!({"nodeName": "n0"}));
-    let output = plain(&cluster, &["-n", "default"], "capacity default/small\nfork\nwhatif cordon n0\n");
+    let output = plain(&cluster, &["-n", "default"], "capacity default/small\nfork\nwhatif cordon n0\n", 0);
     assert_contains(&output, &["Pods were listed in namespace default only", "what if: cordon n0"]);
 }
