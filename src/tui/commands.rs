@@ -173,7 +173,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "edit" "[KIND/NAME | config | workload [POD]]" [Editable] "Edit in $EDITOR, and retry on a new branch"
         => editor::edit;
     "create" "pod | node NAME [cpu=.. memory=..]" [Word] if Sandbox
-        "Create a pod (also priority=, count=, label:K=V, select:K=V) or a node (also pods=, zone=, label:K=V)"
+        "Add a pod (also priority=, count=, label:K=V, select:K=V) or a node (also pods=, zone=, label:K=V)"
         => edit::create;
     "apply" "FILE" [File] if Sandbox "Create or update the objects of a manifest" => change::apply;
     "delete" "[KIND/NAME]" [Kind] if Sandbox "Delete an object, after confirmation" => change::change;

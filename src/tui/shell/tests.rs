@@ -371,7 +371,7 @@ fn help_fits_one_screen_in_every_pane_and_is_searchable() {
 #[test]
 fn help_finds_an_entry_by_words_that_are_not_adjacent() {
     let help = Console::with_view(session_view()).press("?").type_("add node").screen(80, 24);
-    assert!(help.contains(":add N like NODE"), "{help}");
+    assert!(help.contains(":create pod | node NAME"), "{help}");
 }
 
 #[test]
