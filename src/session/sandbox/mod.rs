@@ -28,6 +28,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::store::requests::ClientVerb;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::meter::Meter;
 
@@ -341,6 +342,12 @@ impl SandboxBackend {
         let (OperationResult::Responded(result), Some(publisher)) = (result, &self.publisher) else {
             return ticket.reject("unexpected response from the sandbox");
         };
+
+        // A binding of another scheduler has no cycle that the log could show.
+        if result.is_ok() && matches!(request.verb, ClientVerb::Bind { .. }) {
+            let simulated_at = self.target().now().as_nanos();
+            tracing::info!(target: "api", simulated_at, "a client {}", request.text());
+        }
 
         let response = publisher.reply(request, result);
         if self.debugger.check_breakpoints(start) {

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::Story;
+use crate::support::process::Command;
 use crate::support::pty::PtyCommand;
 
 const CREATED: &str = "2026-11-29T17:00:00Z";
@@ -161,4 +162,16 @@ fn a_live_pod_that_fits_is_stepped_through_the_cycle_of_its_prediction() {
     story.press("s").sees(&["shop/first", "[PreFilter]"]);
     story.finish();
     server.finish();
+}
+
+#[test]
+fn the_log_of_a_served_sandbox_has_the_bindings_of_another_scheduler() {
+    let directory = tempfile::tempdir().unwrap();
+    let (mut server, _live) = open_live(directory.path(), &["--no-scheduler"]);
+    let mut serve = Command::schedscope();
+    serve.args(["serve", "--secure-port=0", "--kubeconfig"]).arg(directory.path().join("kubeconfig"));
+    let _scheduler = serve.spawn().unwrap();
+
+    server.enter(":create pod shop/web cpu=1");
+    server.enter(":show log").sees(&["a client bound shop/web to node-100"]);
 }
