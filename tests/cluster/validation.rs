@@ -19,7 +19,7 @@ const MANIFESTS: &str = include_str!("../data/valid-manifests.yaml");
 const EXISTING: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: default}}\n---\n\
     {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 1000}";
 
-/// Returns the values that a person may write instead of `value`.
+/// Returns the values that a user may write instead of `value`.
 fn replacements(value: &Value) -> Vec<Value> {
     match value {
         Value::String(text) => {

@@ -30,7 +30,7 @@ use crate::{NamespacedName, Object, Str, control_plane};
 
 /// Maximum number of scheduler pods with different flags that are collected. A cluster has one or two.
 const MAX_SCHEDULERS: usize = 32;
-/// Maximum size of a file that a person is assumed to have edited, in bytes.
+/// Maximum size of a file that is assumed to be edited by hand, in bytes.
 const MAX_EDITED_SIZE: usize = 1 << 20;
 /// Maximum number of invalid objects whose line numbers are found. Each takes a pass over its source.
 const MAX_LOCATED: usize = 64;
