@@ -56,7 +56,7 @@ pub(super) enum Scrutiny {
     None,
     /// Those without any sign of a cluster. The others were valid once, and a dump may have reduced or redacted them.
     Handwritten,
-    /// Those that no API server has stored. A person may have edited the others, which are searched for typing errors.
+    /// Those that no API server has stored. A user may have edited the others, which are searched for typing errors.
     Edited,
     All,
 }
