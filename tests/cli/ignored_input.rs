@@ -60,6 +60,9 @@ fn truncated_recording_has_a_warning_and_is_inconclusive_within_its_first_list()
 
         let compared = dir.run(&["compare", "--configs", "default", "--rec", "cut.rec", "-o", "json"]);
         assert_eq!((compared.code == 3, codes(&compared)), (code == 3, codes(&done)), "{n_lines}");
+
+        let diff = dir.run(&["recording", "diff", "cut.rec", "cut.rec", "-o", "json"]);
+        assert_eq!((diff.code, codes(&diff)), (3, codes(&done)), "{n_lines}");
     }
     assert_eq!(codes(&dir.run(&["pending", "--rec", "whole.rec", "-o", "json"])), [""; 0]);
 }

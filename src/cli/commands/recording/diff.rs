@@ -4,9 +4,11 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use schedscope_api::Str;
+use schedscope_analysis::warnings::{self, cluster_warnings};
+use schedscope_api::inventory::{InputPart, Inventory};
 use schedscope_api::text::clean;
 use schedscope_api::time::human_duration;
+use schedscope_api::{ObjectStore, Str};
 use schedscope_recording::comparison::{
     CycleDecision, NodeLoad, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference,
     Waits, compare,
@@ -18,14 +20,14 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::OutputFormat;
-use crate::cli::output::{data_text, milliseconds, print};
+use crate::cli::output::{data_text, milliseconds, print, print_input_warnings};
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
 
 /// Arguments of `schedscope recording diff`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 all pods have the same outcome; 1 some differ; 2 a file cannot be read."
+    after_help = "Exit codes: 0 all pods have the same outcome; 1 some differ; 2 a file cannot be read; 3 none differ, but a recording is truncated."
 )]
 pub struct DiffArgs {
     /// Output format
@@ -48,6 +50,13 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     let comparison = compare(&mut || a.open(), &mut || b.open(), &program.registry)
         .with_context(|| format!("comparing {} with {}", args.a.display(), args.b.display()))?;
 
+    let mut inventory = Inventory::default();
+    for recording in [&a, &b] {
+        let index = recording.index()?;
+        inventory.ignored.extend(index.damage_at_end().map(|it| it.ignored(InputPart::RecordingEnd)));
+    }
+    let warnings = cluster_warnings(&ObjectStore::default(), &inventory);
+
     let headers = [a.header()?, b.header()?];
     let releases = [headers[0].release()?, headers[1].release()?];
     let a = a.provenance()?;
@@ -61,12 +70,20 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
         None => {
             let mut document = document(&comparison, releases);
             document["recordings"] = json!({"a": a, "b": b});
+            document["warnings"] = serde_json::to_value(warnings::json(&warnings))?["warnings"].take();
             data_text(args.output, &document)?
         }
     };
     print(&text)?;
+    print_input_warnings(&inventory);
 
-    Ok(if comparison.pods.is_empty() { exit_code::OK } else { exit_code::DIFFERENT })
+    Ok(if !comparison.pods.is_empty() {
+        exit_code::DIFFERENT
+    } else if inventory.ignored.is_empty() {
+        exit_code::OK
+    } else {
+        exit_code::INCONCLUSIVE
+    })
 }
 
 fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) -> String {
