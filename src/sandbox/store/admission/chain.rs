@@ -162,7 +162,13 @@ impl AdmissionChain {
         // Only admission sets the priority, so a pod that has one is a copy of an admitted pod.
         let is_copy = matches!(&object, Object::Pod(pod) if pod.spec.priority.is_some());
         if let Object::Pod(pod) = &mut object {
-            self.infer_priority(objects, Arc::make_mut(pod));
+            let pod = Arc::make_mut(pod);
+
+            // The class of the original may have been deleted since, and the copy is then rejected.
+            if is_copy && old.is_none() && self.is_priority_class_gone(objects, pod) {
+                pod.spec.priority = None;
+            }
+            self.infer_priority(objects, pod);
         }
 
         let pod_level = PodLevelDefaulting::of(&self.gates);
@@ -228,6 +234,10 @@ impl AdmissionChain {
         Ok(object)
     }
 
+    fn is_priority_class_gone(&self, objects: &ObjectStore, pod: &Pod) -> bool {
+        self.complete_kinds.contains(&Kind::PriorityClass) && names_missing_class(objects, pod)
+    }
+
     /// Sets the priority of a pod from the loaded pods of its class, if the input lacks the class.
     fn infer_priority(&self, objects: &ObjectStore, pod: &mut Pod) {
         if !self.complete_kinds.contains(&Kind::PriorityClass)
@@ -263,8 +273,10 @@ impl AdmissionChain {
 
 /// Whether a pod has no priority and names a PriorityClass that is not in the store.
 fn lacks_priority_class(objects: &ObjectStore, pod: &Pod) -> bool {
+    pod.spec.priority.is_none() && names_missing_class(objects, pod)
+}
+
+fn names_missing_class(objects: &ObjectStore, pod: &Pod) -> bool {
     let name = &pod.spec.priority_class_name;
-    pod.spec.priority.is_none()
-        && !name.is_empty()
-        && PriorityClasses::new(&objects.priority_classes).find(name).is_none()
+    !name.is_empty() && PriorityClasses::new(&objects.priority_classes).find(name).is_none()
 }
