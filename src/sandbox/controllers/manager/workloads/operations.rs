@@ -189,7 +189,12 @@ pub(super) fn adopt_revision(cx: &mut ControllerContext<'_>, key: &WorkloadKey) 
         return;
     }
 
-    let pods = cx.workloads.active_pods_of(cx.api, managed.uid());
+    let mut pods = cx.workloads.active_pods_of(cx.api, managed.uid());
+    if pods.is_empty() {
+        // A pod that is stuck terminating has the revision with which it returns.
+        pods = cx.workloads.pods_of(cx.api, managed.uid());
+    }
+
     // A DaemonSet's pods show the generation of their template, and a StatefulSet updates its last pod first.
     let newest = pods.iter().max_by_key(|pod| {
         let generation = pod.metadata.labels.get(TEMPLATE_GENERATION).and_then(|it| it.parse::<i64>().ok());
