@@ -24,7 +24,11 @@ rules:
       - services
     verbs: [list]
   - apiGroups: [admissionregistration.k8s.io]
-    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+    resources:
+      - mutatingwebhookconfigurations
+      - validatingadmissionpolicies
+      - validatingadmissionpolicybindings
+      - validatingwebhookconfigurations
     verbs: [list]
   # These Leases show whether the scheduler and the controller manager run.
   - apiGroups: [coordination.k8s.io]

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::admission_policies::AdmissionPolicies;
 use crate::autoscaling::Autoscaling;
 use crate::control_plane::Component;
 use crate::fact::Outage;
@@ -344,8 +345,10 @@ pub struct Inventory {
     pub leases: BTreeMap<Str, Lease>,
     /// Set if the reader of the cluster is its active scheduler: the nodes of the pods that it is binding.
     pub own_bindings: Option<BTreeMap<Uid, Str>>,
-    /// The webhooks that have to admit new pods, by the kind and name of their configuration.
+    /// The webhooks for new pods and evictions, by the kind and name of their configuration.
     pub pod_webhooks: BTreeMap<(&'static str, Str), Vec<Arc<PodWebhook>>>,
+    /// The policies that can deny new pods.
+    pub admission_policies: AdmissionPolicies,
     /// The invalid objects that were not loaded.
     pub skipped_objects: Vec<SkippedObject>,
     /// The invalid objects that were loaded, by kind and key.

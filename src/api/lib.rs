@@ -39,6 +39,7 @@
 //! The [`inventory`] records which kinds an input lists, which were forbidden and which are absent. [`reported`] is the
 //! part of it with the Events, failing conditions and owners of objects of any kind.
 
+pub mod admission_policies;
 pub mod autoscaling;
 pub mod backup;
 pub mod control_plane;

@@ -8,7 +8,7 @@ use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::objects::{LabelSelector, Labels, Pod, nullable};
-use crate::{NamespacedName, ObjectStore, Selector, Str};
+use crate::{NamespacedName, ObjectStore, Selector, Str, Time};
 
 /// The API version of [`CONFIGURATIONS`].
 pub const API_VERSION: &str = "admissionregistration.k8s.io/v1";
@@ -40,7 +40,7 @@ impl PodRequest {
     }
 }
 
-/// A webhook that is called for one kind of request. Of those for new pods, only the ones that fail closed are loaded.
+/// A webhook that is called for one kind of request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodWebhook {
@@ -59,17 +59,33 @@ pub struct PodWebhook {
     pub service: Option<NamespacedName>,
     /// Whether `matchConditions` may exempt a pod that the selectors match.
     pub has_match_conditions: bool,
+    /// Whether it is called for resources of any kind, as that of a policy engine is.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_for_all_resources: bool,
+    /// When its configuration was created.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub created: Option<Time>,
+    #[serde(flatten)]
+    selectors: Selectors,
+}
+
+/// The labels that a request's namespace and object need for a webhook or a policy to apply.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Selectors {
     namespace_selector: LabelSelector,
     object_selector: LabelSelector,
 }
 
-impl PodWebhook {
-    /// Whether it is called for a request about a pod. `matchConditions` are not evaluated.
-    pub fn intercepts(&self, request: PodRequest, pod: &Pod, objects: &ObjectStore) -> bool {
-        if request != self.request {
-            return false;
+impl Selectors {
+    pub(crate) fn new(namespace: Option<LabelSelector>, object: Option<LabelSelector>) -> Self {
+        Self {
+            namespace_selector: namespace.unwrap_or_default(),
+            object_selector: object.unwrap_or_default(),
         }
+    }
 
+    pub(crate) fn select(&self, request: PodRequest, pod: &Pod, objects: &ObjectStore) -> bool {
         let namespace = &pod.metadata.namespace;
         let object = objects.namespaces.get(&NamespacedName::cluster(namespace.clone()));
         let mut labels = object.map(|it| it.metadata.labels.clone()).unwrap_or_default();
@@ -85,6 +101,18 @@ impl PodWebhook {
             Selector::from_label_selector(Some(selector)).is_ok_and(|selector| selector.matches(labels))
         };
         matches(&self.namespace_selector, &labels) && matches(&self.object_selector, object_labels)
+    }
+}
+
+impl PodWebhook {
+    /// Whether it is called for a request about a pod. `matchConditions` are not evaluated.
+    pub fn intercepts(&self, request: PodRequest, pod: &Pod, objects: &ObjectStore) -> bool {
+        request == self.request && self.selectors.select(request, pod, objects)
+    }
+
+    /// Whether it changes objects, as one that injects a sidecar does. Otherwise it only allows or denies them.
+    pub fn is_mutating(&self) -> bool {
+        self.configuration.0 == CONFIGURATIONS[0].0
     }
 }
 
@@ -109,11 +137,16 @@ pub(crate) struct Configuration {
 }
 
 impl Configuration {
-    pub(crate) fn for_pods(self, kind: &'static str, name: &str) -> Vec<Arc<PodWebhook>> {
+    pub(crate) fn for_pods(
+        self,
+        kind: &'static str,
+        name: &str,
+        created: Option<Time>,
+    ) -> Vec<Arc<PodWebhook>> {
         let mut found = Vec::new();
         for webhook in self.webhooks.iter().flatten() {
             for request in [PodRequest::Creation, PodRequest::Eviction] {
-                found.extend(webhook.for_request(request, (kind, name.into())).map(Arc::new));
+                found.extend(webhook.for_request(request, (kind, name.into()), created).map(Arc::new));
             }
         }
         found
@@ -147,7 +180,7 @@ struct ServiceReference {
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-struct Rule {
+pub(crate) struct Rule {
     api_groups: Vec<String>,
     api_versions: Vec<String>,
     operations: Vec<String>,
@@ -156,7 +189,7 @@ struct Rule {
 }
 
 impl Rule {
-    fn matches(&self, request: PodRequest) -> bool {
+    pub(crate) fn matches(&self, request: PodRequest) -> bool {
         let has = |list: &[String], values: &[&str]| list.iter().any(|it| values.contains(&it.as_str()));
 
         has(&self.api_groups, &["", "*"])
@@ -168,24 +201,28 @@ impl Rule {
 }
 
 impl Webhook {
-    fn for_request(&self, request: PodRequest, configuration: (&'static str, Str)) -> Option<PodWebhook> {
-        let fails_open = self.failure_policy.as_deref() == Some("Ignore");
-        // The running pods show that a webhook admits their kind. Nothing shows that it allows their eviction.
-        let is_harmless = fails_open && request == PodRequest::Creation;
-        if is_harmless || !self.rules.iter().any(|rule| rule.matches(request)) {
+    fn for_request(
+        &self,
+        request: PodRequest,
+        configuration: (&'static str, Str),
+        created: Option<Time>,
+    ) -> Option<PodWebhook> {
+        if !self.rules.iter().any(|rule| rule.matches(request)) {
             return None;
         }
 
+        let mut resources = self.rules.iter().flat_map(|rule| &rule.resources);
         let service = self.client_config.service.as_ref();
         Some(PodWebhook {
             configuration,
             name: self.name.clone(),
             request,
-            fails_open,
+            fails_open: self.failure_policy.as_deref() == Some("Ignore"),
             service: service.map(|it| NamespacedName::new(it.namespace.clone(), it.name.clone())),
             has_match_conditions: !self.match_conditions.is_empty(),
-            namespace_selector: self.namespace_selector.clone().unwrap_or_default(),
-            object_selector: self.object_selector.clone().unwrap_or_default(),
+            is_for_all_resources: resources.any(|it| it == "*" || it == "*/*"),
+            created,
+            selectors: Selectors::new(self.namespace_selector.clone(), self.object_selector.clone()),
         })
     }
 }

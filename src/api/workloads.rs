@@ -119,6 +119,8 @@ pub struct Workload {
     pub custom: Option<CustomType>,
     /// Stands in for the fields of the pod template that are not stored.
     pub template_digest: TemplateDigest,
+    /// Whether the pod template is known to have nothing that delays readiness until the application answers.
+    pub lacks_readiness_probe: bool,
 }
 
 /// The type of a workload of the kind [`WorkloadKind::Custom`].
@@ -300,7 +302,7 @@ impl Workload {
     pub fn new(metadata: ObjectMeta, spec: WorkloadSpec) -> Self {
         let status = WorkloadStatus::default();
         let template_digest = TemplateDigest::Unknown;
-        Self { metadata, spec, status, custom: None, template_digest }
+        Self { metadata, spec, status, custom: None, template_digest, lacks_readiness_probe: false }
     }
 
     /// Deserializes a workload of the given kind.

@@ -59,7 +59,7 @@ fn a_webhook_without_pods_blocks_the_drains_that_it_has_to_allow() {
     let other_namespace = json!({"matchLabels": {"kubernetes.io/metadata.name": "other"}});
     for (field, value, verdict) in [
         ("failurePolicy", json!("Fail"), "blocked"),
-        ("failurePolicy", json!("Ignore"), "safe"),
+        ("failurePolicy", json!("Ignore"), "unknown"),
         ("namespaceSelector", other_namespace, "safe"),
         ("matchConditions", json!([{"name": "some", "expression": "true"}]), "unknown"),
     ] {
@@ -76,7 +76,7 @@ fn a_webhook_that_answers_is_named_and_the_drain_is_not_certain() {
 
     for (nodes, note) in [("n1", "eviction-webhook"), ("n1 n2", "eviction-webhook-restarts")] {
         let drain = report(&format!("whatif drain {nodes}"), &served_by_web);
-        assert!(strings(&drain["drain"]["notes"], "code").contains(&note), "{drain:#}");
+        assert!(strings(&drain["limits"], "code").contains(&note), "{drain:#}");
         assert!(drain["drain"]["blocked"] == json!([]) && drain["certain"] == false, "{drain:#}");
     }
     assert!(run("audit", &served_by_web).stdout.contains("guard.example.test"));

@@ -133,7 +133,7 @@ fn an_image_that_is_never_pulled_is_absent_only_from_a_complete_list() {
         })
     };
     let truncated = with_images((0..50).map(|n| format!("other:{n}")).collect());
-    assert_answer("whatif drain n2", &truncated, 0, "starts only if its new node has the image");
+    assert_answer("whatif drain n2", &truncated, 3, "starts only if its new node has the image");
 
     let done = run("whatif drain n2", &with_images(vec!["localhost/local-app:1".to_owned()]));
     assert!(done.code == 0 && !done.stdout.contains("imagePullPolicy"), "{done:?}");
@@ -171,7 +171,7 @@ fn a_replacement_with_an_untried_revision_is_named_and_not_certain() {
     let file = file("replacement-has-untried-revision");
     let report = Answer::of("whatif upgrade -l pool=main", &["-f", &file]).report;
     assert_eq!(
-        (&report["startNotes"][0]["code"], &report["certain"]),
+        (&report["limits"][0]["code"], &report["certain"]),
         (&json!("untried-revision"), &json!(false))
     );
     assert!(console(&["-f", &file], &["whatif upgrade -l pool=main"]).contains("app:2"));
@@ -307,10 +307,7 @@ fn a_rejection_does_not_explain_a_workload_whose_later_pod_has_run() {
 fn a_lack_of_room_is_not_certain_during_another_rollout() {
     // On a real control plane, the replacement took the room that the rollout's next step freed.
     let report = Answer::of("whatif drain case-24-1", &["-f", &file("other-rollout-frees-room")]).report;
-    assert!(
-        report["certain"] == false && report["startNotes"][0]["code"] == "rollout-under-way",
-        "{report:#}"
-    );
+    assert!(report["certain"] == false && report["limits"][0]["code"] == "rollout-under-way", "{report:#}");
 }
 
 #[test]

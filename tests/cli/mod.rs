@@ -28,6 +28,7 @@ mod kubectl_forms;
 mod kubelets;
 mod kubernetes_version;
 mod learn;
+mod limits;
 mod node_groups;
 mod observed;
 mod output;

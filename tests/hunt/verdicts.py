@@ -318,7 +318,7 @@ def run_batch(options, cases, workload_outcomes):
             real = real_verdict(cluster, case, drain, case.name in preempted, workloads.values(), expected.values())
             outcome = "not certain" if not report["certain"] else "right" if report["verdict"] == real else "wrong"
             # No verdict that waits for a starting pod is certain, but here each of them does become ready.
-            if report["startNotes"] and report["verdict"] == real:
+            if report["limits"] and report["verdict"] == real:
                 outcome = "right if pods start"
             results.append(Result(case.change, real, outcome))
             if not outcome.startswith("right"):

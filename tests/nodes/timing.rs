@@ -173,5 +173,5 @@ fn on_real_nodes_a_drain_waits_for_a_starting_pod_and_finishes() {
         drain.status.success() && String::from_utf8_lossy(&drain.stderr).contains("will retry"),
         "{drain:?}"
     );
-    assert!(report["verdict"] == "safe" && report["startNotes"][0]["code"] == "starting", "{report:#}");
+    assert!(report["verdict"] == "safe" && report["limits"][0]["code"] == "starting", "{report:#}");
 }

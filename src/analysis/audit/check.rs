@@ -2,13 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schedscope_api::Str;
 use schedscope_sandbox::Sandbox;
 
 use super::disruption::Disruption;
 use super::importance::Importance;
 use crate::causes::WorkloadName;
-use crate::whatif::{Harm, Impact, Problem, Runs, Verdict, Weakness, WhatIfReport, text};
+use crate::whatif::{Bearing, Harm, Impact, Limit, Problem, Runs, Verdict, Weakness, WhatIfReport, text};
 
 /// The result of the what-if for one disruption.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,8 +24,8 @@ pub struct Check {
     pub waiting: Vec<WorkloadName>,
     /// The workloads that have a brief downtime.
     pub(super) restarting: Vec<WorkloadName>,
-    /// The webhooks that are assumed to allow the evictions.
-    pub(super) webhooks: Vec<Str>,
+    /// The limits that qualify the verdict, and are no problem.
+    pub(super) limits: Vec<Limit>,
     /// Why the result is unknown even if no problem counts.
     pub(super) doubt: Option<String>,
     /// The importance of the workloads that have a problem.
@@ -37,6 +36,7 @@ impl Check {
     /// Reduces the report of a what-if that began in `cluster`.
     pub(super) fn new(disruption: Disruption, report: &WhatIfReport, cluster: &Sandbox) -> Self {
         let restarting = report.workloads.iter().filter(|it| it.impact() == Impact::BriefDowntime);
+        let limits = report.qualifications().filter(|it| it.row().bearing != Bearing::Worse);
         Self {
             disruption,
             verdict: report.verdict(),
@@ -44,7 +44,7 @@ impl Check {
             problems: problems_of(report),
             waiting: report.growth.waiting.keys().cloned().collect(),
             restarting: restarting.map(|it| it.workload.clone()).collect(),
-            webhooks: report.drain.iter().flat_map(|it| it.webhooks()).cloned().collect(),
+            limits: limits.cloned().collect(),
             doubt: report.other_doubt.as_ref().map(|doubt| doubt.summary()),
             importance: importance_of_harmed(report, cluster),
         }

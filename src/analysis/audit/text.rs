@@ -90,6 +90,9 @@ fn headline(finding: &AuditFinding) -> String {
         Harm::Unknown if let Weakness::Inconclusive(reason) = &problem.weakness => {
             format!("the result is unknown if {condition} ({})", reason.trim_end_matches('.'))
         }
+        Harm::Unknown if let Weakness::Limit(limit) = &problem.weakness => {
+            format!("{} if {condition}", limit.row().summary)
+        }
         Harm::Unknown => format!("the result for {subject} is unknown if {condition}"),
     };
     clause + &certainty_suffix(problem)
@@ -116,14 +119,15 @@ fn waiting_sentence(report: &AuditReport) -> Option<String> {
 
 /// Returns what the audit has left out or done in addition.
 pub fn notes(report: &AuditReport) -> Vec<String> {
-    let webhooks: BTreeSet<_> = report.checks.iter().flat_map(|check| &check.webhooks).collect();
-    let names = listed(&Vec::from_iter(&webhooks), MAX_TARGETS);
-    let of_webhooks = format!("Webhooks can refuse evictions, and are assumed to allow them: {names}.");
+    let limits: BTreeSet<_> =
+        report.checks.iter().flat_map(|it| &it.limits).map(|it| it.row().summary).collect();
+    let of_limits =
+        format!("Not certain in some checks: {}.", Vec::from_iter(limits.iter().copied()).join(", "));
     let waiting = waiting_sentence(report).unwrap_or_default();
 
     let notes = [
         (!waiting.is_empty() && !report.findings.is_empty(), &*waiting),
-        (!webhooks.is_empty(), &*of_webhooks),
+        (!limits.is_empty(), &*of_limits),
         (
             report.checks.iter().any(|check| check.runs.total == 1 && check.problems.is_empty()),
             "A check that passes its first run is not repeated in other orders. audit --exhaustive repeats all.",
@@ -260,6 +264,7 @@ pub fn explanation(problem: &Problem) -> String {
         }
         Weakness::RolloutStalls => "The rollout does not finish.".to_owned(),
         Weakness::NotSimulated => "The pod's controller or scheduler is not simulated.".to_owned(),
+        Weakness::Limit(limit) => limit.to_string(),
         Weakness::Inconclusive(reason) => format!("Inconclusive: {}.", reason.trim_end_matches('.')),
     };
     sentence + if problem.loses_majority { " It may lose its quorum." } else { "" }

@@ -107,7 +107,7 @@ impl ComponentState {
 
 /// Returns the nodes that run a component, and whether it is ready there. Only static pods count: a Deployment with
 /// such a name is an addition to the control plane.
-fn instances(component: Component, objects: &ObjectStore) -> BTreeMap<Str, bool> {
+pub(crate) fn instances(component: Component, objects: &ObjectStore) -> BTreeMap<Str, bool> {
     let mut instances = BTreeMap::new();
     for (namespace, name) in component.info().static_pods {
         // No character sorts between the hyphen and the period.

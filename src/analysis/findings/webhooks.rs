@@ -38,7 +38,7 @@ impl SilentWebhook {
         let has_all =
             CONFIGURATIONS.iter().all(|(kind, _)| *cluster.inventory.coverage(kind) == Coverage::Listed);
         Some(Self {
-            is_required: configured.is_some() || !has_all,
+            is_required: configured.map_or(!has_all, |it| !it.fails_open),
             name: name.into(),
             configuration: configured.map(|it| it.configuration.clone()),
             service,

@@ -27,6 +27,8 @@ pub struct Rollout {
     pub replicas: Replicas,
     /// The number of bound pods that existed before the change and were deleted.
     pub n_replaced: usize,
+    /// The number of pods that were ready before the change.
+    pub n_ready_before: usize,
     /// The pods without a node, those of the current template first.
     pub pending: Vec<PendingPods>,
     /// The bound pods whose ReadWriteOnce volume is attached to another node.
@@ -137,6 +139,7 @@ impl Rollout {
             workload: WorkloadName { kind: workload.kind_name().into(), key: workload.key() },
             replicas,
             n_replaced: 0,
+            n_ready_before: 0,
             waiting_for_volumes,
             lost_volume_node,
             unready_cause: unready_cause(sandbox, &state),

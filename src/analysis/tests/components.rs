@@ -46,11 +46,17 @@ fn etcd_needs_a_majority_and_the_api_server_one_instance() {
         ("etcd", &["a", "b", "c"][..], "down a", Verdict::Safe),
         ("etcd", &["a", "b", "c"], "down a down b", Verdict::Unsafe),
         ("etcd", &["a", "b"], "down a", Verdict::Unsafe),
-        ("kube-apiserver", &["a", "b", "c"], "down a down b", Verdict::Safe),
+        ("kube-apiserver", &["a", "b", "c"], "down a", Verdict::Safe),
+        // The input does not show etcd, which may run on the same hosts.
+        ("kube-apiserver", &["a", "b", "c"], "down a down b", Verdict::Unknown),
     ] {
         let cluster = nodes(&["4", "4", "4"]) + &web(&["c"]) + &instances(component, "kube-system", members);
         assert_eq!(what_if(&[&cluster], change).verdict(), verdict, "{component}: {change}");
     }
+
+    let servers = instances("kube-apiserver", "kube-system", &["a", "b", "c"]);
+    let cluster = nodes(&["4", "4", "4"]) + &servers + &instances("etcd", "kube-system", &["c"]);
+    assert_eq!(what_if(&[&cluster], "down a down b").verdict(), Verdict::Safe);
 }
 
 #[test]

@@ -310,7 +310,7 @@ fn only_a_template_that_differs_from_the_stored_one_in_more_than_defaults_starts
 
     let dump = cluster(&reduce(stored));
     assert_eq!(replaced(&dump), [0, 1, 0, 0, 0]);
-    let message = working_copy(&dump).edit(&apply(manifest)).unwrap().to_string();
+    let message = dump.clone().edit(&apply(manifest)).unwrap().to_string();
     assert!(
         message.contains("assumed to be unchanged") && message.contains("of deployment/rich"),
         "{message}"

@@ -86,7 +86,7 @@ impl Action<'_> {
                     .pod_webhooks
                     .values()
                     .flatten()
-                    .filter(|it| it.intercepts(PodRequest::Creation, pod, objects));
+                    .filter(|it| !it.fails_open && it.intercepts(PodRequest::Creation, pod, objects));
                 let webhooks = webhooks.map(|webhook| Assumption::WebhookAnswers(webhook.name.clone()));
                 webhooks
                     .chain(controller)

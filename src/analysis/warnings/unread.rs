@@ -3,6 +3,7 @@
 //! A dump without quotas most likely comes from a cluster that has none. A source that never lists quotas, or may not,
 //! says nothing about them, so an answer that depends on them is unknown.
 
+use schedscope_api::admission_policies::ADMISSION_KINDS;
 use schedscope_api::inventory::{Coverage, Inventory};
 
 use super::assumption::Assumption;
@@ -39,9 +40,7 @@ impl Unwatched {
             Self::LimitRanges => {
                 Row { name: "LimitRanges", kinds: &[("LimitRange", "limitranges")], decides: ADMISSION }
             }
-            Self::Webhooks => {
-                Row { name: "webhooks", kinds: &schedscope_api::webhooks::CONFIGURATIONS, decides: ADMISSION }
-            }
+            Self::Webhooks => Row { name: "webhooks", kinds: &ADMISSION_KINDS, decides: ADMISSION },
             Self::Workloads => Row {
                 name: "workloads",
                 kinds: &[

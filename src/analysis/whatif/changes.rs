@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::Str;
 use schedscope_api::label::ZONE;
+use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, NodeSelection, UpgradeStrategy};
 
@@ -111,6 +111,15 @@ impl Changes {
             _ => {}
         }
         Ok(Vec::new())
+    }
+
+    /// Returns the static pods whose mirrors the edits delete.
+    pub fn deleted_static_pods(&self, start: &Sandbox) -> Vec<NamespacedName> {
+        let deleted = self.edits.iter().filter_map(|edit| match edit {
+            Edit::DeletePod(key) | Edit::Evict(key) => start.api().objects().pods.get(key),
+            _ => None,
+        });
+        deleted.filter(|pod| pod.is_static()).map(|pod| pod.key()).collect()
     }
 
     /// Returns the nodes that the edits take out of service, unless they also do something else.

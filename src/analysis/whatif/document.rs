@@ -80,7 +80,10 @@ pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
     if detail == Detail::Full {
         notes.extend(report.workloads.iter().filter_map(text::members_message));
     }
-    notes.extend(report.start_notes.iter().map(ToString::to_string));
+    notes.extend(text::limit_messages(&report.limits, detail));
+    notes.extend(report.static_pods.iter().map(|pod| {
+        format!("{pod} is a static pod, and keeps running. To stop it, remove its manifest from the node.")
+    }));
     notes.extend(report.missed_requeue.iter().map(ToString::to_string));
     notes.extend(text::refusals(&report.growth, Document::new(detail).max_listed()));
 

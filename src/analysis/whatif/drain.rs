@@ -7,14 +7,13 @@ use schedscope_api::backup::Backup;
 use schedscope_api::inventory::Coverage;
 use schedscope_api::objects::{Labels, Pod, PodDisruptionBudgetStatus};
 use schedscope_api::shell::ShellCommand;
-use schedscope_api::webhooks::{PodRequest, PodWebhook};
-use schedscope_api::{Duration, Kind, NamespacedName, ObjectStore, Str, Time};
+use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome, is_controlled_by};
 use schedscope_sandbox::edit::NodeSelection;
 use schedscope_sandbox::store::eviction::counts_as_ready;
 use schedscope_sandbox::store::grace_period;
-use schedscope_sandbox::store::node_state::{is_out_of_service, is_serving};
+use schedscope_sandbox::store::node_state::is_out_of_service;
 
 use super::budgets::{Blocker, budgets_of, refusal};
 use super::effect::{PodEffect, PodOutcome, Setback};
@@ -101,10 +100,6 @@ pub enum DrainNote {
     Terminating,
     /// The pods have finalizers, which a controller must remove before the drain finishes.
     Finalizers,
-    /// The webhook with this name is called for the evictions, and is assumed to allow them.
-    EvictionWebhook(Str),
-    /// The webhook with this name fails closed, and the drain evicts all of its ready pods.
-    EvictionWebhookRestarts(Str),
     /// The pods' budget has no status, so one was computed.
     BudgetWithoutStatus(NamespacedName),
     /// An annotation of the pods, as `KEY=VALUE`, keeps an autoscaler from evicting them.
@@ -132,14 +127,6 @@ impl DrainNote {
                 | Self::Mirror
                 | Self::Kept(_, ScaleDownBlocker::Utilization)
         )
-    }
-
-    /// Returns the webhook that may refuse an eviction, if the note is about one.
-    const fn webhook(&self) -> Option<&Str> {
-        match self {
-            Self::EvictionWebhook(name) | Self::EvictionWebhookRestarts(name) => Some(name),
-            _ => None,
-        }
     }
 
     /// Returns the stable name in JSON output.
@@ -171,6 +158,8 @@ pub struct DrainReport {
     pub flags: BTreeSet<DrainFlag>,
     /// The pods without a controller that `--force` deletes.
     pub(super) bare_pods: Vec<NamespacedName>,
+    /// The pods that kubectl evicts, as they were before.
+    pub(super) evicted: Vec<Arc<Pod>>,
     /// Number of pods that the drain has to remove.
     pub n_evictions: usize,
     /// The pods that it cannot remove.
@@ -258,11 +247,6 @@ fn is_needed_by_control_plane(node: &Str, cluster: &Sandbox) -> bool {
 }
 
 impl DrainReport {
-    /// Returns the names of the webhooks that may refuse an eviction.
-    pub(crate) fn webhooks(&self) -> impl Iterator<Item = &Str> {
-        self.notes.keys().filter_map(DrainNote::webhook)
-    }
-
     /// Returns the command that performs the drain, after it has saved the pods that no controller recreates. No
     /// kubectl command performs an upgrade.
     pub fn command(&self) -> Option<ShellCommand> {
@@ -326,7 +310,6 @@ impl DrainPlan {
             self.to_remove().filter(|pod| !pod.is_terminating() || keys.contains(&pod.key())).count();
 
         let mut notes = self.notes(start);
-        notes.extend(self.webhook_notes(start, &blocked));
 
         let moved =
             effects.iter().filter(|effect| effect.outcome == PodOutcome::Moved && effect.from != effect.to);
@@ -365,6 +348,7 @@ impl DrainPlan {
         Some(DrainReport {
             flags: flags.into_iter().flatten().collect(),
             bare_pods,
+            evicted: self.to_remove().cloned().collect(),
             n_evictions,
             blocked,
             max_duration: None,
@@ -420,43 +404,6 @@ impl DrainPlan {
             }
         }
         groups
-    }
-
-    /// Returns a note for each webhook that is called for an eviction, and does not block the drain.
-    fn webhook_notes(
-        &self,
-        start: &Sandbox,
-        blocked: &[BlockedPods],
-    ) -> Vec<(DrainNote, Vec<NamespacedName>)> {
-        let objects = start.api().objects();
-
-        let mut notes = Vec::new();
-        for webhook in start.inventory().pod_webhooks.values().flatten() {
-            let intercepted =
-                self.to_remove().filter(|pod| webhook.intercepts(PodRequest::Eviction, pod, objects));
-            let pods: Vec<NamespacedName> = intercepted.map(|pod| pod.key()).collect();
-            let blocker = Blocker::EvictionWebhook(Arc::clone(webhook));
-            if pods.is_empty() || blocked.iter().any(|group| group.blocker == blocker) {
-                continue;
-            }
-
-            let note = if !webhook.fails_open && self.evicts_all_pods_of(webhook, objects) {
-                DrainNote::EvictionWebhookRestarts(webhook.name.clone())
-            } else {
-                DrainNote::EvictionWebhook(webhook.name.clone())
-            };
-            notes.push((note, pods));
-        }
-        notes
-    }
-
-    fn evicts_all_pods_of(&self, webhook: &PodWebhook, objects: &ObjectStore) -> bool {
-        let Some(key) = &webhook.service else { return false };
-        let Some(service) = objects.services.get(key) else { return false };
-        let is_endpoint = |pod: &&Arc<Pod>| service.selects(pod) && is_serving(objects, pod);
-
-        let n_evicted = self.to_remove().filter(is_endpoint).count();
-        n_evicted > 0 && n_evicted == objects.pods_in(&key.namespace).filter(is_endpoint).count()
     }
 
     fn notes(&self, start: &Sandbox) -> BTreeMap<DrainNote, Vec<NamespacedName>> {

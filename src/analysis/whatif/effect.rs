@@ -80,7 +80,7 @@ pub enum Setback {
     VolumeAttached,
     /// This claim is being deleted, and exists only as long as the pod uses it.
     ClaimDeleted(NamespacedName),
-    /// The pod crashes, and so does its replacement.
+    /// The pod fails in the input, and so does its identical replacement.
     Crashes,
     /// The replacement is scheduled on an unreachable node.
     NodeUnreachable,

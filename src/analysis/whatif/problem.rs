@@ -8,6 +8,7 @@ use schedscope_api::autoscaling::GroupId;
 use super::availability::{Availability, Impact};
 use super::budgets::Blocker;
 use super::effect::{PodEffect, PodOutcome, Setback};
+use super::limits::{Bearing, Limit};
 use super::report::{Verdict, WhatIfReport, unavailable_webhook};
 use crate::causes::{Cause, WorkloadName};
 use crate::findings::ComponentState;
@@ -101,6 +102,8 @@ pub enum Weakness {
     RolloutStalls,
     /// The pod's controller or scheduler is not simulated.
     NotSimulated,
+    /// Something that is not simulated can turn a pass into a failure.
+    Limit(Limit),
     /// The what-if has no verdict, with the headline of its warnings or with its error.
     Inconclusive(String),
 }
@@ -112,6 +115,7 @@ impl Weakness {
             Self::Blocker(blocker) => blocker.code(),
             Self::Unschedulable(cause) => cause.as_deref().map_or("unschedulable", Cause::code),
             Self::Setback(setback) => setback.code(),
+            Self::Limit(limit) => limit.code(),
             _ => self.into(),
         }
     }
@@ -187,6 +191,7 @@ impl Problem {
         problems.extend(of_drain(report));
         problems.extend(of_rollouts(report));
         problems.extend(of_workloads(report));
+        problems.extend(of_limits(report));
         problems.sort_by_key(|problem| (problem.verdict, problem.harm));
         problems
     }
@@ -238,6 +243,11 @@ fn of_rollouts(report: &WhatIfReport) -> Vec<Problem> {
         }
     }
     problems
+}
+
+fn of_limits(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
+    let decisive = report.limits.iter().filter(|limit| limit.row().bearing == Bearing::Worse);
+    decisive.map(|limit| Problem::new(Harm::Unknown, limit.workload(), Weakness::Limit(limit.clone())))
 }
 
 /// Returns one problem for each harmed workload: its measured impact, with the weakness of its worst pod.

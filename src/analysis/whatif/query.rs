@@ -25,13 +25,13 @@ use super::comparison::Comparison;
 use super::drain::{DrainNote, upgrade_report};
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::growth::{Growth, GrowthScope};
+use super::limits::FinishedRun;
 use super::problem::{Problem, Weakness};
 use super::readiness::ServingPods;
 use super::repair::Repair;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
 use super::simulation::{Run, apply_edit};
-use super::start_notes::StartNote;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
 use crate::causes::{Cause, ClusterState, Diagnosis, diagnose_causes};
@@ -264,10 +264,10 @@ impl Experiment<'_> {
 
         let messages = edits.iter().zip(&changed.observed.messages);
         let messages = messages.filter(|(edit, _)| !matches!(edit, Edit::Drain { .. }));
-        let report = WhatIfReport {
+        let mut report = WhatIfReport {
             messages: messages.map(|(_, message)| message.clone()).collect(),
             components: after.clone(),
-            start_notes: StartNote::all(start, end, edits, &pods),
+            static_pods: changes.deleted_static_pods(start),
             workloads,
             pods,
             drain,
@@ -279,7 +279,9 @@ impl Experiment<'_> {
             edits: Arc::clone(edits),
             ..WhatIfReport::default()
         };
-        Ok((WhatIfReport { problems: Problem::all(&report), ..report }, changed))
+        report.limits = FinishedRun { start, end, changes, report: &report }.limits();
+        report.problems = Problem::all(&report);
+        Ok((report, changed))
     }
 }
 

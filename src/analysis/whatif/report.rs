@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::NamespacedName;
 use schedscope_api::webhooks::PodWebhook;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::missed_requeue::MissedRequeue;
@@ -14,11 +15,11 @@ use super::budgets::BudgetViolation;
 use super::drain::{DrainReport, UpgradeProgress};
 use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
+use super::limits::{Bearing, Limit};
 use super::measures::Totals;
 use super::problem::{Harm, Problem};
 use super::repair::RepairOutcome;
 use super::runs::Runs;
-use super::start_notes::StartNote;
 use crate::causes::WorkloadName;
 use crate::findings::{ComponentState, Outage};
 use crate::placement::UnmetRule;
@@ -39,7 +40,7 @@ pub enum Verdict {
     Downtime,
     /// A workload has fewer ready pods until someone acts.
     Degraded,
-    /// The answer depends on a controller, a scheduler or objects that are not simulated.
+    /// The answer depends on something that is missing or not simulated.
     Unknown,
     /// A workload has no ready pod while its pods restart, as any workload with one replica does.
     BriefDowntime,
@@ -110,8 +111,10 @@ pub struct WhatIfReport {
     pub violated_budgets: Vec<BudgetViolation>,
     /// The pods that only the periodic flush gets scheduled.
     pub missed_requeue: Option<MissedRequeue>,
-    /// What the simulation cannot show about the pods that it starts and stops.
-    pub start_notes: BTreeSet<StartNote>,
+    /// The static pods whose mirrors the changes delete. They keep running.
+    pub static_pods: Vec<NamespacedName>,
+    /// What is not simulated, and can change this answer.
+    pub limits: BTreeSet<Limit>,
     /// Whether other orders and timings lead to the same verdict.
     pub runs: Runs,
     /// Totals without and with the changes.
@@ -174,9 +177,16 @@ impl WhatIfReport {
             && self.possible_verdict().is_none()
             && self.risk_of_worse().is_none()
             && self.verdict_after_repair().is_none()
-            && !self.start_notes.iter().any(StartNote::is_risk)
-            && (self.verdict() == Verdict::Blocked
-                || self.drain.iter().all(|it| it.webhooks().next().is_none()))
+            && self.qualifications().next().is_none()
+    }
+
+    /// Returns the limits by which the cluster can have another outcome than the verdict states.
+    pub fn qualifications(&self) -> impl Iterator<Item = &Limit> {
+        let verdict = self.verdict();
+        self.limits.iter().filter(move |limit| match limit.row().bearing {
+            Bearing::Worse | Bearing::Unmeasured => verdict != Verdict::Blocked,
+            Bearing::Better => !verdict.is_positive(),
+        })
     }
 
     /// Whether a workload's availability is known and is the same in all runs. If they differ in the verdict or in any
@@ -193,7 +203,7 @@ impl WhatIfReport {
             && !is_doubted
             && !recovers_by_assumption
             && !workload.has_unknown_recovery
-            && !self.start_notes.iter().any(StartNote::is_risk)
+            && self.limits.is_empty()
             && self.workloads.iter().all(|it| it.in_other_runs.is_none())
     }
 
@@ -253,7 +263,7 @@ impl WhatIfReport {
 
         let has = |outcome| self.count(outcome) > 0;
         let worst = self.workloads.iter().map(Availability::impact).min().unwrap_or(Impact::Serving);
-        let deletes_mirror = self.start_notes.iter().any(|it| matches!(it, StartNote::StaticPod(_)));
+        let deletes_mirror = !self.static_pods.is_empty();
         let is_unchanged =
             |effect: &PodEffect| matches!(effect.outcome, PodOutcome::StillPending | PodOutcome::Added);
 

@@ -9,6 +9,7 @@ use super::budgets::Blocker;
 use super::drain::{DrainNote, DrainReport, UpgradeProgress};
 use super::effect::PodOutcome;
 use super::growth::Growth;
+use super::limits::{Bearing, Limit, LimitRow};
 use super::problem::{Harm, Problem};
 use super::repair::RepairOutcome;
 use super::report::{Verdict, WhatIfReport};
@@ -85,6 +86,7 @@ impl Reasons {
             report.workloads.iter().partition(|it| report.problem_of(it).is_some_and(is_doubted));
         reasons.stated.extend(workload_clauses(&stated, max_names));
         reasons.doubted.extend(workload_clauses(&doubted, max_names));
+        reasons.stated.extend(scale_down_clause(report, max_names));
         reasons.stated.extend(rollouts);
 
         if let Some(upgrade) = report.upgrade().filter(|it| it.stops_at().is_none()) {
@@ -107,6 +109,23 @@ fn operator_clause(report: &WhatIfReport, max_names: usize) -> Option<String> {
         report.with_outcome(PodOutcome::ReplacementUnknown).map(|it| &it.workload).collect();
     let names = first_and_more(workloads.iter(), max_names);
     (!workloads.is_empty()).then(|| format!("the controller of {names} is not simulated"))
+}
+
+/// Returns the workloads that lose ready pods because their rollouts require fewer.
+fn scale_down_clause(report: &WhatIfReport, max_names: usize) -> Option<String> {
+    let shrinking =
+        report.rollouts.iter().filter(|it| it.is_finished() && it.replicas.desired < it.n_ready_before);
+    let clause = |it: &Rollout| {
+        format!(
+            "{} drops from {} to {}",
+            it.workload,
+            counted(it.n_ready_before, "ready pod"),
+            it.replicas.desired
+        )
+    };
+
+    let clauses: Vec<String> = shrinking.map(clause).collect();
+    (!clauses.is_empty()).then(|| listed(&clauses, max_names))
 }
 
 fn share(upgrade: &UpgradeProgress) -> String {
@@ -158,14 +177,21 @@ fn worded(report: &WhatIfReport, reasons: &Reasons, separator: &str, pods: Strin
             .push(if is_empty_drain { "no pod has to be evicted" } else { "no pod is affected" }.to_owned());
     }
 
-    let alternatives = [doubt_sentence(report, &reasons.doubted), repair_sentence(report)];
+    // An unknown verdict starts with what makes it so.
+    let is_unknown = report.verdict() == Verdict::Unknown;
+    let (decisive, others): (Vec<_>, Vec<_>) =
+        report.qualifications().map(Limit::row).partition(|row| is_unknown && row.bearing == Bearing::Worse);
+
+    let qualification = summaries(&others).map(|it| format!("Not certain: {it}"));
+    let alternatives = [doubt_sentence(report, &reasons.doubted), qualification, repair_sentence(report)];
     sentences.splice(1..1, alternatives.into_iter().flatten());
     sentences.extend(waiting_sentence(&report.growth));
     sentences.extend(unmet_sentence(report));
-    if report.checked_verdict().is_none()
-        && let Some(reason) = report.warnings.headline()
-    {
-        sentences[0].insert_str(0, &format!("{reason}. In the simulation, "));
+
+    let headline = report.warnings.headline().filter(|_| report.checked_verdict().is_none());
+    let unknowns: Vec<String> = headline.into_iter().chain(summaries(&decisive)).collect();
+    if !unknowns.is_empty() {
+        sentences[0].insert_str(0, &format!("{}. In the simulation, ", unknowns.join(", ")));
     }
 
     if let Some(drain) = &report.drain
@@ -186,6 +212,12 @@ fn worded(report: &WhatIfReport, reasons: &Reasons, separator: &str, pods: Strin
     }
 
     verdict_line(report, &sentences.join(". "))
+}
+
+fn summaries(rows: &[LimitRow]) -> Option<String> {
+    let mut clauses: Vec<&str> = rows.iter().map(|row| row.summary).collect();
+    clauses.dedup();
+    (!clauses.is_empty()).then(|| clauses.join(", "))
 }
 
 fn unmet_sentence(report: &WhatIfReport) -> Option<String> {

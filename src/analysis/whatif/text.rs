@@ -1,6 +1,6 @@
 //! The sentences of a what-if report, for the command line and the console. They are not sanitized.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use schedscope_api::label::HOSTNAME;
@@ -13,8 +13,10 @@ use super::budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
 use super::drain::DrainNote;
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::growth::Growth;
+use super::limits::Limit;
 pub use super::summary::summary;
 use crate::causes::Cause;
+use crate::document::Detail;
 use crate::explain::{counted, first_and_more};
 use crate::findings::{ComponentState, Outage};
 
@@ -164,7 +166,7 @@ pub fn setback_message(setback: &Setback) -> String {
         Setback::VolumeAttached => {
             "The replacement cannot start, because its ReadWriteOnce volume is attached to another node."
         }
-        Setback::Crashes => "The pod crashes now, so its replacement is expected to crash too.",
+        Setback::Crashes => "The pod fails now, so an identical replacement is expected to fail too.",
         Setback::NodeUnreachable => "The replacement tolerates an unreachable node, and is scheduled there.",
     };
     message.to_owned()
@@ -342,13 +344,6 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
         DrainNote::Finalizers => {
             format!("kubectl waits until a controller removes the finalizers of {names}.")
         }
-        DrainNote::EvictionWebhook(webhook) => {
-            format!("Webhook {webhook} can refuse evictions, and is assumed to allow that of {names}.")
-        }
-        DrainNote::EvictionWebhookRestarts(webhook) => format!(
-            "Webhook {webhook} has to allow evictions, and all of its own pods are evicted. If kubectl fails to call \
-             it, repeat the drain once one is ready again."
-        ),
         DrainNote::BudgetWithoutStatus(budget) => {
             format!(
                 "PodDisruptionBudget {budget} has an empty status. It was computed from the spec and the pods."
@@ -368,6 +363,18 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
         DrainNote::DaemonSet => format!("DaemonSet pods stay: {names}."),
         DrainNote::Mirror => format!("Static pods stay: {names}."),
     }
+}
+
+/// Returns the sentences for the limits. Except in a full report, the first of each kind stands for the others.
+pub(super) fn limit_messages(limits: &BTreeSet<Limit>, detail: Detail) -> Vec<String> {
+    let limits = Vec::from_iter(limits);
+    let groups = limits.chunk_by(|a, b| detail != Detail::Full && a.code() == b.code());
+
+    let message = |group: &[&Limit]| match group.len() - 1 {
+        0 => group[0].to_string(),
+        n_others => format!("{} ({n_others} more like this)", group[0]),
+    };
+    groups.map(message).collect()
 }
 
 /// Returns the best answer of any pool for the workloads that need a node and get none, in at most `limit` sentences.

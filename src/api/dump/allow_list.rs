@@ -6,6 +6,7 @@
 
 use serde_json::{Map, Value};
 
+use super::removed_facts;
 use crate::autoscaling::Status;
 use crate::conversion::{api_group, supported_versions};
 use crate::lifecycle::LifecycleMessage;
@@ -65,6 +66,8 @@ const ANNOTATIONS: &[&str] = &[
     "resource.kubernetes.io/pod-claim-name",
     "rollout.argoproj.io/revision",
     "sandbox.schedscope.dev/",
+    removed_facts::APPLIED_REPLICAS,
+    removed_facts::NO_READINESS_PROBE,
     "scheduler.alpha.kubernetes.io/node-selector",
     "scheduling.k8s.io/group-name",
     "storage.alpha.kubernetes.io/migrated-plugins",
@@ -259,6 +262,8 @@ const WEBHOOK: Retain = Fields(
         ("matchConditions", &Fields("name", &[])),
     ],
 );
+/// The spec of a policy or a binding, without its expressions and messages.
+const ADMISSION_POLICY: Retain = Fields("matchConstraints matchResources policyName validationActions", &[]);
 
 const NODE_TEMPLATE: Retain =
     Fields("", &[("metadata", &METADATA), ("spec", &Fields("nodeClassRef requirements taints", &[]))]);
@@ -297,7 +302,9 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
         "Lease" if group == "coordination.k8s.io" => {
             &Fields("", &[("spec", &Fields("holderIdentity leaseDurationSeconds renewTime", &[]))])
         }
-        _ if api_version == crate::webhooks::API_VERSION => &Fields("", &[("webhooks", &WEBHOOK)]),
+        _ if api_version == crate::webhooks::API_VERSION => {
+            &Fields("", &[("spec", &ADMISSION_POLICY), ("webhooks", &WEBHOOK)])
+        }
         "HorizontalPodAutoscaler" if group == "autoscaling" => {
             &Fields("", &[("spec", &Fields("maxReplicas minReplicas scaleTargetRef", &[]))])
         }
@@ -386,6 +393,8 @@ pub fn retain_allowed_fields(
     mut object: Value,
     additions: Additions<'_>,
 ) -> Value {
+    removed_facts::annotate(kind, &mut object);
+
     let mut metadata = object.get_mut("metadata").map(Value::take).unwrap_or_default();
     let mut result = Map::new();
     result.insert("apiVersion".to_owned(), api_version.into());

@@ -6,6 +6,7 @@
 mod allow_list;
 mod creatable;
 mod recorded;
+pub mod removed_facts;
 mod scheduler_flags;
 #[cfg(test)]
 mod tests;

@@ -12,6 +12,7 @@ use super::parts::split;
 use super::tree::{Anchors, Builder, Node, entries, get, get_path, items, text, text_at};
 use super::yaml::Yaml;
 use super::{lifecycle, observations};
+use crate::admission_policies::{BINDING, POLICY, PolicyObject};
 use crate::conversion::api_group;
 use crate::dump::{SchedulerPod, scheduler_flags};
 use crate::finished_pod::is_start_error;
@@ -190,18 +191,28 @@ fn lease(nodes: &[Node<'_>], root: usize, renewed: Time) -> Option<Item> {
     Some(Item::Lease(Box::new((metadata("name")?.into(), lease))))
 }
 
-/// Returns the webhooks for pods, if the object is a webhook configuration.
-pub(super) fn pod_webhooks(
+/// Returns what applies to pods, if the object is a webhook configuration, an admission policy or a binding of one.
+pub(super) fn admission(
     nodes: &[Node<'_>],
     root: usize,
     version: &str,
     kind: &str,
 ) -> Option<Result<Item, DecodeError>> {
-    let (kind, _) =
-        webhooks::CONFIGURATIONS.into_iter().find(|it| it.0 == kind && version == webhooks::API_VERSION)?;
+    if version != webhooks::API_VERSION {
+        return None;
+    }
     let name = text_at(nodes, root, &["metadata", "name"])?;
-    let configuration = webhooks::Configuration::deserialize(Decoder::new(nodes, root));
-    Some(configuration.map(|it| Item::Webhooks(it.for_pods(kind, name))))
+    let created = text_at(nodes, root, &["metadata", "creationTimestamp"]).and_then(Time::parse_rfc3339);
+    let object = Decoder::new(nodes, root);
+
+    if kind == POLICY.0 || kind == BINDING.0 {
+        let policy = PolicyObject::deserialize(object);
+        return Some(policy.map(|it| Item::AdmissionPolicies(Box::new(it.for_pods(name, created)))));
+    }
+
+    let (kind, _) = webhooks::CONFIGURATIONS.into_iter().find(|it| it.0 == kind)?;
+    let configuration = webhooks::Configuration::deserialize(object);
+    Some(configuration.map(|it| Item::Webhooks(it.for_pods(kind, name, created))))
 }
 
 fn autoscaler(nodes: &[Node<'_>], root: usize, type_name: String, default_namespace: &str) -> Option<Item> {

@@ -10,6 +10,7 @@ use super::interner::Interner;
 use super::limits::DecodeBudget;
 use super::tree::Problem;
 use super::validation::{InvalidField, SelectorCheck};
+use crate::admission_policies::AdmissionPolicies;
 use crate::autoscaling::Autoscaling;
 use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::finished_pod::FinalStatus;
@@ -136,6 +137,8 @@ pub(super) enum Item {
     PlainList,
     /// The objects of this kind continue in text that is lost, or on another page of the list.
     Truncated(Str),
+    /// An admission policy or a binding.
+    AdmissionPolicies(Box<AdmissionPolicies>),
     /// A HorizontalPodAutoscaler.
     Autoscaler(Box<Autoscaler>),
     /// An invalid object, or a syntax error in a manifest.

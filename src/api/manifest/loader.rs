@@ -437,6 +437,7 @@ impl Loader {
                     inventory.pod_webhooks.insert(first.configuration.clone(), webhooks);
                 }
             }
+            Item::AdmissionPolicies(found) => inventory.admission_policies.merge(*found),
             Item::Autoscaling(found) => Arc::make_mut(&mut inventory.autoscaling).merge(*found),
             Item::UntrustedStatus(namespace) => report.warn(file, || WarningKind::UntrustedStatus(namespace)),
             Item::KubeletVersion(version) => {

@@ -12,6 +12,7 @@ use super::tree::{
 use super::{autoscalers, facts, observations, validation};
 use crate::conversion::{Conversion, ConversionError, api_group};
 use crate::custom_workloads::{Classified, classify};
+use crate::dump::removed_facts::{NO_READINESS_PROBE, lacks_readiness_probe};
 use crate::dump::{DUMP_API_VERSION, DUMP_FIELD, DUMP_KIND, DumpMetadata, PLACEHOLDER_ANNOTATION};
 use crate::names::default_prefix;
 use crate::objects::ObjectMeta;
@@ -517,8 +518,8 @@ impl<'t> ObjectReader<'t, '_> {
         }
 
         let invalid = |error| Item::Invalid(self.decode_problem(root, kind, error));
-        if let Some(webhooks) = facts::pod_webhooks(self.nodes, root, version, kind) {
-            into.items.push(webhooks.unwrap_or_else(invalid));
+        if let Some(admission) = facts::admission(self.nodes, root, version, kind) {
+            into.items.push(admission.unwrap_or_else(invalid));
         }
         if let Some(autoscaling) = autoscalers::read(self.nodes, root, version, kind) {
             into.items.push(autoscaling.unwrap_or_else(invalid));
@@ -636,6 +637,8 @@ impl<'t> ObjectReader<'t, '_> {
             let is_stored = !workload.metadata.resource_version.is_empty();
             workload.template_digest =
                 TemplateDigest::read(&template, is_stored, self.text(root, &[RECORDED_FIELD]));
+            workload.lacks_readiness_probe = lacks_readiness_probe(&template, is_stored)
+                || workload.metadata.annotations.contains_key(NO_READINESS_PROBE);
         }
         Ok(object)
     }

@@ -18,6 +18,7 @@ use kube::Client;
 use serde_json::Value;
 use tokio::sync::{Mutex, Semaphore};
 
+use schedscope_api::admission_policies::ADMISSION_KINDS;
 use schedscope_api::control_plane::{Component, LEASE_NAMESPACE};
 use schedscope_api::dump::{ClusterDump, ListOutcome, ObjectList, ResourceOutcome, ResourceType};
 use schedscope_api::inventory::emulated_version;
@@ -110,8 +111,8 @@ pub enum ClusterReadError {
 /// Returns the built-in resources that [`read_cluster`] lists, in their current versions.
 pub fn built_in_resources() -> Vec<ResourceType> {
     let kinds = Kind::ALL.iter().rev().map(|kind| (kind.api_version(), kind.as_str(), kind.resource()));
-    let webhooks = webhooks::CONFIGURATIONS.map(|(kind, resource)| (webhooks::API_VERSION, kind, resource));
-    let all = kinds.chain(WORKLOADS.iter().copied()).chain(webhooks).chain([("v1", "Event", "events")]);
+    let admission = ADMISSION_KINDS.map(|(kind, resource)| (webhooks::API_VERSION, kind, resource));
+    let all = kinds.chain(WORKLOADS.iter().copied()).chain(admission).chain([("v1", "Event", "events")]);
     all.map(|(version, kind, resource)| ResourceType::new(version, kind, resource)).collect()
 }
 

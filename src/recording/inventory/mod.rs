@@ -48,6 +48,7 @@ impl RecordedInventory {
             || inventory.invalid_objects.values().any(|it| it.is_decisive)
             || !inventory.omitted_extenders.is_empty()
             || !inventory.pod_webhooks.is_empty()
+            || !inventory.admission_policies.is_empty()
             || !inventory.autoscaling.groups.is_empty();
         has_more_than_objects.then(|| Self {
             kinds: inventory.kinds.clone(),

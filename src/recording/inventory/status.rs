@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use schedscope_api::admission_policies::AdmissionPolicies;
 use schedscope_api::finished_pod::FinishedPod;
 use schedscope_api::inventory::{
     InvalidObject, Inventory, Lease, PendingPod, PodAutoscaler, PodColumns, SkippedObject,
@@ -43,6 +44,8 @@ pub(super) struct RecordedStatus {
     min_members: BTreeMap<NamespacedName, usize>,
     leases: BTreeMap<Str, Lease>,
     webhooks: Vec<Arc<PodWebhook>>,
+    #[serde(skip_serializing_if = "AdmissionPolicies::is_empty")]
+    admission_policies: AdmissionPolicies,
     events: RecordedEvents,
     autoscaling: RecordedAutoscaling,
 
@@ -77,6 +80,7 @@ impl RecordedStatus {
             min_members,
             leases,
             pod_webhooks,
+            admission_policies,
             autoscaling,
             skipped_objects,
             invalid_objects,
@@ -139,6 +143,7 @@ impl RecordedStatus {
             min_members,
             leases,
             webhooks: pod_webhooks.into_values().flatten().collect(),
+            admission_policies,
             events: RecordedEvents::of(inventory),
             autoscaling: RecordedAutoscaling::of(&autoscaling),
             skipped_objects: skipped_objects.into_iter().map(|it| (it.kind, it.key)).collect(),
@@ -195,6 +200,7 @@ impl RecordedStatus {
             min_members: self.min_members,
             leases: self.leases,
             pod_webhooks,
+            admission_policies: self.admission_policies,
             autoscaling: Arc::new(self.autoscaling.into_autoscaling()),
             skipped_objects: self.skipped_objects.into_iter().map(skipped).collect(),
             invalid_objects: Arc::new(self.invalid_objects.into_iter().map(invalid).collect()),

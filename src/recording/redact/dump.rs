@@ -8,6 +8,7 @@ use serde_json::Value;
 use schedscope_api::autoscaling::labels::{CAPACITY_TYPE, POOL_LABELS};
 use schedscope_api::autoscaling::{self, STATUS_CONFIG_MAP, Status};
 use schedscope_api::control_plane::Component;
+use schedscope_api::dump::removed_facts;
 use schedscope_api::dump::{ClusterDump, DumpMetadata, ListOutcome, ResourceType};
 use schedscope_api::lifecycle::{LifecycleMessage, time_in_event_name};
 use schedscope_api::{Kind, Time};
@@ -45,6 +46,8 @@ const PUBLIC_NAMES: &[&str] = &[
     "rollout.argoproj.io/revision",
     "rollouts-pod-template-hash",
     "sandbox.schedscope.dev/provisioning-failures",
+    removed_facts::APPLIED_REPLICAS,
+    removed_facts::NO_READINESS_PROBE,
     "system-cluster-critical",
     "system-node-critical",
 ];

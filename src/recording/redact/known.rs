@@ -40,7 +40,8 @@ const KEYWORDS: &[(&str, &str)] = &[
     (
         "kind",
         "ConfigMap CronJob DaemonSet Deployment Event HorizontalPodAutoscaler Job Lease MutatingWebhookConfiguration \
-         Scheduler ValidatingWebhookConfiguration Dedicated Managed Shared dedicated managed shared",
+         Scheduler ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration \
+         Dedicated Managed Shared dedicated managed shared",
     ),
     ("medium", "HugePages Memory"),
     ("mountMode", "ReadOnly ReadWrite"),

@@ -15,10 +15,10 @@
 //! numbers from one seed and iterate in a defined order.
 
 pub(crate) mod context;
-mod crashes;
 pub mod device_drivers;
 mod drain;
 mod event_log;
+mod failing_pods;
 pub mod kubelet_admission;
 pub mod manager;
 pub(crate) mod node_status;

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::inventory::Inventory;
+use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::{Node, PersistentVolumeClaim, Pod, PodReadiness, Taint, TaintEffect};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workload_name::{WorkloadName, apparent_owner};
@@ -15,7 +15,7 @@ use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Uid};
 
 use super::context::{Controller, ControllerContext, Item};
-use super::crashes::Crashes;
+use super::failing_pods::FailingPods;
 use super::kubelet_admission::is_created_on_node;
 use super::manager::node_lifecycle::{evict, mark_ready, mark_unreachable, toleration_time};
 use super::manager::workloads;
@@ -32,7 +32,7 @@ use crate::store::{pod_condition, set_condition};
 
 /// The reason of the Ready condition of a pod whose volume is attached to another node.
 const MULTI_ATTACH: &str = "MultiAttach";
-/// The reason of the Ready condition of a pod that replaces a crashing one.
+/// The reason of the Ready condition of a pod that replaces a failing one.
 const CRASHES: &str = "CrashLoopBackOff";
 /// The reason of the Ready condition of a pod that has a [`StartFailure`](super::kubelet_admission::StartFailure).
 const CANNOT_START: &str = "CannotStart";
@@ -53,7 +53,9 @@ pub(super) struct PredictionController {
     were_unreachable: BTreeSet<Str>,
     /// The StatefulSets that have to replace a pod.
     to_resume: BTreeSet<WorkloadKey>,
-    crashes: Crashes,
+    failing: FailingPods,
+    /// The CSI drivers whose volumes are taken to need no attachment. See [`unattached_drivers`].
+    unattached_drivers: BTreeSet<Str>,
     /// `None` until the prediction begins.
     pub start_times: Option<Arc<StartTimes>>,
     /// The pods that were starting then.
@@ -68,7 +70,7 @@ impl Controller for PredictionController {
             return;
         }
 
-        self.crashes.observe(event);
+        self.failing.observe(event);
 
         // A StatefulSet may replace a pod with one of another revision, or only after its other pods are ready.
         if let Object::Pod(pod) = event.object()
@@ -133,20 +135,42 @@ impl Controller for PredictionController {
 impl PredictionController {
     /// Takes over the state that the input reports.
     pub(super) fn begin(&mut self, cx: &mut ControllerContext<'_>, inventory: &Arc<Inventory>) {
-        self.crashes.add_reported(inventory, cx.api.objects());
         if self.start_times.is_some() || !is_enabled(cx) {
             return;
         }
 
+        self.unattached_drivers = unattached_drivers(cx.api.objects(), inventory);
+
         let times = StartTimes::new(cx.api.objects().clone(), Arc::clone(inventory));
         for (pod, time_left) in times.starting_pods() {
-            if !has_volume_elsewhere(cx.api.objects(), pod) {
+            if !self.has_volume_elsewhere(cx.api.objects(), pod) {
                 self.waiting.insert(pod.key(), STARTING);
                 cx.timers.set(Timer::Start(pod.key()), cx.now + time_left.max(MIN_TIME_LEFT));
                 self.starting.insert(pod.uid().clone(), Arc::clone(pod));
             }
         }
         self.start_times = Some(Arc::new(times));
+        self.failing.add_reported(cx, inventory, &self.starting);
+    }
+
+    fn has_volume_elsewhere(&self, objects: &ObjectStore, pod: &Pod) -> bool {
+        let namespace = &pod.metadata.namespace;
+        pod.claim_names().any(|name| {
+            let key = NamespacedName::new(namespace.clone(), name);
+            // A StatefulSet creates a pod only once its predecessor is gone, so its claims need no search.
+            let is_contested = own_claims(pod).all(|(_, own)| own != key)
+                && objects.persistent_volume_claims.get(&key).is_some_and(|claim| {
+                    is_exclusive(objects, claim)
+                        && volume_driver(objects, claim)
+                            .is_none_or(|it| !self.unattached_drivers.contains(it))
+                });
+            is_contested
+                && objects.pods_in(namespace).any(|other| {
+                    other.spec.node_name != pod.spec.node_name
+                        && has_started(other)
+                        && other.claim_names().any(|it| it == name)
+                })
+        })
     }
 
     /// Returns how long a bound pod takes to become ready, unless it does so immediately.
@@ -197,9 +221,9 @@ impl PredictionController {
         let is_starting = waited_for == Some(STARTING);
         let waits_for = if !is_starting && cx.admission.admit(cx.api.objects(), &pod).is_some() {
             Some(CANNOT_START)
-        } else if has_volume_elsewhere(cx.api.objects(), &pod) {
+        } else if self.has_volume_elsewhere(cx.api.objects(), &pod) {
             Some(MULTI_ATTACH)
-        } else if self.crashes.contains(&pod) {
+        } else if self.failing.contains(cx, &pod) {
             Some(CRASHES)
         } else if cx.api.objects().node(&pod.spec.node_name).is_some_and(|node| is_unreachable(node))
             && eviction_outcome(&pod) != EvictionOutcome::NodeBound
@@ -328,25 +352,9 @@ pub fn waits_for_volume(pod: &Pod) -> bool {
     pod.condition("Ready").is_some_and(|condition| condition.reason == MULTI_ATTACH)
 }
 
-/// Whether a prediction has bound the pod in place of one that crashes.
+/// Whether a prediction has bound the pod in place of one that fails.
 pub fn crashes(pod: &Pod) -> bool {
     pod.condition("Ready").is_some_and(|condition| condition.reason == CRASHES)
-}
-
-fn has_volume_elsewhere(objects: &ObjectStore, pod: &Pod) -> bool {
-    let namespace = &pod.metadata.namespace;
-    pod.claim_names().any(|name| {
-        let key = NamespacedName::new(namespace.clone(), name);
-        // A StatefulSet creates a pod only once its predecessor is gone, so its claims need no search.
-        let is_contested = own_claims(pod).all(|(_, own)| own != key)
-            && objects.persistent_volume_claims.get(&key).is_some_and(|claim| is_exclusive(objects, claim));
-        is_contested
-            && objects.pods_in(namespace).any(|other| {
-                other.spec.node_name != pod.spec.node_name
-                    && has_started(other)
-                    && other.claim_names().any(|it| it == name)
-            })
-    })
 }
 
 /// Whether a pod has attached its volumes.
@@ -373,4 +381,42 @@ pub fn is_exclusive(objects: &ObjectStore, claim: &PersistentVolumeClaim) -> boo
         && needs_attachment
         && !modes.is_empty()
         && modes.iter().all(|mode| mode.starts_with("ReadWriteOnce"))
+}
+
+/// Returns the CSI driver of a claim's volume.
+pub fn volume_driver<'a>(objects: &'a ObjectStore, claim: &PersistentVolumeClaim) -> Option<&'a Str> {
+    let volume = objects.persistent_volumes.get(&NamespacedName::cluster(claim.spec.volume_name.clone()))?;
+    Some(&volume.spec.csi.as_ref()?.driver)
+}
+
+/// Returns the drivers whose CSIDriver the input may lack, and for which it shows no attached volume.
+///
+/// A driver without a CSIDriver attaches its volumes. One that does not, such as that of NFS, has neither
+/// VolumeAttachments nor entries in `status.volumesInUse` of the nodes that mount its volumes.
+pub fn unattached_drivers(objects: &ObjectStore, inventory: &Inventory) -> BTreeSet<Str> {
+    if !inventory.is_snapshot || *inventory.coverage(Kind::CSIDriver.as_str()) == Coverage::Listed {
+        return BTreeSet::new();
+    }
+
+    let sources = objects.persistent_volumes.values().filter_map(|volume| volume.spec.csi.as_ref());
+    let mut drivers: BTreeSet<Str> = sources.map(|csi| csi.driver.clone()).collect();
+    drivers.retain(|driver| !objects.csi_drivers.contains_key(&NamespacedName::cluster(driver.clone())));
+    for attachment in objects.volume_attachments.values() {
+        drivers.remove(&*attachment.spec.attacher);
+    }
+
+    for node in inventory.volumes_in_use.keys() {
+        if drivers.is_empty() {
+            break;
+        }
+        for pod in objects.pods.on_node(node) {
+            let keys =
+                pod.claim_names().map(|name| NamespacedName::new(pod.metadata.namespace.clone(), name));
+            let claims = keys.filter_map(|key| objects.persistent_volume_claims.get(&key));
+            for driver in claims.filter_map(|claim| volume_driver(objects, claim)) {
+                drivers.remove(driver);
+            }
+        }
+    }
+    drivers
 }

@@ -83,7 +83,9 @@ pub(crate) fn apply(
     for object in &simulated {
         let ControllerObject::Workload(workload) = object else { continue };
         updates::validate(controllers.workloads(), workload)?;
-        if updates::may_hide_change(controllers.workloads(), workload) {
+
+        // The report of a what-if has this among its limits.
+        if api.prediction.is_none() && updates::may_hide_change(controllers.workloads(), workload) {
             assumed.push(workload.label());
         }
     }

@@ -35,8 +35,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         document["runs"] = (*n_runs).into();
         document
     });
-    let start_notes =
-        report.start_notes.iter().map(|it| json!({"code": it.code(), "message": it.to_string()}));
+    let limits = report.limits.iter().map(|it| json!({"code": it.code(), "message": it.to_string()}));
     let missed_requeue = report.missed_requeue.as_ref().map(|it| {
         json!({"pod": it.pod.to_string(), "seconds": it.delay.as_secs(), "plugins": it.plugins, "message": it.to_string()})
     });
@@ -67,7 +66,8 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "unmetRules": unmet_rules.collect::<Vec<_>>(),
         "rejected": rejections::documents(&report.rejected),
         "violatedBudgets": violated.collect::<Vec<_>>(),
-        "startNotes": start_notes.collect::<Vec<_>>(),
+        "limits": limits.collect::<Vec<_>>(),
+        "staticPods": names(&report.static_pods),
         "missedRequeue": missed_requeue,
         "before": totals_document(before),
         "after": totals_document(after),

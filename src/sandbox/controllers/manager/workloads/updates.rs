@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schedscope_api::dump::removed_facts::{forget_applied_manifest, has_applied_replicas};
 use schedscope_api::objects::{PersistentVolumeClaim, PodSpec};
 use schedscope_api::template_digest::{RESTARTED_AT, TemplateDigest, have_same_template};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
@@ -124,6 +125,9 @@ pub(crate) fn patch(cx: &mut ControllerContext<'_>, mut workload: Workload) -> A
         spec.priority = None;
         spec.preemption_policy = None.into();
     }
+    // A stored template does not have all of its probes.
+    workload.lacks_readiness_probe = old.workload.lacks_readiness_probe;
+
     simulate(cx, &key);
     replace(cx, &old, workload)
 }
@@ -145,6 +149,7 @@ fn replace(cx: &mut ControllerContext<'_>, old: &Managed, workload: Workload) ->
     if have_same_template(&old.workload, &workload, "") {
         workload.template_mut().clone_from(old.workload.template());
         workload.template_digest = old.workload.template_digest;
+        workload.lacks_readiness_probe = old.workload.lacks_readiness_probe;
     }
     if workload != *old.workload {
         update(cx, &old.key(), workload);
@@ -160,16 +165,23 @@ fn replace(cx: &mut ControllerContext<'_>, old: &Managed, workload: Workload) ->
 fn merged(old: &Workload, mut new: Workload) -> Workload {
     templates::default_template(new.template_mut());
 
-    // A manifest without `replicas` leaves the scale to an autoscaler.
+    // A manifest without `replicas` leaves the scale to an autoscaler, unless the previous one had the field.
+    let is_reset = has_applied_replicas(&old.metadata);
+    let mut has_dropped_replicas = false;
+    let mut merge_replicas = |new: &mut Option<i32>, old| {
+        has_dropped_replicas = new.is_none();
+        *new = new.or(if is_reset { Some(1) } else { old });
+    };
+
     match (&mut new.spec, &old.spec) {
         (WorkloadSpec::Deployment(new), WorkloadSpec::Deployment(old)) => {
-            new.replicas = new.replicas.or(old.replicas)
+            merge_replicas(&mut new.replicas, old.replicas);
         }
         (WorkloadSpec::ReplicaSet(new), WorkloadSpec::ReplicaSet(old)) => {
-            new.replicas = new.replicas.or(old.replicas)
+            merge_replicas(&mut new.replicas, old.replicas);
         }
         (WorkloadSpec::StatefulSet(new), WorkloadSpec::StatefulSet(old)) => {
-            new.replicas = new.replicas.or(old.replicas);
+            merge_replicas(&mut new.replicas, old.replicas);
         }
         (WorkloadSpec::Job(new), WorkloadSpec::Job(old)) => {
             new.selector.clone_from(&old.selector);
@@ -192,6 +204,9 @@ fn merged(old: &Workload, mut new: Workload) -> Workload {
     metadata.owner_references.clone_from(&old.metadata.owner_references);
     for (name, value) in &old.metadata.annotations {
         metadata.annotations.entry(name.clone()).or_insert_with(|| value.clone());
+    }
+    if is_reset && has_dropped_replicas {
+        forget_applied_manifest(&mut metadata.annotations);
     }
     new.status.clone_from(&old.status);
     new

@@ -1,0 +1,213 @@
+//! The limits that a run has reached, and the sentences that describe them.
+
+use std::fmt::{self, Display, Formatter};
+
+use schedscope_api::time::format_age;
+use schedscope_api::url::mask_urls;
+use schedscope_api::{Duration, Str};
+
+use super::table::LimitRow;
+use crate::causes::WorkloadName;
+
+/// Something that is not simulated, with the objects for which it can change the answer. `Display` gives full
+/// sentences, which are not sanitized.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, strum::EnumDiscriminants)]
+#[strum_discriminants(
+    name(LimitKind),
+    doc = "A row in the table of what is not simulated.",
+    derive(strum::IntoStaticStr, strum::VariantArray, strum::VariantNames),
+    strum(serialize_all = "kebab-case")
+)]
+pub enum Limit {
+    /// The input shows no member of etcd, and the majority of the control plane nodes is lost.
+    EtcdMembers {
+        /// The control plane nodes that still work.
+        n_left: usize,
+        /// All control plane nodes.
+        n_nodes: usize,
+    },
+    /// So many nodes of a zone are not ready that the node controller stops or slows its evictions.
+    EvictionRate {
+        /// The zone, or `None` for the nodes without one.
+        zone: Option<Str>,
+        /// The nodes that are not ready.
+        n_unready: usize,
+        /// All nodes of the zone.
+        n_nodes: usize,
+    },
+    /// This webhook is called for an eviction of the drain.
+    EvictionWebhook(Str),
+    /// This webhook for evictions fails closed, and the drain evicts all of its ready pods.
+    EvictionWebhookRestarts(Str),
+    /// This ValidatingAdmissionPolicy has not yet admitted a pod like that of this workload.
+    AdmissionPolicy(Str, WorkloadName),
+    /// This validating webhook has not yet admitted a pod like that of this workload.
+    AdmissionWebhook(Str, WorkloadName),
+    /// This mutating webhook fails open, and has no ready pod at some time while this workload gets a new one.
+    SkippedWebhook(Str, WorkloadName),
+    /// A pod of this workload is taken to start at once with a volume of this CSI driver that another node has.
+    VolumeAttachment(WorkloadName, Str),
+    /// A pod of this workload returns with a revision that no ready pod has, and perhaps with this other image.
+    UntriedRevision(WorkloadName, Option<Str>),
+    /// A pod of this workload needs this image on a node of which the input does not list all images.
+    LocalImage(WorkloadName, Str),
+    /// A pod of this workload sets this sysctl on a node where no running pod does.
+    UnsafeSysctl(WorkloadName, Str),
+    /// The manifest of this workload lacks `replicas`, which the last applied one had.
+    AppliedReplicas(WorkloadName),
+    /// The rollout of this StatefulSet may replace several pods at a time.
+    MaxUnavailable(WorkloadName),
+    /// The manifest of this workload lowers the replicas that this HorizontalPodAutoscaler has set.
+    AutoscaledReplicas(WorkloadName, Str),
+    /// All pods of this workload are replaced with ones that have no readiness probe, and this Service selects them.
+    ReadinessProbe(WorkloadName, Str),
+    /// The controller of this custom workload replaces its pods.
+    CustomRollout(WorkloadName),
+    /// The template of this workload equals that of its manifest, as far as the dump has it.
+    HiddenChange(WorkloadName),
+    /// A pod of this workload is starting in the input, and becomes ready in the simulation.
+    Starting(WorkloadName),
+    /// A pod of this workload fails in the input, and so do the identical pods of its rollout.
+    FailingPod(WorkloadName),
+    /// The replicas of this workload seem to have taken this unusually long to start.
+    SlowStart(WorkloadName, Duration),
+    /// A pod lacks room, and this other workload is replacing its pods on nodes that it selects.
+    RolloutUnderWay(WorkloadName),
+    /// A pod lacks a node, and this one has just become ready and still has its taint.
+    LingeringTaint(Str),
+}
+
+impl Limit {
+    /// Returns the stable name in JSON output.
+    pub fn code(&self) -> &'static str {
+        LimitKind::from(self).into()
+    }
+
+    /// Returns the limit's row in the table.
+    pub fn row(&self) -> LimitRow {
+        LimitRow::of(self.into())
+    }
+
+    /// Returns the workload that it is about, unless it is about the cluster.
+    pub const fn workload(&self) -> Option<&WorkloadName> {
+        match self {
+            Self::EtcdMembers { .. }
+            | Self::EvictionRate { .. }
+            | Self::EvictionWebhook(_)
+            | Self::EvictionWebhookRestarts(_)
+            | Self::LingeringTaint(_) => None,
+            Self::AdmissionPolicy(_, workload)
+            | Self::AdmissionWebhook(_, workload)
+            | Self::SkippedWebhook(_, workload)
+            | Self::VolumeAttachment(workload, _)
+            | Self::UntriedRevision(workload, _)
+            | Self::LocalImage(workload, _)
+            | Self::UnsafeSysctl(workload, _)
+            | Self::AppliedReplicas(workload)
+            | Self::MaxUnavailable(workload)
+            | Self::AutoscaledReplicas(workload, _)
+            | Self::ReadinessProbe(workload, _)
+            | Self::CustomRollout(workload)
+            | Self::HiddenChange(workload)
+            | Self::Starting(workload)
+            | Self::FailingPod(workload)
+            | Self::SlowStart(workload, _)
+            | Self::RolloutUnderWay(workload) => Some(workload),
+        }
+    }
+}
+
+impl Display for Limit {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let workload = self.workload().map(|it| format!("{it} in {}", it.key.namespace)).unwrap_or_default();
+
+        let sentences = match self {
+            Self::EtcdMembers { n_left, n_nodes } => format!(
+                "The input does not show where etcd runs. If that is on the control plane nodes, {n_left} of {n_nodes} \
+                 members remain, and the cluster stops. Check --etcd-servers of kube-apiserver."
+            ),
+            Self::EvictionRate { zone, n_unready, n_nodes } => format!(
+                "With {n_unready} of {n_nodes} nodes{} not ready, the node controller stops evicting their pods, or \
+                 evicts slowly if there are more than 50 nodes. The pods are replaced once you delete the nodes.",
+                zone.as_ref().map(|it| format!(" in zone {it}")).unwrap_or_default()
+            ),
+
+            Self::EvictionWebhook(name) => format!("Webhook {name} can refuse evictions, and is not called."),
+            Self::EvictionWebhookRestarts(name) => format!(
+                "Webhook {name} has to allow evictions, and all of its own pods are evicted. If kubectl fails to call \
+                 it, repeat the drain once one is ready again."
+            ),
+            Self::AdmissionPolicy(name, _) => format!(
+                "ValidatingAdmissionPolicy {name} is not evaluated, and has admitted no pod of {workload} yet."
+            ),
+            Self::AdmissionWebhook(name, _) => {
+                format!("Webhook {name} is not called, and has admitted no pod of {workload} yet.")
+            }
+            Self::SkippedWebhook(name, _) => format!(
+                "Webhook {name} loses all of its ready pods, and its failures are ignored. A new pod of {workload} may \
+                 then lack what it adds, such as a sidecar. Move the webhook's pods first."
+            ),
+
+            Self::VolumeAttachment(_, driver) => format!(
+                "The volume of {workload} is assumed to need no attachment, because the input shows none. To check \
+                 that for the driver {driver}, add the output of: kubectl get csidrivers -o yaml"
+            ),
+            Self::UntriedRevision(_, image) => format!(
+                "{workload} returns with a revision that no ready pod has{}, so this is also a release.",
+                image.as_ref().map(|it| format!(" (image {})", mask_urls(it))).unwrap_or_default()
+            ),
+            Self::LocalImage(_, image) => format!(
+                "{workload} starts only if its new node has the image {}, whose imagePullPolicy is Never.",
+                mask_urls(image)
+            ),
+            Self::UnsafeSysctl(_, name) => {
+                format!(
+                    "{workload} starts only if the kubelet has the sysctl {name} in allowedUnsafeSysctls."
+                )
+            }
+
+            Self::AppliedReplicas(_) => format!(
+                "The last applied manifest of {workload} had replicas, and this one does not, so kubectl apply resets \
+                 it to 1. To keep the number, first remove the field with kubectl apply edit-last-applied."
+            ),
+            Self::MaxUnavailable(_) => format!(
+                "The pods of {workload} are replaced one at a time. With the feature gate MaxUnavailableStatefulSet, \
+                 its maxUnavailable lets more of them be down."
+            ),
+            Self::AutoscaledReplicas(_, autoscaler) => format!(
+                "The manifest overrides the replicas that HorizontalPodAutoscaler {autoscaler} has set for {workload}. \
+                 Leave them to the autoscaler: remove the field from the manifest and from the last applied one."
+            ),
+            Self::ReadinessProbe(_, service) => format!(
+                "{workload} has no readiness probe, so its old pods are deleted whether or not the new ones answer \
+                 the requests to Service {service}."
+            ),
+            Self::CustomRollout(_) => {
+                format!(
+                    "{workload} is simulated like a built-in workload, without its own steps, pauses and checks."
+                )
+            }
+            Self::HiddenChange(_) => format!(
+                "The pod template of {workload} is assumed to be unchanged, because a dump has no env, args or \
+                 annotations. --live compares them."
+            ),
+
+            Self::Starting(_) => format!("{workload} has a starting pod, which is assumed to become ready."),
+            Self::FailingPod(_) => format!(
+                "A pod of {workload} fails now, so an identical one is expected to fail too. It may become ready if \
+                 the cause is outside its template, as in a ConfigMap that you have corrected."
+            ),
+            Self::SlowStart(_, time) => format!(
+                "{workload} is assumed to take {} to start. If its readiness has flapped, it starts faster.",
+                format_age(*time)
+            ),
+            Self::RolloutUnderWay(_) => {
+                format!("The rollout of {workload} can change what fits. Check again when it has finished.")
+            }
+            Self::LingeringTaint(node) => {
+                format!("Node {node} has just become ready. Check again when its taint not-ready is gone.")
+            }
+        };
+        f.write_str(&sentences)
+    }
+}
