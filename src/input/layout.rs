@@ -337,7 +337,9 @@ fn add_queries(
     // A file that is missing stands for an empty list, unless the archive itself may be damaged.
     let may_lack_files = damaged.clone().any(|path| sonobuoy::resource_in(path).is_none());
 
+    // Sonobuoy lists the namespaces of its last tests, and finds them gone when it queries them.
     let namespaces = objects.iter().filter(|object| object.kind() == Kind::Namespace);
+    let namespaces = namespaces.filter(|object| object.metadata().deletion_timestamp.is_none());
     let namespaces: BTreeSet<Str> = namespaces.map(|object| object.metadata().name.clone()).collect();
     for (name, queries) in by_resource {
         let Some(Resource { kind, .. }) = Resource::find(&name) else { continue };

@@ -108,7 +108,7 @@ pub(crate) fn report(view: &SessionView) -> String {
                 it.subject,
                 WarningSubject::Missing(
                     _,
-                    GapEvidence::Forbidden | GapEvidence::Unavailable | GapEvidence::Namespaces(_)
+                    GapEvidence::Forbidden | GapEvidence::Unavailable | GapEvidence::Namespaces { .. }
                 )
             ))
     }));

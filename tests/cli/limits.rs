@@ -1,5 +1,7 @@
 //! What a what-if does not simulate qualifies its verdict, but only where it can change the answer.
 
+use std::path::Path;
+
 use schedscope_api::dump::{Additions, retain_allowed_fields};
 use serde_json::{Value, json};
 
@@ -310,4 +312,52 @@ fn a_template_that_equals_its_manifest_only_as_far_as_a_dump_shows_is_named() {
 
     Outcome::with_release("add release.yaml", &reduced(&cluster, "Deployment"), &stored(case, "release"))
         .assert(0, &["hidden-change"]);
+}
+
+#[test]
+fn an_applied_autoscaler_matters_only_if_its_minimum_exceeds_what_runs() {
+    let case = "release-with-unchanged-autoscaler";
+    let with_minimum = |minimum: i32| {
+        edited(&stored(case, "release"), "HorizontalPodAutoscaler", |it| {
+            it["spec"]["minReplicas"] = minimum.into()
+        })
+    };
+    let alone = |release: &str| edited(release, "Deployment", |it| _ = it.take());
+
+    Outcome::with_release("add release.yaml", &dump(case), &with_minimum(6)).assert(0, &[]);
+    for release in [with_minimum(7), alone(&with_minimum(7))] {
+        Outcome::with_release("add release.yaml", &dump(case), &release)
+            .assert_summary("UNKNOWN: HorizontalPodAutoscaler not simulated");
+    }
+}
+
+#[test]
+fn a_namespace_that_was_not_listed_matters_unless_it_is_terminating() {
+    let results = Path::new("tests/data/claims/sonobuoy-namespace-is-terminating/results");
+    let drain = |edit: fn(String) -> String| {
+        let dir = TestDir::new();
+        copy_edited(results, &dir.path().join("results"), edit);
+        dir.run(&["whatif", "drain", "n1", "-f", "results"])
+    };
+
+    let done = drain(|text| text);
+    assert!(done.code == 0 && done.stdout.starts_with("SAFE: 1 pod is rescheduled.\n"), "{done:?}");
+
+    let done = drain(|text| text.replace("deletionTimestamp", "other"));
+    assert!(
+        done.code == 3 && done.stderr.contains("Pods were not listed in namespace test-1234"),
+        "{done:?}"
+    );
+    assert!(!done.stderr.contains("PodDisruptionBudgets"), "no evicted pod is in that namespace: {done:?}");
+}
+
+fn copy_edited(from: &Path, to: &Path, edit: fn(String) -> String) {
+    if from.is_file() {
+        return std::fs::write(to, edit(std::fs::read_to_string(from).unwrap())).unwrap();
+    }
+
+    std::fs::create_dir(to).unwrap();
+    for name in from.read_dir().unwrap().map(|entry| entry.unwrap().file_name()) {
+        copy_edited(&from.join(&name), &to.join(&name), edit);
+    }
 }

@@ -308,9 +308,9 @@ fn only_a_template_that_differs_from_the_stored_one_in_more_than_defaults_starts
     assert_eq!(replaced(&cluster(&stored)), [0, 1, 1, 1, 1]);
     assert_eq!(replaced(&cluster(&TemplateDigest::record(stored.clone(), reduce))), [0, 1, 1, 1, 1]);
 
-    let dump = cluster(&reduce(stored));
+    let mut dump = cluster(&reduce(stored));
     assert_eq!(replaced(&dump), [0, 1, 0, 0, 0]);
-    let message = dump.clone().edit(&apply(manifest)).unwrap().to_string();
+    let message = dump.edit(&apply(manifest)).unwrap().to_string();
     assert!(
         message.contains("assumed to be unchanged") && message.contains("of deployment/rich"),
         "{message}"

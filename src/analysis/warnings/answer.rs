@@ -815,6 +815,15 @@ impl<'a> Review<'a> {
         }
     }
 
+    /// Returns the loaded pods that the simulation has deleted or replaced.
+    fn removed_pods(&self) -> impl Iterator<Item = &'a Arc<Pod>> {
+        let current = &self.answer.sandbox.api().objects().pods;
+        let remains = |pod: &Pod| {
+            current.get(&pod.key()).is_some_and(|it| it.uid() == pod.uid() && !it.is_terminating())
+        };
+        self.loaded.pods.values().filter(move |pod| !pod.is_terminating() && !remains(pod))
+    }
+
     /// Adds the gaps that affect the answer as a whole.
     fn check_aspects(&mut self) {
         for (aspect, kind) in [(Aspect::AllPods, Kind::Pod), (Aspect::Evictions, Kind::PodDisruptionBudget)] {
@@ -825,6 +834,14 @@ impl<'a> Review<'a> {
 
             // The verdict of a drain already states that the input has no budgets.
             if aspect == Aspect::Evictions && *evidence == GapEvidence::Absent {
+                continue;
+            }
+
+            // A budget protects only the pods of its own namespace.
+            if aspect == Aspect::Evictions
+                && let GapEvidence::Namespaces { listed, .. } = evidence
+                && self.removed_pods().all(|pod| listed.contains(&pod.metadata.namespace))
+            {
                 continue;
             }
 

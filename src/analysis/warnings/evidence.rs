@@ -74,7 +74,9 @@ fn may_hide_replicas(subject: &WarningSubject, namespace: &Str) -> bool {
         return false;
     };
     match evidence {
-        GapEvidence::Namespaces(listed) | GapEvidence::FewNamespaces(listed) => !listed.contains(namespace),
+        GapEvidence::Namespaces { listed, .. } | GapEvidence::FewNamespaces(listed) => {
+            !listed.contains(namespace)
+        }
         _ => true,
     }
 }

@@ -23,8 +23,13 @@ pub enum GapEvidence {
     NoRunningPods,
     /// The input has pods of these namespaces only, and the cluster appears to have others.
     FewNamespaces(Vec<Str>),
-    /// The kind was listed in these namespaces only.
-    Namespaces(Vec<Str>),
+    /// The kind was listed in some namespaces only.
+    Namespaces {
+        /// Those namespaces.
+        listed: Vec<Str>,
+        /// The others, as far as the input has their Namespace objects.
+        unlisted: Vec<Str>,
+    },
     /// The API server denied the request to list the kind.
     Forbidden,
     /// Listing the kind failed or has not finished.
@@ -131,7 +136,7 @@ impl<'a> Gaps<'a> {
     /// Returns the evidence that objects of a kind are missing, in `namespace` or else anywhere.
     pub fn of_kind(&self, kind: Kind, namespace: Option<&Str>) -> Option<&GapEvidence> {
         self.evidence.get(&kind).filter(|evidence| match (evidence, namespace) {
-            (GapEvidence::Namespaces(listed), Some(namespace)) => !listed.contains(namespace),
+            (GapEvidence::Namespaces { listed, .. }, Some(namespace)) => !listed.contains(namespace),
             _ => true,
         })
     }
@@ -183,7 +188,7 @@ impl<'a> Gaps<'a> {
                 Coverage::Namespaces(listed) if self.inventory.has_chosen_namespaces => {
                     let names = listed.iter().cloned().collect();
                     if listed.iter().all(|name| is_platform(name)) || self.refers_to_others(listed, asked) {
-                        GapEvidence::Namespaces(names)
+                        GapEvidence::Namespaces { listed: names, unlisted: Vec::new() }
                     } else if kind == Kind::Pod {
                         GapEvidence::FewNamespaces(names)
                     } else {
@@ -191,17 +196,21 @@ impl<'a> Gaps<'a> {
                     }
                 }
                 Coverage::Namespaces(listed) => {
-                    let known = self.objects.namespaces.keys().map(|key| &key.name);
-                    let mut others = known.filter(|name| !listed.contains(*name)).peekable();
-                    let is_complete = others.peek().is_none() && !self.objects.namespaces.is_empty();
-                    let has_others = others.any(|name| !is_usually_empty(name));
+                    // The objects of a Terminating namespace are about to go.
+                    let known = self.objects.namespaces.values().map(|it| &it.metadata);
+                    let lasting = known.filter(|it| it.deletion_timestamp.is_none()).map(|it| &it.name);
+                    let unlisted: Vec<Str> =
+                        lasting.filter(|name| !listed.contains(*name)).cloned().collect();
+
+                    let is_complete = unlisted.is_empty() && !self.objects.namespaces.is_empty();
+                    let has_others = unlisted.iter().any(|name| !is_usually_empty(name));
                     let names = listed.iter().cloned().collect();
                     if is_complete && listed.contains("kube-system") {
                         continue;
                     } else if kind == Kind::Pod && listed.contains("kube-system") && !has_others {
                         GapEvidence::FewNamespaces(names)
                     } else {
-                        GapEvidence::Namespaces(names)
+                        GapEvidence::Namespaces { listed: names, unlisted }
                     }
                 }
                 Coverage::Absent | Coverage::Present | Coverage::Listed | Coverage::NotRead => continue,

@@ -190,7 +190,7 @@ impl Warning {
             WarningSubject::Unread(unread) => unread.code(),
             WarningSubject::Missing(_, GapEvidence::Forbidden) => "kind-forbidden",
             WarningSubject::Missing(_, GapEvidence::Unavailable) => "kind-unavailable",
-            WarningSubject::Missing(_, GapEvidence::Namespaces(_) | GapEvidence::FewNamespaces(_)) => {
+            WarningSubject::Missing(_, GapEvidence::Namespaces { .. } | GapEvidence::FewNamespaces(_)) => {
                 "namespaces-missing"
             }
             WarningSubject::Missing(_, GapEvidence::Skipped { .. }) => "objects-skipped",
@@ -254,7 +254,9 @@ impl Warning {
                 let state = match evidence {
                     GapEvidence::Forbidden => "forbidden",
                     GapEvidence::Unavailable => "unavailable",
-                    GapEvidence::Namespaces(_) | GapEvidence::FewNamespaces(_) => "of some namespaces only",
+                    GapEvidence::Namespaces { .. } | GapEvidence::FewNamespaces(_) => {
+                        "of some namespaces only"
+                    }
                     GapEvidence::Skipped { .. } => "skipped",
                     _ => "missing",
                 };
@@ -537,7 +539,12 @@ fn evidence_clause(kind: Kind, evidence: &GapEvidence) -> String {
         GapEvidence::Absent => format!("it has no {kinds}"),
         GapEvidence::NoRunningPods => "it has no running Pods".to_owned(),
         GapEvidence::FewNamespaces(names) => format!("it has {kinds} of {} only", namespaces(names)),
-        GapEvidence::Namespaces(names) => format!("{kinds} were listed in {} only", namespaces(names)),
+        GapEvidence::Namespaces { unlisted, .. } if (1..=N_NAMES).contains(&unlisted.len()) => {
+            format!("{kinds} were not listed in {}", namespaces(unlisted))
+        }
+        GapEvidence::Namespaces { listed, .. } => {
+            format!("{kinds} were listed in {} only", namespaces(listed))
+        }
         GapEvidence::Forbidden => format!("listing {kinds} is forbidden"),
         GapEvidence::Unavailable => format!("listing {kinds} failed or has not finished"),
         GapEvidence::Skipped { count: 1, file } => format!("an invalid {kind} in {file} was skipped"),

@@ -186,6 +186,7 @@ impl WhatIfReport {
         self.limits.iter().filter(move |limit| match limit.row().bearing {
             Bearing::Worse | Bearing::Unmeasured => verdict != Verdict::Blocked,
             Bearing::Better => !verdict.is_positive(),
+            Bearing::Faster => matches!(verdict, Verdict::Downtime | Verdict::Stalls),
         })
     }
 

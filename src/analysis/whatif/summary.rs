@@ -182,8 +182,10 @@ fn worded(report: &WhatIfReport, reasons: &Reasons, separator: &str, pods: Strin
     let (decisive, others): (Vec<_>, Vec<_>) =
         report.qualifications().map(Limit::row).partition(|row| is_unknown && row.bearing == Bearing::Worse);
 
-    let qualification = summaries(&others).map(|it| format!("Not certain: {it}"));
-    let alternatives = [doubt_sentence(report, &reasons.doubted), qualification, repair_sentence(report)];
+    let doubt = doubt_sentence(report, &reasons.doubted);
+    let label = if doubt.is_some() { "Also not certain" } else { "Not certain" };
+    let qualification = summaries(&others).map(|it| format!("{label}: {it}"));
+    let alternatives = [doubt, qualification, repair_sentence(report)];
     sentences.splice(1..1, alternatives.into_iter().flatten());
     sentences.extend(waiting_sentence(&report.growth));
     sentences.extend(unmet_sentence(report));

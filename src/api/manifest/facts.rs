@@ -232,7 +232,7 @@ fn autoscaler(nodes: &[Node<'_>], root: usize, type_name: String, default_namesp
             min_replicas,
             max_replicas: number("maxReplicas").unwrap_or(min_replicas),
         },
-        is_stored: is_stored(nodes, root),
+        is_initial: !is_stored(nodes, root),
     })))
 }
 

@@ -264,7 +264,8 @@ pub(super) struct Autoscaler {
     pub target_kind: String,
     pub target: NamespacedName,
     pub limits: PodAutoscaler,
-    pub is_stored: bool,
+    /// Whether it is handwritten and loaded with the cluster, so that it has not acted on its target yet.
+    pub is_initial: bool,
 }
 
 /// A complete list of one type.

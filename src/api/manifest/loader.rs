@@ -380,7 +380,11 @@ impl Loader {
             Item::Truncated(kind) => {
                 inventory.truncated_kinds.insert(kind, file.clone());
             }
-            Item::Autoscaler(autoscaler) => self.autoscalers.push(*autoscaler),
+            Item::Autoscaler(mut autoscaler) => {
+                // The target of one that is applied has the replicas of the cluster, which only a sandbox has.
+                autoscaler.is_initial &= !context.file.is_applied;
+                self.autoscalers.push(*autoscaler);
+            }
             Item::InvalidControllerObject(problem)
                 if !context.origin.is_lenient && !self.options.is_strict =>
             {
@@ -710,7 +714,7 @@ fn analyze_workloads(loaded: &mut Loaded, autoscalers: Vec<Autoscaler>) {
     loaded.inventory.workload_without_pods = replicas::find_workload_without_pods(loaded);
 
     for autoscaler in autoscalers {
-        if !autoscaler.is_stored && replicas::scales_up(&autoscaler, loaded) {
+        if autoscaler.is_initial && replicas::scales_up(&autoscaler, loaded) {
             *loaded.inventory.not_simulated.entry(autoscaler.type_name).or_default() += 1;
         }
         let target = (autoscaler.target_kind.into(), autoscaler.target);

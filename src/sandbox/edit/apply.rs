@@ -50,6 +50,7 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
                 && loaded.controller_objects.is_empty()
                 && loaded.controller_object_errors.total == 0
                 && loaded.inventory.autoscaling.groups.is_empty()
+                && loaded.inventory.pod_autoscalers.is_empty()
                 && loaded.inventory.not_simulated.is_empty()
             {
                 return Err(EditError::NoObjects(source.clone()));

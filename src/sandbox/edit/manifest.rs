@@ -17,6 +17,8 @@ use crate::controllers::manager::workloads::updates::{self, HELM_HOOK};
 use crate::store::admission::chain::in_creation_order;
 use crate::store::{ApiError, CreateRejection, SandboxApi};
 
+const POD_AUTOSCALER: &str = "autoscaling/v2/HorizontalPodAutoscaler";
+
 /// Decodes a manifest that is to be applied. Its invalid fields are in the inventory.
 pub(crate) fn decode(source: &Source, default_namespace: Option<Str>) -> Result<Loaded, ManifestErrors> {
     let mut loader = Loader::default().with_selector_check(schedscope_cel::selector_error);
@@ -69,6 +71,7 @@ pub(crate) fn apply(
     identity::assign(api, controllers.workloads(), &mut loaded);
 
     let mut not_simulated = loaded.inventory.not_simulated;
+    let autoscalers = loaded.inventory.pod_autoscalers;
     let mut simulated = loaded.controller_objects;
     if !controllers.is_running() {
         for object in simulated.drain(..) {
@@ -97,6 +100,10 @@ pub(crate) fn apply(
         ));
     }
 
+    // The pods that run now show that an autoscaler's minimum fits, even if the manifest first removes some.
+    let mut unmet: Vec<_> = autoscalers.iter().collect();
+    unmet.retain(|(target, it)| is_below_minimum(controllers, target, it.min_replicas) != Some(false));
+
     // Workloads that the scheduler also reads are reported once, by the workload controller.
     let labels: Vec<String> = simulated.iter().map(ControllerObject::label).collect();
     let mut summary = apply_objects(api, loaded.objects, &labels, now)?;
@@ -104,9 +111,27 @@ pub(crate) fn apply(
         summary.add(label, controllers.apply(api, now, object));
     }
 
+    unmet.retain(|(target, it)| is_below_minimum(controllers, target, it.min_replicas) == Some(true));
+    if !unmet.is_empty() {
+        not_simulated.insert(POD_AUTOSCALER.to_owned(), unmet.len());
+    }
+
     loaded.report.mark_controller_kinds_used();
     notes.extend(loaded.report.notes());
     Ok(summary.with_omissions(not_simulated, notes))
+}
+
+/// Returns whether an autoscaler would scale up its target at once, or `None` if there is no such workload.
+fn is_below_minimum(
+    controllers: &Controllers,
+    (kind, key): &(Str, NamespacedName),
+    minimum: i32,
+) -> Option<bool> {
+    let mut workloads = controllers.workloads().iter().map(|it| &it.workload);
+    let target = workloads.find(|it| it.key() == *key && *it.kind_name() == **kind)?;
+
+    // An autoscaler leaves a workload without replicas alone.
+    Some((1..minimum).contains(&target.replicas()?))
 }
 
 /// Atomically creates or replaces objects. Those in `reported_elsewhere` are omitted from the summary. A new

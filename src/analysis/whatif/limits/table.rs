@@ -11,6 +11,8 @@ pub enum Bearing {
     Unmeasured,
     /// It can turn a failure into a pass. The verdict stays, because acting on it does no harm.
     Better,
+    /// It can shorten a downtime or a rollout.
+    Faster,
 }
 
 /// One thing that is not simulated.
@@ -29,7 +31,7 @@ pub struct LimitRow {
 impl LimitRow {
     /// Returns the row for a kind of limit.
     pub const fn of(kind: LimitKind) -> Self {
-        use Bearing::{Better, Unmeasured, Worse};
+        use Bearing::{Better, Faster, Unmeasured, Worse};
 
         match kind {
             LimitKind::EtcdMembers => Self {
@@ -156,7 +158,7 @@ impl LimitRow {
                 condition: "A rollout creates pods that are identical to a [failing one](#availability)",
             },
             LimitKind::SlowStart => Self {
-                bearing: Better,
+                bearing: Faster,
                 summary: "pods may start faster",
                 not_simulated: "The readiness of a replica before its last transition",
                 condition: "The estimated start exceeds the probes' delays by over two minutes",
