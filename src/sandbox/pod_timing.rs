@@ -129,7 +129,7 @@ impl StartTimes {
 }
 
 /// Whether a value of STATUS in `kubectl get pods` is a step of a normal start, as `Init:1/2` is.
-pub(crate) fn is_progress(status: &str) -> bool {
+pub fn is_progress(status: &str) -> bool {
     matches!(status, "Pending" | "ContainerCreating" | "PodInitializing" | "Running")
         || status.strip_prefix("Init:").is_some_and(|rest| rest.contains('/'))
 }

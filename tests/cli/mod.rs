@@ -1,5 +1,6 @@
 //! Command-line tests: inputs, outputs, streams and exit codes.
 
+mod advice;
 mod analysis;
 mod assumptions;
 mod audit;

@@ -497,7 +497,7 @@ fn a_stateful_set_needs_only_a_new_pod_for_a_corrected_template_or_a_deleted_cla
 }
 
 #[test]
-fn a_default_class_is_advised_only_if_it_creates_volumes() {
+fn a_class_is_tried_only_if_it_creates_volumes() {
     let cluster = dump("default-class-would-not-help");
     let report = fixes("files/metrics-0", &cluster);
     assert!(strings(&report["nextSteps"], "message")[0].contains("Create a PersistentVolume"), "{report}");
@@ -505,7 +505,7 @@ fn a_default_class_is_advised_only_if_it_creates_volumes() {
     let provisioned =
         edited(&cluster, "StorageClass", |class| class["provisioner"] = json!("example.com/disks"));
     let report = fixes("files/metrics-0", &provisioned);
-    assert!(strings(&report["nextSteps"], "message")[0].contains("is-default-class"), "{report}");
+    assert_eq!((kinds(&report), &report["nextSteps"]), (vec!["set-storage-class".to_owned()], &json!([])));
 }
 
 #[test]

@@ -22,6 +22,6 @@ mod scale_up;
 pub use answer::{Arrival, LabelConflict, PoolAnswer, PoolReason, PoolReport};
 pub(crate) use estimator::Estimator;
 pub(crate) use pools::{Pool, autoscaler_pods};
-pub(crate) use reported::{answers, doubted, is_about_nodes, leading_answer};
+pub(crate) use reported::{NO_CAPACITY, answers, doubted, is_about_nodes, leading_answer};
 pub use scale_down::ScaleDownBlocker;
 pub(crate) use scale_up::{MAX_PODS, NewNode, Review, ScaleUp, shortage, unschedulable_pods};

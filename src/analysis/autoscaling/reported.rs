@@ -15,7 +15,7 @@ use schedscope_scheduler::plugins::helper::taints::untolerated;
 use super::answer::Arrival::{CanCome, CannotCome, IsComing, Unknown};
 use super::answer::{PoolAnswer, PoolReason};
 use super::estimator::Estimator;
-use super::pools::{PROVISION_TIMEOUT, Pool, age, amount};
+use super::pools::{PROVISION_TIMEOUT, Pool, age, amount, autoscaler_pods};
 use super::requirements::{conflict_with, terms_of};
 use crate::causes::{Cause, ClaimProblem, ClusterState};
 use crate::findings::NODE_START;
@@ -25,7 +25,7 @@ const PROMISES: [&str; 2] = ["Nominated", "TriggeredScaleUp"];
 /// The reasons of the Events with which it reports that none comes.
 const REFUSALS: [&str; 3] = ["FailedScaleUp", "FailedScheduling", "NotTriggerScaleUp"];
 /// The reason of the Event with which Karpenter deletes a NodeClaim that the cloud cannot fill.
-const NO_CAPACITY: &str = "InsufficientCapacityError";
+pub(crate) const NO_CAPACITY: &str = "InsufficientCapacityError";
 
 /// Returns whether another node could resolve the cause of a pod.
 pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
@@ -45,14 +45,31 @@ pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
 
 /// Returns the best of `answers` if that, and not the `cause` on the existing nodes, is why a pod is Pending.
 ///
-/// With an autoscaler, nodes that lack room are normal. If every pool is meant for other pods, the cause on the nodes
-/// says the same, and more precisely.
+/// An autoscaler leads only if a new node would remove the cause. That holds for any lack of room, which is normal
+/// with an autoscaler. It does not if the pool's nodes would reject the pod too, or if the pod has an evident mistake.
 pub(crate) fn leading_answer<'a>(cause: &Cause, answers: &'a [PoolAnswer]) -> Option<&'a PoolAnswer> {
     let best = answers.first().filter(|best| best.is_informative())?;
     let lacks_room = matches!(cause, Cause::Full(_) | Cause::Fragmented(_) | Cause::PodLimit { .. });
-    let is_for_other_pods = best.reason.is_mismatch() || best.reason == PoolReason::SelectsByName;
+    let is_unsuitable = match &best.reason {
+        PoolReason::SelectsByName | PoolReason::Rejected(_) => true,
+        PoolReason::TooSmall { available, .. } => available.is_zero(),
+        reason => reason.is_mismatch(),
+    };
 
-    (lacks_room || !is_for_other_pods && !cause.ends_with_termination()).then_some(best)
+    let would_help = best.is_promising() || !is_unsuitable && !persists_on_new_nodes(cause);
+    (lacks_room || would_help && !cause.ends_with_termination()).then_some(best)
+}
+
+/// Returns whether a cause is a mistake in the pod, or a need for something other than a node.
+fn persists_on_new_nodes(cause: &Cause) -> bool {
+    match cause {
+        Cause::Taint { near_toleration, .. } => near_toleration.is_some(),
+        Cause::NodeSelector(mismatch) => mismatch.suggestion.is_some(),
+        Cause::ResourceNotAdvertised { nearest, zero_on, .. } => nearest.is_some() || !zero_on.is_empty(),
+        Cause::TooLarge(oversize) => oversize.probably_meant.is_some(),
+        Cause::PodAffinity { .. } | Cause::TopologyLabelMissing { .. } => true,
+        _ => false,
+    }
 }
 
 /// Returns the answer of each pool for an unschedulable pod, best first.
@@ -105,6 +122,13 @@ impl Reports<'_> {
     fn answers_of(&self, autoscaler: Autoscaler) -> Vec<PoolAnswer> {
         let pools = self.estimator.pools.iter().filter(|pool| pool.group.autoscaler == autoscaler);
         let is_down = pools.clone().any(|pool| pool.is_autoscaler_down);
+
+        // The autoscaler is down because this very pod is Pending, which explains nothing.
+        let objects = self.estimator.cluster.objects();
+        if is_down && autoscaler_pods(objects, autoscaler).iter().any(|it| it.key() == self.pod.key()) {
+            return Vec::new();
+        }
+
         let event = if is_down { None } else { latest_event(self.inventory, self.pod, autoscaler) };
         let is_refused = event.is_some_and(|it| REFUSALS.contains(&&*it.reason));
         let promised = match event {

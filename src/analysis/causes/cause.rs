@@ -6,6 +6,7 @@ use std::fmt;
 
 pub use schedscope_api::node_selector::SelectorSource;
 use schedscope_api::objects::{NodeCondition, NodeSelectorRequirement, Taint};
+use schedscope_api::startup::StartupError;
 pub use schedscope_api::workload_name::WorkloadName;
 use schedscope_api::{Kind, NamespacedName, Quantity, Str};
 use schedscope_scheduler::framework::resource::names::HUGEPAGES_PREFIX;
@@ -152,7 +153,7 @@ pub enum Cause {
         /// Whether `maxUnavailable` is known to be 0, so that no old pod is removed first.
         is_deadlock: bool,
     },
-    /// A bound volume is only accessible from nodes that cannot run the pod.
+    /// The pod's volume is only accessible from nodes that cannot run the pod.
     VolumeTopology {
         /// The volume.
         volume: VolumeLocation,
@@ -348,6 +349,21 @@ impl Cause {
         }
     }
 
+    /// Whether a memory limit of a few bytes can lead to this cause.
+    pub(crate) const fn may_fail_for_memory(&self) -> bool {
+        use OutsideCause::{Configuration, InitContainer, NotReady, PodSandbox, VolumeMount};
+        matches!(
+            self,
+            Self::Outside(
+                Configuration { error: None | Some(StartupError::NoSpace), .. }
+                    | VolumeMount { error: None | Some(StartupError::NoSpace), .. }
+                    | PodSandbox { error: None | Some(StartupError::NoSpace), .. }
+                    | InitContainer(_)
+                    | NotReady { is_node_ready: true, .. }
+            )
+        )
+    }
+
     /// Whether the input lacks what would show the cause.
     pub(crate) const fn is_unknown(&self) -> bool {
         matches!(self, Self::NodesUnknown { .. } | Self::NotInInput { .. })
@@ -411,6 +427,9 @@ impl Cause {
                         listed(zero_on, MAX_NAMES)
                     ),
                     (Some(nearest), _) => did_you_mean(Some(nearest)),
+                    _ if *is_elsewhere && wording.is_nested => {
+                        return format!("No node advertises {resource}");
+                    }
                     _ if *is_elsewhere => ": the nodes that do are ruled out for the pod".to_owned(),
                     _ => ": no node has the device, or its device plugin is not running".to_owned(),
                 };
@@ -464,8 +483,9 @@ impl Cause {
                 old_revision(workload, conflict, old_pods.len(), *is_deadlock)
             }
             Self::VolumeTopology { volume, nodes, blocker } => {
+                let role = if volume.is_bound { "of" } else { "that matches" };
                 let start = format!(
-                    "The volume of claim {} ({}) is {}",
+                    "The volume {role} claim {} ({}) is {}",
                     volume.claim.name,
                     volume.volume,
                     place(volume)
@@ -480,15 +500,7 @@ impl Cause {
                         format!("{start}, which is not in the cluster")
                     }
                     _ if nodes.is_empty() => format!("{start}, which has no node"),
-                    _ if nodes.len() == 1 && start.ends_with(&format!("on node {}", nodes[0])) => {
-                        let rest = there(wording, blocker.as_deref()).replacen(
-                            &format!(", where node {} ", nodes[0]),
-                            ", which ",
-                            1,
-                        );
-                        format!("{start}{rest}")
-                    }
-                    _ => format!("{start}{}", there(wording, blocker.as_deref())),
+                    _ => there(wording, start, blocker.as_deref()),
                 }
             }
             Self::VolumeConflict { volumes } => {
@@ -773,6 +785,8 @@ pub struct VolumeLocation {
     pub claim: NamespacedName,
     /// The PersistentVolume.
     pub volume: Str,
+    /// Whether the claim is bound to it. Otherwise it only matches the claim, and another volume could take its place.
+    pub is_bound: bool,
     /// The node label that the volume requires, such as `topology.kubernetes.io/zone`.
     pub key: Str,
     /// The accepted values of the label.

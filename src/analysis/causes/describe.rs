@@ -1,6 +1,6 @@
 //! Turns an obstacle on some nodes into a cause, by looking it up in the cluster's objects.
 
-use super::assessment::{Assessment, Candidate, Nodes, near_toleration};
+use super::assessment::{Assessment, Candidate, Nodes, names_of, near_toleration};
 use super::cause::Cause;
 use super::obstacle::Obstacle;
 use super::taints::known_taint;
@@ -53,7 +53,7 @@ impl Describer<'_> {
             }
             Obstacle::Lacks(resource) => Some(resources::not_advertised(assessment, resource, nodes)),
             Obstacle::VolumeTopology => self.volume_topology(),
-            Obstacle::NoVolume => volumes::not_bindable(assessment, first.node),
+            Obstacle::NoVolume => volumes::not_bindable(assessment, nodes),
             Obstacle::Devices => devices::unallocatable(assessment, nodes),
             Obstacle::Cordoned => Some(Cause::Cordoned { nodes: set }),
             Obstacle::Lifecycle(..) | Obstacle::Dedicated(..) => {
@@ -88,6 +88,20 @@ impl Describer<'_> {
             }
             Obstacle::Plugin(..) => None,
         }
+    }
+
+    /// Describes the existing volume that restricts the pod to `nodes`, although its claim is not bound yet.
+    pub(super) fn matching_volume<'n>(self, nodes: &Nodes<'n>) -> Option<Cause> {
+        let volume = volumes::matching_location(self.assessment, nodes.first()?.node)?;
+
+        // With volumes in several places, no single one is the reason.
+        let is_there = |it: &&Candidate<'_>| {
+            it.node.label(&volume.key).is_some_and(|value| volume.values.iter().any(|it| **it == *value))
+        };
+        if !nodes.iter().all(is_there) {
+            return None;
+        }
+        Some(Cause::VolumeTopology { volume, nodes: names_of(nodes), blocker: self.blocker(nodes.to_vec()) })
     }
 
     /// Describes where the pod's bound volumes restrict it to, and what blocks it there.

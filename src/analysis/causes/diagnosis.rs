@@ -397,9 +397,13 @@ fn blocked<'s>(
 ) -> Diagnosis {
     let describer = Describer { assessment, is_nested: false };
     let n_eligible = intent.nodes.len();
-    let is_volume_decisive =
-        intent.set_aside.iter().any(|(node, reason)| **reason == Obstacle::VolumeTopology && !node.has(root));
-    let by_volume = is_volume_decisive.then(|| describer.volume_topology()).flatten();
+    let is_narrowed_by =
+        |obstacle| intent.set_aside.iter().any(|(node, reason)| **reason == obstacle && !node.has(root));
+    let by_volume = if is_narrowed_by(Obstacle::VolumeTopology) {
+        describer.volume_topology()
+    } else {
+        is_narrowed_by(Obstacle::NoVolume).then(|| describer.matching_volume(&intent.nodes)).flatten()
+    };
     let cause = by_volume.unwrap_or_else(|| describer.cause(root, nodes, n_eligible));
 
     // Each further cause is about the nodes that the ones before it leave.

@@ -202,6 +202,15 @@ pub struct TinyRequest {
     pub quantity: Quantity,
 }
 
+impl TinyRequest {
+    /// Returns the quantity with `Mi` in place of the suffix `m`, or of a missing one.
+    pub(crate) fn meant(&self) -> Option<String> {
+        let written = self.quantity.to_string();
+        let number: u32 = written.trim_end_matches('m').parse().ok()?;
+        Some(format!("{number}Mi"))
+    }
+}
+
 impl fmt::Display for TinyRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { container, quantity } = self;

@@ -264,12 +264,11 @@ pub(super) fn affinity(wording: Wording, selector: &str, key: &str, targets: &Af
             )
         }
         AffinityTargets::Pending(pod) => format!("{start}, and {pod} is itself Pending"),
-        AffinityTargets::Blocked { domains, blocker } => format!(
-            "{start}, which restricts the pod to {} {}{}",
-            unit(key),
-            alternatives(domains),
-            there(wording, blocker.as_deref())
-        ),
+        AffinityTargets::Blocked { domains, blocker } => {
+            let start =
+                format!("{start}, which restricts the pod to {} {}", unit(key), alternatives(domains));
+            there(wording, start, blocker.as_deref())
+        }
     }
 }
 
@@ -286,18 +285,18 @@ pub(super) fn spread(wording: Wording, skew: &Skew) -> String {
                 counted(domains.len(), &unit)
             )
         }
-        SkewReason::TaintedDomains { domains, blocker } => format!(
-            "{start} allows only {unit} {}, which counts unless nodeTaintsPolicy is Honor{}",
-            alternatives(domains),
-            there(wording, Some(blocker))
-        ),
-        SkewReason::BlockedDomains { domains, blocker } => {
-            format!(
-                "{start} allows only {unit} {}{}",
-                alternatives(domains),
-                there(wording, blocker.as_deref())
-            )
+        SkewReason::TaintedDomains { domains, blocker } => {
+            let allowed = alternatives(domains);
+            let start = format!(
+                "{start} allows only {unit} {allowed}, which counts unless nodeTaintsPolicy is Honor"
+            );
+            there(wording, start, Some(blocker))
         }
+        SkewReason::BlockedDomains { domains, blocker } => there(
+            wording,
+            format!("{start} allows only {unit} {}", alternatives(domains)),
+            blocker.as_deref(),
+        ),
     }
 }
 
@@ -424,15 +423,25 @@ pub(super) fn device_problem(wording: Wording, problem: &DeviceProblem) -> Strin
 }
 
 /// Continues a sentence that has named a place with what blocks the pod there.
-pub(super) fn there(wording: Wording, blocker: Option<&Cause>) -> String {
-    let Some(blocker) = blocker else { return String::new() };
+pub(super) fn there(wording: Wording, start: String, blocker: Option<&Cause>) -> String {
+    let Some(blocker) = blocker else { return start };
     let clause = as_clause(&blocker.sentence(Wording { is_nested: true, ..wording }));
-    match blocker {
-        Cause::TooLarge(_) | Cause::Fragmented(_) | Cause::Full(_) => {
-            format!(", where there is {}", clause.replacen('I', "i", 1))
+
+    // A node that ends the first clause is not named again as the subject of the second.
+    let node = start.rsplit_once(" node ").map(|(_, name)| name).filter(|name| !name.contains(' '));
+    let rest = match (blocker, node) {
+        (Cause::TooLarge(_) | Cause::Fragmented(_) | Cause::Full(_), _) => {
+            format!("where there is {}", clause.replacen('I', "i", 1))
         }
-        _ => format!(", where {clause}"),
-    }
+        (Cause::ResourceNotAdvertised { resource, is_elsewhere: true, .. }, Some(_)) => {
+            format!("which does not advertise {resource}")
+        }
+        (_, Some(node)) if let Some(predicate) = clause.strip_prefix(&format!("node {node} ")) => {
+            format!("which {predicate}")
+        }
+        _ => format!("where {clause}"),
+    };
+    format!("{start}, {rest}")
 }
 
 pub(super) fn place(volume: &VolumeLocation) -> String {

@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use schedscope_api::node_selector::ParsedNodeSelector;
 use schedscope_api::objects::{NO_PROVISIONER, Node, NodeSelector, PersistentVolume, PersistentVolumeClaim};
-use schedscope_api::{NamespacedName, ObjectStore, Str};
+use schedscope_api::{NamespacedName, ObjectStore, Quantity, Str};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::plugins::helper::csi_translation::InTreePlugin;
 use schedscope_scheduler::plugins::volume_binding::{
-    ClaimOutcome, ClaimRequirements, Mismatch, NotProvisioned, explain_match, explain_unbound,
+    ClaimExplanation, ClaimOutcome, ClaimRequirements, Mismatch, NotProvisioned, explain_match,
+    explain_unbound,
 };
 use schedscope_scheduler::plugins::volume_restrictions::exclusive_claims;
 use schedscope_scheduler::plugins::volume_zone::explain_zones;
@@ -19,6 +20,8 @@ use super::labels::nearest;
 use super::outside::provisioner::{is_driver_missing, provisioner_of};
 use crate::warnings::dependencies::claim_keys;
 
+/// Maximum number of nodes whose storage capacities are looked up one by one.
+const MAX_COMPARED_NODES: usize = 32;
 const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 
 fn volume_of<'o>(
@@ -133,27 +136,61 @@ fn mismatch(
     })
 }
 
-/// Describes the claim that waits for its first consumer and gets no volume on a node.
-pub(super) fn not_bindable(assessment: &Assessment<'_>, node: &Node) -> Option<Cause> {
+/// Describes the claim that waits for its first consumer and gets no volume on some nodes.
+pub(super) fn not_bindable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> Option<Cause> {
     let objects = assessment.cluster.objects();
+    explain_match(&assessment.evaluation.trace.filter_state, nodes.first()?.node)?.into_iter().find_map(
+        |explanation| {
+            let claim = objects.persistent_volume_claims.get(&explanation.claim)?;
+            let class = Str::from(claim.class());
+            let problem = match explanation.outcome {
+                ClaimOutcome::OtherNode(node) => ClaimProblem::SelectedNode(node),
+                ClaimOutcome::Unmatched(NotProvisioned::NoProvisioner) => {
+                    no_volume(objects, claim, Some(&VolumeMismatch::NodeAffinity))
+                }
+                ClaimOutcome::Unmatched(NotProvisioned::WrongTopology) => ClaimProblem::ClassTopology(class),
+                ClaimOutcome::Unmatched(NotProvisioned::NoCapacity) => {
+                    let largest = largest_capacity(assessment, nodes, &explanation);
+                    let unregistered_driver =
+                        provisioner_of(objects, claim).filter(|it| is_driver_missing(objects, it));
+                    ClaimProblem::Capacity { class, requested: claim.request(), largest, unregistered_driver }
+                }
+                _ => return None,
+            };
+            Some(Cause::Claim { claim: explanation.claim, problem })
+        },
+    )
+}
+
+/// Returns the largest volume that the driver can create for a claim on any of `nodes`. `first` is about the first.
+fn largest_capacity(
+    assessment: &Assessment<'_>,
+    nodes: &Nodes<'_>,
+    first: &ClaimExplanation,
+) -> Option<Quantity> {
+    // Each node costs a pass over all capacities. None of these nodes has one that is large enough, which gives a bound.
+    if nodes.len() > MAX_COMPARED_NODES {
+        return first.capacities.iter().filter(|it| !it.is_large_enough).filter_map(|it| it.limit).max();
+    }
+
+    let state = &assessment.evaluation.trace.filter_state;
+    let explanations = nodes.iter().filter_map(|it| explain_match(state, it.node)).flatten();
+    let capacities = explanations.filter(|it| it.claim == first.claim).flat_map(|it| it.capacities);
+    capacities.filter(|it| it.is_accessible).filter_map(|it| it.limit).max()
+}
+
+/// Returns the existing volume that an unbound claim of the pod would get on a node, if that has a node affinity.
+pub(super) fn matching_location(assessment: &Assessment<'_>, node: &Node) -> Option<VolumeLocation> {
+    let objects = assessment.cluster.objects();
+
     explain_match(&assessment.evaluation.trace.filter_state, node)?.into_iter().find_map(|explanation| {
-        let claim = objects.persistent_volume_claims.get(&explanation.claim)?;
-        let class = Str::from(claim.class());
-        let problem = match explanation.outcome {
-            ClaimOutcome::OtherNode(node) => ClaimProblem::SelectedNode(node),
-            ClaimOutcome::Unmatched(NotProvisioned::NoProvisioner) => {
-                no_volume(objects, claim, Some(&VolumeMismatch::NodeAffinity))
-            }
-            ClaimOutcome::Unmatched(NotProvisioned::WrongTopology) => ClaimProblem::ClassTopology(class),
-            ClaimOutcome::Unmatched(NotProvisioned::NoCapacity) => {
-                let largest = explanation.capacities.iter().filter_map(|it| it.limit).max();
-                let unregistered_driver =
-                    provisioner_of(objects, claim).filter(|it| is_driver_missing(objects, it));
-                ClaimProblem::Capacity { class, requested: claim.request(), largest, unregistered_driver }
-            }
-            _ => return None,
-        };
-        Some(Cause::Claim { claim: explanation.claim, problem })
+        let ClaimOutcome::Matched(volume) = explanation.outcome else { return None };
+        let spec = &objects.persistent_volumes.get(&NamespacedName::cluster(volume.clone()))?.spec;
+        let (key, values) = required_label(spec.node_affinity.as_ref()?.required.as_ref()?)?;
+
+        let values = values.into_iter().map(Str::from).collect();
+        let claim = explanation.claim;
+        Some(VolumeLocation { claim, volume, is_bound: false, key, values, unlabeled_nodes: Vec::new() })
     })
 }
 
@@ -235,7 +272,8 @@ fn locate(assessment: &Assessment<'_>, claim: NamespacedName) -> Option<(VolumeL
         .map(|node| node.name().clone())
         .collect();
 
-    let location = VolumeLocation { claim, volume: volume.name().clone(), key, values, unlabeled_nodes };
+    let location =
+        VolumeLocation { claim, volume: volume.name().clone(), is_bound: true, key, values, unlabeled_nodes };
     Some((location, accessible))
 }
 

@@ -5,9 +5,12 @@ use std::fmt::{self, Display, Formatter};
 
 use schedscope_api::inventory::PodAutoscaler;
 use schedscope_api::node_selector::NodeRequirement;
-use schedscope_api::objects::Pod;
+use schedscope_api::objects::{OwnerReference, Pod};
 use schedscope_api::url::mask_urls;
+use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::pod_timing::is_progress;
+use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
 use super::chain::{Chain, Cycle};
 use super::comparisons::{NodePlatform, VolumeHolder};
@@ -17,13 +20,15 @@ use super::late_binding::LateBinding;
 use super::pods_ahead;
 use super::providers::{Need, Provider, is_ready};
 use super::stateful_sets::outdated_pod;
+use super::vendors::labeled_source;
 use super::waits::Wait;
 use crate::causes::{
     Cause, ClaimProblem, ClusterState, Diagnosis, OutsideCause, Oversize, SelectorAuthor, SelectorSource,
-    Setting, Shortage, WorkloadName, as_clause, outside,
+    Setting, Shortage, TinyRequest, WorkloadName, as_clause, outside, tiny_memory_request,
 };
 use crate::explain::selectors::{describe, describe_toleration};
 use crate::explain::{listed, request_text};
+use crate::warnings::dependencies::claim_keys;
 
 /// Evidence that points to the origin of a cause. `Display` gives one sentence without a final period, which is
 /// not sanitized.
@@ -70,6 +75,12 @@ pub enum Finding {
     StoppedReplica(StoppedReplica),
     /// A deferred resize keeps the pod off a node.
     ResizeReservation(ResizeReservation),
+    /// The pod has a node without a scheduler, which alone would select one for this WaitForFirstConsumer claim.
+    BypassedBinding(NamespacedName),
+    /// An init container waits, and this pod of the same namespace and node fails with this status.
+    FailingNeighbor(NamespacedName, Str),
+    /// A memory request has the wrong unit.
+    TinyRequest(TinyRequest),
     /// The input has a warning Event about the cause without its message.
     MessageOmitted,
 }
@@ -117,6 +128,7 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
     }
 
     let mut found = Vec::from_iter(outdated_pod(cluster, pod, diagnosis.cause()));
+    found.extend(tiny_memory_request(pod).map(Finding::TinyRequest));
     found.extend(room_taken(cluster, pod, diagnosis));
     found.extend(IncompleteGang::find(cluster, pod).map(Finding::IncompleteGang));
     if pod.is_assigned() && diagnosis.cause().is_none() {
@@ -138,17 +150,27 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
         found.extend(Wait::find(cluster, pod, cause, &diagnosis.reports).map(Finding::Wait));
     }
 
+    let neighbor = match chain.links.last() {
+        Some((_, Provider::Pending(key, cause))) => {
+            cluster.objects().pods.get(key).and_then(|provider| failing_neighbor(cluster, provider, cause))
+        }
+        _ => failing_neighbor(cluster, pod, cause),
+    };
+
     let providers = of_chain(chain);
     if providers.is_empty() {
         found.extend(comparison(cluster, pod, cause));
     }
     found.extend(providers);
+    found.extend(neighbor);
 
     let mut causes = std::iter::once(cause).chain(&diagnosis.elsewhere);
     found.extend(causes.find_map(|it| ResizeReservation::find(cluster, it)).map(Finding::ResizeReservation));
     found.extend(stuck_terminating(cluster, cause));
     found.extend(claim_reference(cluster, pod, cause));
+    found.extend(bypassed_binding(cluster, pod));
     found.extend(generator(cluster, pod, cause));
+    found.extend(generated_holder(cluster, cause));
     found.extend(autoscaler(cluster, pod, cause));
     if diagnosis.reports.iter().any(|report| report.is_message_omitted) {
         found.push(Finding::MessageOmitted);
@@ -245,6 +267,49 @@ fn claim_reference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Optio
     }
 }
 
+fn bypassed_binding(cluster: ClusterState<'_>, pod: &Pod) -> Option<Finding> {
+    if !pod.is_assigned() {
+        return None;
+    }
+
+    let objects = cluster.objects();
+    let waits_for_scheduler = |key: &NamespacedName| {
+        let claim = objects.persistent_volume_claims.get(key)?;
+        let class = objects.storage_classes.get(&NamespacedName::cluster(claim.class()))?;
+        let is_untouched =
+            claim.spec.volume_name.is_empty() && !claim.metadata.annotations.contains_key(SELECTED_NODE);
+        Some(is_untouched && class.volume_binding_mode.as_deref() == Some("WaitForFirstConsumer"))
+    };
+    claim_keys(pod).find(|key| waits_for_scheduler(key) == Some(true)).map(Finding::BypassedBinding)
+}
+
+/// An init container that shows no error often waits for another pod of its application, such as a driver.
+fn failing_neighbor(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+    let Cause::Outside(OutsideCause::InitContainer(container)) = cause else { return None };
+    if container.exit_code.is_some() {
+        return None;
+    }
+
+    let on_node = cluster.objects().pods.on_node(&pod.spec.node_name).into_iter();
+    let mut neighbors =
+        on_node.filter(|it| it.metadata.namespace == pod.metadata.namespace && it.uid() != pod.uid());
+    neighbors.find_map(|neighbor| {
+        let status = &cluster.inventory.pod_columns.get(&neighbor.key())?.status;
+        (!is_progress(status) && !is_ready(neighbor))
+            .then(|| Finding::FailingNeighbor(neighbor.key(), status.clone()))
+    })
+}
+
+/// Returns the source of a workload that is in the pod's way, if deleting the workload would only bring it back.
+fn generated_holder(cluster: ClusterState<'_>, cause: &Cause) -> Option<Finding> {
+    let (Cause::HostPort { holders, .. } | Cause::AntiAffinity { holders, .. }) = cause else { return None };
+
+    holders.iter().filter(|holder| !holder.is_own).find_map(|holder| {
+        let source = labeled_source(cluster.objects().pods.get(holder.pods.first()?)?)?;
+        Some(Finding::Generated(holder.workload.clone(), source))
+    })
+}
+
 fn generator(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
     if let Cause::Claim { claim, .. } | Cause::Outside(OutsideCause::Provisioning { claim, .. }) = cause {
         let owner = cluster.objects().persistent_volume_claims.get(claim)?.metadata.controller()?;
@@ -262,7 +327,7 @@ fn generator(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Find
     }
 
     let object = cluster.replica_owner(pod);
-    let top = cluster.workload_of(pod);
+    let top = labeled_source(pod).unwrap_or_else(|| cluster.workload_of(pod));
     (object != top && cause.may_be_in_template()).then_some(Finding::Generated(object, top))
 }
 
@@ -284,6 +349,14 @@ fn autoscaler(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Fin
 }
 
 impl Finding {
+    /// Returns whether the finding is that an operator has created `pod` with another setting than its ready siblings.
+    pub(crate) fn is_operators_exception(&self, cluster: ClusterState<'_>, pod: &Pod) -> bool {
+        let is_custom = |owner: &OwnerReference| WorkloadKind::of_owner(owner) == WorkloadKind::Custom;
+        matches!(self, Self::DiffersFromSibling(..))
+            && pod.metadata.controller().is_some_and(is_custom)
+            && cluster.declared_workload(pod, false).is_none()
+    }
+
     /// Returns whether the finding is that the pod only has to wait.
     pub(crate) fn is_normal_wait(&self) -> bool {
         matches!(self, Self::Wait(wait) if !wait.is_overdue())
@@ -322,7 +395,19 @@ impl Display for Finding {
                 "The replica {} is ready on {node}, so the fault is probably in this node, or is new",
                 pod.name
             ),
-            Self::Generated(object, by) => write!(f, "{object} is generated for {by}, so make any change there"),
+            Self::Generated(object, by) => {
+                let is_elsewhere = by.key.namespace != object.key.namespace;
+                let place = if is_elsewhere { format!(" in {}", by.key.namespace) } else { String::new() };
+                write!(f, "{object} is generated for {by}{place}, so make any change there")
+            }
+            Self::BypassedBinding(claim) => write!(
+                f,
+                "The claim {} has a WaitForFirstConsumer class, so it needs a scheduler to select its node. The pod \
+                 has bypassed the scheduler, as with nodeName",
+                claim.name
+            ),
+            Self::FailingNeighbor(pod, status) => write!(f, "On the same node, pod {pod} is in {status}"),
+            Self::TinyRequest(request) => request.fmt(f),
             Self::Scaled(workload, PodAutoscaler { name, min_replicas, max_replicas }) => write!(
                 f,
                 "HorizontalPodAutoscaler {name} scales {workload} to between {min_replicas} and {max_replicas} replicas"

@@ -29,7 +29,7 @@ pub(crate) use revisions::EarlierRevision;
 pub(crate) use stateful_sets::blocks_stateful_set;
 pub(crate) use stuck::{Stuck, is_stuck_terminating};
 pub use stuck::{delays_replacement, is_stuck_running};
-pub(crate) use vendors::has_sign_of_device;
+pub(crate) use vendors::{has_sign_of_device, labeled_source};
 pub(crate) use waits::NODE_START;
 pub use waits::{Process, Wait};
 pub use webhooks::SilentWebhook;

@@ -1,12 +1,35 @@
-//! Recognizes a vendor, a driver or a device in the names, labels and taints of objects.
+//! Recognizes a vendor, a driver, a device or a controller in the names, labels and taints of objects.
 
-use schedscope_api::objects::{Node, ObjectMeta};
+use schedscope_api::NamespacedName;
+use schedscope_api::objects::{Node, ObjectMeta, Pod};
 use schedscope_api::workloads::WorkloadKind;
 
-use crate::causes::ClusterState;
+use crate::causes::{ClusterState, WorkloadName};
 
 /// The parts of a domain that identify no vendor or driver.
 const SHARED_WORDS: [&str; 6] = ["csi", "driver", "example", "k8s", "kubernetes", "x-k8s"];
+
+/// The controllers that generate a workload for an object in another namespace, which no owner reference can name. Each
+/// has the kind of that object, and the labels of the pods with its name and its namespace.
+const GENERATORS: [(&str, &str, &str); 2] = [
+    ("Service", "svccontroller.k3s.cattle.io/svcname", "svccontroller.k3s.cattle.io/svcnamespace"),
+    (
+        "Gateway",
+        "gateway.envoyproxy.io/owning-gateway-name",
+        "gateway.envoyproxy.io/owning-gateway-namespace",
+    ),
+];
+
+/// Returns the object for which the workload of a pod is generated, if the pod's labels name one.
+pub(crate) fn labeled_source(pod: &Pod) -> Option<WorkloadName> {
+    let labels = &pod.metadata.labels;
+
+    GENERATORS.iter().find_map(|(kind, name, namespace)| {
+        let namespace = labels.get(*namespace).unwrap_or(&pod.metadata.namespace);
+        let key = NamespacedName::new(namespace.clone(), labels.get(*name)?.clone());
+        Some(WorkloadName { kind: (*kind).into(), key })
+    })
+}
 
 /// Returns `nvidia` for `nvidia.com/gpu`.
 pub(super) fn vendor_of(key: &str) -> Option<&str> {

@@ -49,7 +49,9 @@ pub enum Change {
         /// The StorageClass.
         class: Str,
     },
-    /// Deletes a claim that no pod has used, and its Pending pod. Their StatefulSet creates both again.
+    /// Removes the node that a scheduler has selected for a claim that is not bound.
+    ClearSelectedNode(NamespacedName),
+    /// Deletes a claim that no pod has used, and its Pending pod. Their controllers create both again.
     RecreateClaim(NamespacedName),
     /// Adds nodes, which receive their DaemonSet pods. This has no kubectl command.
     AddNodes {
@@ -106,6 +108,7 @@ impl Change {
             Self::Strategy(UpdateStrategy::NoSurge { .. })
             | Self::CreatePriorityClass { .. }
             | Self::ClaimClass { .. }
+            | Self::ClearSelectedNode(_)
             | Self::RecreateClaim(_)
             | Self::AddNodes { .. }
             | Self::Pool(_)

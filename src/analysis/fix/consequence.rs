@@ -29,6 +29,8 @@ pub enum Consequence {
     LacksDevice(Str),
     /// The pod gets an empty volume in place of this PersistentVolume, which is retained.
     AbandonsVolume(Str),
+    /// The claim with this name, which belongs to a Pending pod, is deleted with that pod.
+    DeletesEphemeralClaim(Str),
     /// The input has this evidence against what the simulation of the fix assumes.
     Inconclusive(String),
     /// This many running pods of the workload stop and are not replaced.
@@ -37,6 +39,8 @@ pub enum Consequence {
     RunsElsewhere(Vec<Str>),
     /// Pods that a rule kept apart may share a value of this topology key.
     SharesDomain(Str),
+    /// The pods may have another value of this topology key than those that a rule kept them with.
+    RunsApart(Str),
     /// The workload is scaled down to this many replicas.
     FewerReplicas(usize),
     /// Rollouts may make this many replicas unavailable, which is more than one.
@@ -109,6 +113,7 @@ impl Consequence {
             | Self::KeepsOldPods
             | Self::NotReady(_)
             | Self::Recreates(_)
+            | Self::DeletesEphemeralClaim(_)
             | Self::InferredTemplate(_)
             | Self::UnknownOwner(_)
             | Self::Managed(_) => Risk::Low,
@@ -119,6 +124,7 @@ impl Consequence {
             | Self::Stops(_)
             | Self::RunsElsewhere(_)
             | Self::SharesDomain(_)
+            | Self::RunsApart(_)
             | Self::FewerReplicas(_)
             | Self::MoreUnavailable(_)
             | Self::Displaces(_)

@@ -5,7 +5,7 @@
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::workloads::WorkloadKind;
 
-use super::change::Risk;
+use super::change::{Change, Risk};
 use super::consequence::{Consequence, Objection};
 use super::missing_pods::MissingPodsReport;
 use super::next_steps::NextStep;
@@ -136,7 +136,7 @@ fn write_evidence(out: &mut Document, report: &FixReport) {
 /// What keeps a pool from growing is the root cause, and a fix that needs no node only works around it.
 fn is_last_resort(fix: &Fix, report: &FixReport) -> bool {
     let needs_node = fix.consequences.iter().any(|it| matches!(it, Consequence::NeedsNode { .. }));
-    fix.risk == Risk::High || !report.diagnosis.pools.is_empty() && !needs_node
+    fix.risk == Risk::High || report.summary.is_led_by_pool && !needs_node
 }
 
 /// Adds the numbered fixes. Only the first `n_detailed` have more than their title.
@@ -167,7 +167,9 @@ fn write_fix(out: &mut Document, fix: &Fix, indent: usize, connection: &Connecti
     for note in &fix.notes {
         out.add(line(note.to_string()));
     }
-    if let Some(reason) = deletion_reason(&fix.steps) {
+    // The title of such a fix has the reason.
+    let recreates_claim = fix.changes.iter().any(|it| matches!(it, Change::RecreateClaim(_)));
+    if let Some(reason) = deletion_reason(&fix.steps).filter(|_| !recreates_claim) {
         out.add(line(reason.to_owned()));
     }
 

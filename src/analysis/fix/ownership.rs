@@ -11,6 +11,7 @@ use schedscope_sandbox::workloads::{Owner, WorkloadOrigin, WorkloadRef};
 
 use super::consequence::Manager;
 use crate::causes::WorkloadName;
+use crate::findings::labeled_source;
 
 const ARGO_ROLLOUT_HASH: &str = "rollouts-pod-template-hash";
 
@@ -75,6 +76,9 @@ impl<'a> Ownership<'a> {
         if is_hypothetical {
             return Self { pod, top, workload: None, access: Access::Manifest };
         }
+
+        // The controller that generates the workload would revert a patch.
+        let (top, access) = labeled_source(pod).map_or((top, access), |source| (source, Access::Unknown));
         Self { pod, top, workload, access }
     }
 

@@ -13,6 +13,7 @@ use schedscope_sandbox::declared_spec::{declared_spec, unmerge_label_keys};
 use schedscope_sandbox::edit::patch::{Patch, PatchMode, PatchTarget};
 use schedscope_sandbox::store::requests::patch::PatchKind;
 use schedscope_sandbox::workloads::{WorkloadOrigin, WorkloadRef};
+use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
 use super::change::{Change, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, Objection};
@@ -23,6 +24,7 @@ use super::report::Snippet;
 use super::step::FixStep;
 use super::template;
 use crate::causes::WorkloadName;
+use crate::warnings::dependencies::claim_keys;
 
 const POD_SPEC: &[&str] = &["spec", "template", "spec"];
 const CRON_JOB_POD_SPEC: &[&str] = &["spec", "jobTemplate", "spec", "template", "spec"];
@@ -108,9 +110,16 @@ struct Planner<'a> {
 impl Planner<'_> {
     fn change_cluster(&mut self, change: &Change) -> Result<(), Objection> {
         let objects = self.cluster.api().objects();
-        let step = match change {
+        let next = match change {
             Change::Template(_) | Change::Strategy(_) | Change::ReplacePendingPods => return Ok(()),
             Change::ClaimClass { claim, class } => return self.set_class(claim, class),
+            Change::ClearSelectedNode(claim) => {
+                let document = json!({"metadata": {"annotations": {SELECTED_NODE: null}}});
+                step(
+                    "PersistentVolumeClaim",
+                    strategic(PatchTarget::Claim, claim.clone(), document, PatchMode::Update),
+                )
+            }
             Change::RecreateClaim(claim) => return self.recreate_claim(claim),
             Change::RollBack { revision, replica_set } => return self.roll_back(*revision, replica_set),
             Change::Restart => match (self.owner.access, self.owner.workload) {
@@ -161,7 +170,7 @@ impl Planner<'_> {
             }
         };
 
-        self.plan.steps.push(step);
+        self.plan.steps.push(next);
         Ok(())
     }
 
@@ -504,13 +513,15 @@ impl Planner<'_> {
     fn recreate_claim(&mut self, key: &NamespacedName) -> Result<(), Objection> {
         let name = named("PersistentVolumeClaim", key);
         let claim = self.cluster.api().objects().persistent_volume_claims.get(key);
-        let pod = self.pending.iter().find(|pod| pod.claim_names().any(|it| *it == *key.name));
+        let pod = self.pending.iter().find(|pod| claim_keys(pod).any(|it| it == *key));
         let Some(claim) = claim else { return Err(Objection::Unsupported(name)) };
         let Some(pod) = pod else { return Err(Objection::Unsupported(name)) };
 
         let volume = claim.spec.volume_name.clone();
         let pod = pod.key();
-        if volume.is_empty() {
+        if claim.metadata.controller().is_some_and(|owner| owner.kind == "Pod") {
+            self.plan.consequences.push(Consequence::DeletesEphemeralClaim(key.name.clone()));
+        } else if volume.is_empty() {
             self.plan.consequences.push(Consequence::Recreates(name));
             self.plan.steps.push(FixStep::DeleteClaim(key.clone()));
         } else {

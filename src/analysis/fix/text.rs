@@ -22,7 +22,9 @@ const MAX_LISTED: usize = 5;
 pub fn instruction(step: &FixStep) -> Option<String> {
     match step {
         FixStep::AddNodes { like, count, labels } => {
-            Some(format!("Add {}, for example by scaling a node pool.", new_nodes(like, *count, labels)))
+            let how =
+                if labels.is_empty() { "by scaling a node pool" } else { "with a node group for that label" };
+            Some(format!("Add {}, for example {how}.", new_nodes(like, *count, labels)))
         }
         FixStep::EditPool(edit) if edit.command().is_none() => Some(edit.instruction().to_owned()),
         FixStep::Reconfigure(_) => {
@@ -37,6 +39,14 @@ fn new_nodes(like: &str, count: usize, labels: &[(Str, Str)]) -> String {
     let labels: Vec<String> = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let with = if labels.is_empty() { String::new() } else { format!(" with {}", labels.join(", ")) };
     format!("{} like {like}{with}", counted(count, "node"))
+}
+
+fn domain(topology_key: &str) -> String {
+    match topology_key.rsplit('/').next() {
+        Some("hostname") => "node".to_owned(),
+        Some(name @ ("zone" | "region")) => name.to_owned(),
+        _ => format!("value of {topology_key}"),
+    }
 }
 
 fn expression(it: &NodeSelectorRequirement) -> String {
@@ -72,6 +82,9 @@ impl Display for Change {
             Self::AddNodes { like, count, labels } => write!(f, "add {}", new_nodes(like, *count, labels)),
             Self::ScaleDown { workload, replicas } => {
                 write!(f, "scale {workload} down to {}", counted(*replicas, "replica"))
+            }
+            Self::ClearSelectedNode(claim) => {
+                write!(f, "let the scheduler select another node for claim {}", claim.name)
             }
             Self::RecreateClaim(claim) => {
                 write!(f, "delete the unused claim {} and its pod, to recreate both", claim.name)
@@ -230,12 +243,23 @@ impl Display for Consequence {
                 first_and_more(nodes.iter(), MAX_LISTED)
             ),
             Self::SharesDomain(key) => {
-                let domain = match key.rsplit('/').next() {
-                    Some("hostname") => "a node".to_owned(),
-                    Some(name @ ("zone" | "region")) => format!("a {name}"),
-                    _ => format!("a value of {key}"),
-                };
-                write!(f, "Pods that the rule kept apart may then share {domain}, and fail together.")
+                write!(
+                    f,
+                    "Pods that the rule kept apart may then share a {}, and fail together.",
+                    domain(key)
+                )
+            }
+            Self::RunsApart(key) => write!(
+                f,
+                "The pods may then run apart from those that the affinity selects, with another {}. Do this only if they \
+                 work without sharing it.",
+                domain(key)
+            ),
+            Self::DeletesEphemeralClaim(claim) => {
+                write!(
+                    f,
+                    "The ephemeral claim {claim} is deleted with the pod, which has never used its volume."
+                )
             }
             Self::FewerReplicas(n) => write!(
                 f,

@@ -418,6 +418,7 @@ impl Baseline<'_> {
                     edit: SpreadEdit::ScheduleAnyway | SpreadEdit::MinDomains(_),
                 },
             ) => Consequence::SharesDomain(key.clone()),
+            Change::Template(TemplateEdit::PreferAffinity(key)) => Consequence::RunsApart(key.clone()),
             Change::Template(TemplateEdit::RemoveResource(resource)) => {
                 Consequence::LacksDevice(resource.clone())
             }

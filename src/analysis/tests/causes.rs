@@ -371,8 +371,7 @@ fn affinity_reports_where_the_selected_pods_are() {
             p,
         ],
         &[
-            "pod-affinity: Pod affinity requires a pod with app=db, which restricts the pod to node a, where node a is \
-           cordoned",
+            "pod-affinity: Pod affinity requires a pod with app=db, which restricts the pod to node a, which is cordoned",
         ],
     );
     assert_causes(

@@ -178,7 +178,7 @@ fn local_volume_advice(effect: &PodEffect) -> Option<String> {
     let Cause::VolumeTopology { volume, nodes, blocker } = effect.cause.as_ref()? else { return None };
     let is_local = &*volume.key == HOSTNAME || volume.values.contains(node);
     let is_cordoned = matches!(blocker.as_deref(), Some(Cause::Cordoned { .. }));
-    (is_local && is_cordoned && nodes.contains(node)).then(|| {
+    (volume.is_bound && is_local && is_cordoned && nodes.contains(node)).then(|| {
         format!(
             "What to do: The pod runs again when you uncordon {node}. To remove the node for good, first move the \
              data, or delete claim {} and the pod, which loses the data.",

@@ -57,7 +57,16 @@ pub(super) fn apply(
             if !is_update {
                 identity::reset(&mut new.metadata);
             }
+            let annotations = new.metadata.annotations.clone();
             store(api, Kind::PersistentVolumeClaim, new.into(), patch, now)?;
+
+            // An update keeps the annotations that the new object lacks, but a patch can remove them.
+            let stored = api.objects().persistent_volume_claims.get(&patch.key);
+            if let Some(stored) = stored.filter(|it| is_update && it.metadata.annotations != annotations) {
+                let mut claim = PersistentVolumeClaim::clone(stored);
+                claim.metadata.annotations = annotations;
+                api.write(claim.into());
+            }
         }
     }
 

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::autoscaling::{PoolAnswer, PoolReport, leading_answer};
 use crate::causes::{
     Cause, ClusterState, Diagnosis, DiagnosisOutcome, FunnelRow, MissingPods, NoPreemption, Obstacle,
-    WorkloadName, as_clause, diagnose, tiny_memory_request,
+    WorkloadName, as_clause, diagnose,
 };
 use crate::explain::{counted, first_and_more};
 use crate::findings::{ClusterReport, workload_findings, workload_reports};
@@ -210,10 +210,7 @@ impl Summary {
             cause: diagnosis.cause().map(CauseReport::from),
             further: diagnosis.further.iter().map(CauseReport::from).collect(),
             elsewhere: diagnosis.elsewhere.iter().map(CauseReport::from).collect(),
-            remarks: preemption
-                .chain(diagnosis.findings.iter().map(|it| format!("{it}.")))
-                .chain(tiny_memory_request(pod).map(|it| format!("{it}.")))
-                .collect(),
+            remarks: preemption.chain(diagnosis.findings.iter().map(|it| format!("{it}."))).collect(),
             pools: diagnosis.pools.iter().map(PoolReport::from).collect(),
             is_led_by_pool: leading.is_some(),
             reports: diagnosis.reports.clone(),

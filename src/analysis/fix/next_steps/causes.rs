@@ -20,16 +20,13 @@ pub(super) fn step(evidence: Evidence<'_>, cause: &Cause) -> NextStep {
 
 fn instruction(evidence: Evidence<'_>, cause: &Cause) -> Option<Instruction> {
     match cause {
-        Cause::NoNodes => {
+        Cause::NoNodes if !evidence.has_pools => {
             Some(Instruction::administrator("Add a node, or check why the kubelets do not register."))
         }
         Cause::NodeSelector(mismatch) => nodes::for_selector(evidence, mismatch),
         Cause::NodeCondition { condition: Some(condition), .. } => Some(nodes::for_condition(condition)),
         Cause::NodeCondition { taint, .. } | Cause::Taint { taint, .. } => nodes::for_taint(taint),
-        Cause::ResourceNotAdvertised { resource, is_elsewhere: true, .. } => Some(Instruction::owner(
-            format!("Select the nodes that have {resource}, or provide it on the selected ones."),
-        )),
-        Cause::ResourceNotAdvertised { resource, nearest, zero_on, .. }
+        Cause::ResourceNotAdvertised { resource, nearest, zero_on, is_elsewhere: false }
             if nearest.is_none() || !zero_on.is_empty() =>
         {
             Some(nodes::for_missing_resource(evidence, resource, zero_on))
@@ -39,12 +36,14 @@ fn instruction(evidence: Evidence<'_>, cause: &Cause) -> Option<Instruction> {
             Some(nodes::for_missing_label(topology_key))
         }
 
-        Cause::HostPort { holders, .. } => other_pods::for_host_port(holders),
-        Cause::AntiAffinity { holders, .. } => other_pods::for_anti_affinity(holders),
-        Cause::ExistingAntiAffinity { holders, .. } => Some(other_pods::for_existing_anti_affinity(holders)),
+        Cause::AntiAffinity { holders, .. } => other_pods::for_anti_affinity(holders, evidence.findings),
+        Cause::ExistingAntiAffinity { holders, .. } => other_pods::for_existing_anti_affinity(holders),
         Cause::PodAffinity { selector, targets, .. } => other_pods::for_affinity(selector, targets),
         Cause::Gang { group, min_count, n_members } => other_pods::for_gang(group, *min_count, *n_members),
 
+        Cause::VolumeTopology { volume, .. } if !volume.is_bound => {
+            Some(claims::create_volume(&volume.claim.name))
+        }
         Cause::VolumeConflict { volumes } => Some(claims::for_conflict(volumes)),
         Cause::Claim { claim, problem } => claims::for_claim(evidence, claim, problem),
         Cause::Devices { problem, .. } => claims::for_devices(problem),

@@ -35,10 +35,6 @@ pub(super) fn for_claim(
 
     Some(match problem {
         ClaimProblem::Missing { nearest } => for_missing_claim(evidence, key, nearest.is_some()),
-        ClaimProblem::SelectedNode(node) => Instruction::owner(format!(
-            "The claim {claim} is being provisioned for the node {node}. Remove its annotation \
-             volume.kubernetes.io/selected-node, so that the scheduler can choose another node."
-        )),
         ClaimProblem::Terminating => Instruction::owner(format!(
             "The claim {claim} is removed when no pod uses it. Back up its data, let the deletion finish, and \
              create the claim again. A StatefulSet does that when its Pending pod is deleted."
@@ -51,12 +47,11 @@ pub(super) fn for_claim(
             "Recreate the PersistentVolume {volume} if its disk still exists. Otherwise restore the claim {claim} \
              from a backup."
         )),
-        ClaimProblem::ClassMissing { nearest: Some(_), .. } => return None,
-        ClaimProblem::ClassMissing { class, .. } => Instruction::administrator(format!(
+        ClaimProblem::ClassMissing { class, nearest: None, .. } => Instruction::administrator(format!(
             "To keep the claim as it is, create the StorageClass {class} and install its provisioner."
         )),
         ClaimProblem::NoClass { existing, is_opted_out } => {
-            for_no_class(evidence, claim, existing, *is_opted_out)
+            return for_no_class(evidence, claim, existing, *is_opted_out);
         }
         ClaimProblem::NotProvisioned { provisioner, is_driver_missing: true, .. }
         | ClaimProblem::Capacity { unregistered_driver: Some(provisioner), .. } => {
@@ -64,30 +59,22 @@ pub(super) fn for_claim(
         }
         ClaimProblem::NotProvisioned { .. } => return for_provisioning(evidence, key),
         ClaimProblem::NoVolume { closest: Some((volume, mismatch)), .. } => {
-            for_volume(claim, volume, mismatch)
+            return for_volume(claim, volume, mismatch);
         }
-        ClaimProblem::NoVolume { closest: None, .. } => Instruction::administrator(format!(
-            "Create a PersistentVolume with the class, size and access modes of the claim {claim}, on a node that \
-             can run the pod."
-        )),
-        ClaimProblem::ClassTopology(class) => Instruction::administrator(format!(
-            "Add a node within the allowedTopologies of the StorageClass {class}, or use a class that covers the \
-             existing nodes."
-        )),
-        ClaimProblem::Capacity { class, largest, .. } => {
-            let smaller = largest.filter(|it| !it.is_zero());
-            Instruction::administrator(match smaller {
-                Some(largest) => format!(
-                    "Add storage to the StorageClass {class}, or recreate the claim {claim} with a request of at \
-                     most {largest}."
-                ),
-                None => format!(
-                    "Check that the storage of the StorageClass {class} is set up and has free space, and that its \
-                     driver publishes CSIStorageCapacity objects."
-                ),
-            })
-        }
+        ClaimProblem::NoVolume { closest: None, .. } => create_volume(claim),
+        // What resolves these is tried in the simulation, or does not follow from the input.
+        ClaimProblem::SelectedNode(_)
+        | ClaimProblem::ClassMissing { .. }
+        | ClaimProblem::ClassTopology(_)
+        | ClaimProblem::Capacity { .. } => return None,
     })
+}
+
+pub(super) fn create_volume(claim: &str) -> Instruction {
+    Instruction::administrator(format!(
+        "Create a PersistentVolume with the class, size and access modes of the claim {claim}, on a node that can run \
+         the pod."
+    ))
 }
 
 fn for_missing_claim(evidence: Evidence<'_>, key: &NamespacedName, has_similar_name: bool) -> Instruction {
@@ -108,15 +95,20 @@ fn for_missing_claim(evidence: Evidence<'_>, key: &NamespacedName, has_similar_n
     })
 }
 
-/// A default class helps only if it creates volumes.
-fn for_no_class(evidence: Evidence<'_>, claim: &str, classes: &[Str], is_opted_out: bool) -> Instruction {
+/// A class that creates volumes is tried in the simulation.
+fn for_no_class(
+    evidence: Evidence<'_>,
+    claim: &str,
+    classes: &[Str],
+    is_opted_out: bool,
+) -> Option<Instruction> {
     let provisions = |name: &&Str| {
         let class =
             evidence.cluster.objects().storage_classes.get(&NamespacedName::cluster(Str::clone(name)));
         class.is_some_and(|class| &*class.provisioner != NO_PROVISIONER)
     };
 
-    Instruction::administrator(match classes.iter().find(provisions) {
+    Some(Instruction::administrator(match classes.iter().find(provisions) {
         None => format!(
             "No StorageClass creates volumes. Create a PersistentVolume that matches the claim {claim}, or install a \
              provisioner with a default class."
@@ -125,27 +117,19 @@ fn for_no_class(evidence: Evidence<'_>, claim: &str, classes: &[Str], is_opted_o
             "The empty storageClassName of the claim {claim} turns off provisioning. If that is intended, create a \
              PersistentVolume without a class for it."
         ),
-        Some(class) => format!(
-            "To provision all claims that omit storageClassName, annotate the StorageClass {class} with \
-             storageclass.kubernetes.io/is-default-class=true."
-        ),
-    })
+        Some(_) => return None,
+    }))
 }
 
 /// Returns the error with which the provisioner of a claim has failed, in lower case. Such a provisioner runs.
-pub(super) fn provisioning_error(evidence: Evidence<'_>) -> Option<String> {
+fn provisioning_error(evidence: Evidence<'_>) -> Option<String> {
     let report = evidence.reports.iter().find(|it| it.reason == "ProvisioningFailed")?;
     Some(report.message.to_lowercase())
 }
 
 /// Returns what to do about a claim for which its provisioner has created no volume.
 pub(super) fn for_provisioning(evidence: Evidence<'_>, key: &NamespacedName) -> Option<Instruction> {
-    let Some(error) = provisioning_error(evidence) else {
-        return Some(Instruction::administrator(
-            "The provisioner has reported nothing about the claim. Check that it runs and has its permissions.",
-        ));
-    };
-
+    let error = provisioning_error(evidence)?;
     let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| error.contains(phrase));
 
     let modes = &evidence.cluster.objects().persistent_volume_claims.get(key)?.spec.access_modes;
@@ -167,14 +151,14 @@ pub(super) fn install_driver(driver: &str) -> Instruction {
 }
 
 /// Returns what to do about the one attribute in which the closest volume does not match a claim.
-fn for_volume(claim: &str, volume: &str, mismatch: &VolumeMismatch) -> Instruction {
+fn for_volume(claim: &str, volume: &str, mismatch: &VolumeMismatch) -> Option<Instruction> {
     let recreate = |setting: &str| format!("recreate the claim {claim} with {setting}");
 
     let change = match mismatch {
         VolumeMismatch::Bound(_) => {
-            return Instruction::administrator(format!(
+            return Some(Instruction::administrator(format!(
                 "Create another PersistentVolume like {volume} with storage of its own: each serves one claim."
-            ));
+            )));
         }
         VolumeMismatch::Released(_) => {
             "remove its spec.claimRef, which gives the pod the data of its former claim".to_owned()
@@ -188,12 +172,13 @@ fn for_volume(claim: &str, volume: &str, mismatch: &VolumeMismatch) -> Instructi
         }
         VolumeMismatch::TooSmall { capacity, .. } => recreate(&format!("a request of at most {capacity}")),
         VolumeMismatch::VolumeMode(mode) => recreate(&format!("volumeMode: {mode}")),
-        VolumeMismatch::Class(class) => recreate(&format!("storageClassName: {class:?}")),
+        VolumeMismatch::Class(class) if class.is_empty() => recreate("storageClassName: \"\""),
+        VolumeMismatch::Class(_) => return None,
     };
 
-    Instruction::administrator(format!(
+    Some(Instruction::administrator(format!(
         "To use the PersistentVolume {volume}, {change}. Otherwise create a volume that matches the claim."
-    ))
+    )))
 }
 
 pub(super) fn for_conflict(volumes: &[VolumeLocation]) -> Instruction {
@@ -235,24 +220,14 @@ pub(super) fn for_devices(problem: &DeviceProblem) -> Option<Instruction> {
         DeviceProblem::ClassMissing(class) => Instruction::administrator(format!(
             "Install the DRA driver that provides the DeviceClass {class}, or correct the class name."
         )),
-        DeviceProblem::NoMatch { selector: Some(selector), .. } => Instruction::owner(format!(
-            "Compare the selector {selector} with the attributes of the published devices, and correct it."
-        )),
-        DeviceProblem::NoMatch { class, selector: None } => Instruction::administrator(format!(
-            "Check that the DRA driver for {class} runs on the nodes with the devices, and publishes ResourceSlices."
-        )),
         DeviceProblem::NodeFeatureMissing => Instruction::administrator(
             "Upgrade the kubelets of these nodes, or configure the DRA driver not to set skipNodeOperations."
                 .to_owned(),
         ),
-        DeviceProblem::Tainted(taint) => Instruction::administrator(match &taint.rule {
-            Some(rule) => format!(
-                "Delete the DeviceTaintRule {rule} if the devices can be used again, or recreate the claim with a \
-                 toleration."
-            ),
-            None => "Check why the DRA driver taints the devices, or recreate the claim with a toleration."
-                .to_owned(),
-        }),
-        DeviceProblem::Exhausted { .. } => return None,
+        DeviceProblem::Tainted(taint) => Instruction::administrator(format!(
+            "Delete the DeviceTaintRule {} if the devices can be used again, or recreate the claim with a toleration.",
+            taint.rule.as_ref()?
+        )),
+        DeviceProblem::NoMatch { .. } | DeviceProblem::Exhausted { .. } => return None,
     })
 }

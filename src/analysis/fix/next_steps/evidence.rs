@@ -16,6 +16,8 @@ pub(crate) struct Evidence<'a> {
     pub pod: Option<&'a Pod>,
     pub findings: &'a [Finding],
     pub reports: &'a [ClusterReport],
+    /// Whether an autoscaler is responsible for adding a node.
+    pub has_pools: bool,
 }
 
 impl<'a> Evidence<'a> {
@@ -26,12 +28,19 @@ impl<'a> Evidence<'a> {
         pod: &'a Pod,
         diagnosis: &'a Diagnosis,
     ) -> Self {
-        Self { cluster, key, pod: Some(pod), findings: &diagnosis.findings, reports: &diagnosis.reports }
+        Self {
+            cluster,
+            key,
+            pod: Some(pod),
+            findings: &diagnosis.findings,
+            reports: &diagnosis.reports,
+            has_pools: !diagnosis.pools.is_empty(),
+        }
     }
 
     /// Returns the evidence for another object, to which this one's findings do not apply.
     pub(super) fn of_other(self, key: &'a NamespacedName) -> Self {
         let pod = self.cluster.objects().pods.get(key).map(AsRef::as_ref);
-        Self { cluster: self.cluster, key, pod, findings: &[], reports: &[] }
+        Self { cluster: self.cluster, key, pod, findings: &[], reports: &[], has_pools: false }
     }
 }

@@ -7,7 +7,7 @@ use schedscope_api::shell::ShellCommand;
 use super::commands::{describe, get, logs};
 use super::evidence::Evidence;
 use super::next_step::{Instruction, NextStep};
-use super::{causes, claims, cycles, resizes};
+use super::{causes, cycles, resizes};
 use crate::causes::{Cause, OutsideCause};
 use crate::findings::{
     EarlierRevision, Exclusion, Finding, Need, NodePlatform, Provider, has_sign_of_device,
@@ -30,7 +30,9 @@ pub(super) fn for_cause(evidence: Evidence<'_>, cause: &Cause) -> Option<NextSte
     let mut findings = evidence.findings.iter().enumerate();
     let (action, command) = findings.find_map(|(position, finding)| match finding {
         Finding::Provider(of, provider) if need.as_ref() == Some(of) => {
-            for_provider(Evidence { findings: &evidence.findings[position + 1..], ..evidence }, of, provider)
+            let has_instruction = matches!(of, Need::Volume(_)) && causes::step(evidence, cause).action.is_some();
+            let rest = Evidence { findings: &evidence.findings[position + 1..], ..evidence };
+            for_provider(rest, of, provider, has_instruction)
         }
         Finding::StuckTerminating(pod, stuck) => {
             let step = causes::step(evidence.of_other(pod), &Cause::Outside(stuck.clone()));
@@ -54,6 +56,15 @@ pub(super) fn for_cause(evidence: Evidence<'_>, cause: &Cause) -> Option<NextSte
                  without its data."
             );
             Some((Instruction::owner(text), get("persistentvolumeclaims").switch("-A")))
+        }
+        Finding::BypassedBinding(claim) => {
+            let text = "Replace nodeName with a nodeSelector for kubernetes.io/hostname, and recreate the pod.";
+            Some((Instruction::owner(text), describe("persistentvolumeclaim", claim)))
+        }
+        // The limit is also the size of the pod's volumes in memory, so any error of its start can follow from it.
+        Finding::TinyRequest(request) if evidence.pod?.is_assigned() && cause.may_fail_for_memory() => {
+            let text = format!("Correct the memory request and limit of the container {}{}.", request.container, request.meant().map(|it| format!(" to {it}")).unwrap_or_default());
+            Some((Instruction::owner(text), describe("pod", evidence.key)))
         }
         Finding::ClaimListedTwice(claim) => {
             let text = format!("Keep one volume for {claim}, and refer to it from all of its volumeMounts.");
@@ -80,6 +91,17 @@ pub(super) fn for_workload(evidence: Evidence<'_>, root: &Cause, finding: &Findi
                  the template."
                 ),
                 get("controllerrevisions").namespace(namespace),
+            )
+        }
+        Finding::DiffersFromSibling(..)
+            if finding.is_operators_exception(evidence.cluster, evidence.pod?) =>
+        {
+            let owner = evidence.cluster.replica_owner(evidence.pod?);
+            (
+                format!(
+                    "Check what {owner} specifies for this replica. If that is correct, delete the pod {name}, so that its operator recreates it."
+                ),
+                describe(&owner.kind, &owner.key),
             )
         }
         // A Deployment whose ReplicaSets are in the input gets this as a verified fix.
@@ -139,17 +161,20 @@ fn has_earlier_revision(other: &Pod, pod: &Pod) -> bool {
 }
 
 /// Returns the instruction and the command for the state of a provider, or `None` if the cause itself says more. The
-/// findings of `evidence` are those after the provider's, which continue its chain.
+/// findings of `evidence` are those after the provider's, which continue its chain. `has_instruction` is whether the
+/// provider has reported an error from which one follows.
 fn for_provider(
     evidence: Evidence<'_>,
     need: &Need,
     provider: &Provider,
+    has_instruction: bool,
 ) -> Option<(Instruction, ShellCommand)> {
     let all_logs = |pod| logs(pod).switch("--all-containers");
 
     let (text, command) = match provider {
         _ if matches!(need, Need::Resource(it) if !has_sign_of_device(evidence.cluster, it)) => return None,
-        Provider::Ready(_) if claims::provisioning_error(evidence).is_some() => return None,
+        // An error that is not recognized leaves the provisioner's log.
+        Provider::Ready(_) if has_instruction => return None,
 
         Provider::Unneeded => {
             let text = "The controller creates the pods at its next attempt, after a backoff.";

@@ -41,7 +41,14 @@ pub(super) fn for_missing_pods(cluster: ClusterState<'_>, missing: &MissingPods)
     let findings = workload_findings(cluster, &missing.workload, &cause);
 
     for_cause(
-        Evidence { cluster, key: &missing.workload.key, pod: None, findings: &findings, reports: &[] },
+        Evidence {
+            cluster,
+            key: &missing.workload.key,
+            pod: None,
+            findings: &findings,
+            reports: &[],
+            has_pools: false,
+        },
         &cause,
     )
 }

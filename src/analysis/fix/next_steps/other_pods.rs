@@ -3,8 +3,9 @@
 use schedscope_api::NamespacedName;
 
 use super::next_step::Instruction;
-use crate::causes::{AffinityTargets, Holder};
+use crate::causes::{AffinityTargets, Holder, WorkloadName};
 use crate::explain::listed;
+use crate::findings::Finding;
 
 /// Maximum number of workloads that are named.
 const MAX_NAMES: usize = 3;
@@ -17,28 +18,26 @@ fn other_workloads(holders: &[Holder]) -> Option<String> {
     (!names.is_empty()).then(|| listed(&names, MAX_NAMES))
 }
 
-pub(super) fn for_host_port(holders: &[Holder]) -> Option<Instruction> {
-    let others = other_workloads(holders)?;
-    Some(Instruction::owner(format!(
-        "Remove {others} if it is redundant. Otherwise give the workloads different nodes or different host ports."
-    )))
-}
+/// A generated workload comes back if it is removed, and a finding names its source.
+pub(super) fn for_anti_affinity(holders: &[Holder], findings: &[Finding]) -> Option<Instruction> {
+    let is_holder =
+        |workload: &WorkloadName| holders.iter().any(|holder| !holder.is_own && holder.workload == *workload);
+    if findings.iter().any(|it| matches!(it, Finding::Generated(object, _) if is_holder(object))) {
+        return None;
+    }
 
-pub(super) fn for_anti_affinity(holders: &[Holder]) -> Option<Instruction> {
     let others = other_workloads(holders)?;
     Some(Instruction::owner(format!(
         "Move or remove {others}, or narrow the label selector of the anti-affinity if it was not meant to match that."
     )))
 }
 
-pub(super) fn for_existing_anti_affinity(holders: &[Holder]) -> Instruction {
-    Instruction::owner(match other_workloads(holders) {
-        Some(others) => format!(
-            "The rule is in the template of {others}, and applies until those pods are replaced. Narrow its label \
-             selector if it was not meant to match this pod."
-        ),
-        None => "Replace the workload's running pods, whose anti-affinity applies until then.".to_owned(),
-    })
+pub(super) fn for_existing_anti_affinity(holders: &[Holder]) -> Option<Instruction> {
+    let others = other_workloads(holders)?;
+    Some(Instruction::owner(format!(
+        "The rule is in the template of {others}, and applies until those pods are replaced. Narrow its label selector \
+         if it was not meant to match this pod."
+    )))
 }
 
 pub(super) fn for_affinity(selector: &str, targets: &AffinityTargets) -> Option<Instruction> {

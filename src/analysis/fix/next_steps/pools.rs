@@ -8,7 +8,8 @@ use schedscope_api::shell::ShellCommand;
 use super::commands::{describe, describe_node, get, logs};
 use super::evidence::Evidence;
 use super::next_step::{Instruction, NextStep};
-use crate::autoscaling::{PoolAnswer, PoolReason, autoscaler_pods};
+use crate::autoscaling::{NO_CAPACITY, PoolAnswer, PoolReason, autoscaler_pods};
+use crate::findings::has_sign_of_device;
 use crate::fix::pool_edit::NODE_POOLS;
 
 /// The labels with which charts name the pods of an application.
@@ -58,6 +59,12 @@ fn instruction(evidence: Evidence<'_>, answer: &PoolAnswer) -> Option<Instructio
             "Select nodes by a custom label of their pool, and not by their name or kubernetes.io/hostname.",
         ),
         PoolReason::Misread(_) => Instruction::owner("Select nodes only by labels that a NodePool offers."),
+        // The pool's template is a copy of a node on which the device is not advertised yet.
+        PoolReason::TooSmall { resource, available, .. }
+            if available.is_zero() && has_sign_of_device(evidence.cluster, resource) =>
+        {
+            return None;
+        }
         PoolReason::TooSmall { resource, .. } => Instruction::administrator(format!(
             "To keep the request, provide a pool whose instance types have more {resource}."
         )),
@@ -98,8 +105,6 @@ fn for_refusal(evidence: Evidence<'_>, pool: &GroupId, text: &str) -> Option<Ins
             "Allow more or larger instance types in {pool}, or lower the requests. Karpenter adds the DaemonSets, and \
              may estimate less memory than a real node has."
         )
-    } else if ["InsufficientCapacity", "FailedScaleUp", "offering"].iter().any(|it| text.contains(it)) {
-        "If the cloud lacks capacity or quota, allow more instance types or zones.".to_owned()
     } else {
         return None;
     };
@@ -129,6 +134,10 @@ fn command(evidence: Evidence<'_>, answer: &PoolAnswer) -> ShellCommand {
         | PoolReason::Stale(_)
         | PoolReason::Fault(Fault::NoStatus) => {
             autoscaler_log(evidence, answer.pool.autoscaler).unwrap_or_else(|| describe_pool(&answer.pool))
+        }
+        // The Event is on a NodeClaim that Karpenter has deleted.
+        PoolReason::Refused(reason) if **reason == *NO_CAPACITY => {
+            get("events").switch("-A").flag("--field-selector", &format!("reason={NO_CAPACITY}"))
         }
         PoolReason::Requested(_)
         | PoolReason::Fits

@@ -31,7 +31,9 @@ pub(super) use misplaced::for_placement;
 pub(super) use policy::SYSTEM_PRIORITY;
 pub(super) use proposal::{Proposal, Remedies};
 
+use super::change::Risk;
 use super::next_steps::{self, Evidence};
+use crate::autoscaling::{PoolAnswer, leading_answer};
 use crate::causes::Cause;
 use context::Context;
 
@@ -47,11 +49,13 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
         remedies.next_steps.push(step);
         return remedies;
     }
-    if let Some(best) = diagnosis.pools.first() {
-        remedies.next_steps.push(next_steps::for_pool(evidence, best));
-        if best.is_promising() {
-            return remedies;
-        }
+    let pool_step = diagnosis.pools.first().map(|best| next_steps::for_pool(evidence, best));
+    let is_led_by_pool = leading_answer(root, &diagnosis.pools).is_some();
+    if is_led_by_pool {
+        remedies.next_steps.extend(pool_step.clone());
+    }
+    if diagnosis.pools.first().is_some_and(PoolAnswer::is_promising) {
+        return Remedies { next_steps: Vec::from_iter(pool_step), ..remedies };
     }
     remedies.next_steps.extend(next_steps::for_workload(evidence, root));
 
@@ -65,6 +69,15 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
         }
     }
     rollback::propose(&cx, root, &mut remedies);
+    if !is_led_by_pool {
+        remedies.next_steps.extend(pool_step);
+    }
+
+    // An operator has set this pod apart on purpose, or has yet to replace it. Making room for the setting defeats both.
+    if diagnosis.findings.iter().any(|it| it.is_operators_exception(situation.cluster, situation.pod)) {
+        remedies.advice.clear();
+        remedies.proposals.iter_mut().for_each(|it| it.min_risk = Risk::High);
+    }
 
     // The other causes on an unhealthy node may pass with its repair. Alone, their step would seem to be the answer.
     if root.may_be_in_template() && remedies.next_steps.iter().any(|step| step.action.is_some()) {

@@ -1,5 +1,6 @@
 //! The changes that are never proposed, although they would get the pod a node.
 
+use schedscope_api::autoscaling::Autoscaler;
 use schedscope_api::label::HOSTNAME;
 use schedscope_api::node_selector::RequiredNodeAffinity;
 use schedscope_api::objects::{Node, Pod, Taint, TaintEffect};
@@ -8,7 +9,7 @@ use schedscope_sandbox::store::eviction::covers;
 use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, HUGEPAGES_PREFIX, MEMORY};
 
 use super::context::{Context, is_owned_by};
-use super::{labels, pools, sidecars};
+use super::{labels, pools, requests, sidecars};
 use crate::causes::Setting;
 use crate::causes::{Cause, GateOwner, OutsideCause, TaintClass, is_virtual_node, known_taint};
 use crate::findings::Finding;
@@ -35,8 +36,12 @@ pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
             None => true,
         },
         Change::AddNodes { .. } if pools::has_own_pool(cx) => false,
-        Change::AddNodes { like, .. } => {
-            cx.node(like).is_some_and(|node| can_use_copy(cx, node) && !pools::is_managed(cx, node))
+        // cluster-autoscaler adds no node in a zone that it has no group for. Karpenter's pool can be widened instead.
+        Change::AddNodes { like, labels, .. } => {
+            let is_new_group = labels.iter().any(|(key, _)| labels::is_zone(key))
+                && cx.pools.iter().all(|pool| pool.group.autoscaler == Autoscaler::ClusterAutoscaler);
+            cx.node(like)
+                .is_some_and(|node| can_use_copy(cx, node) && (is_new_group || !pools::is_managed(cx, node)))
         }
         // An autoscaler reverts any number but 0.
         Change::ScaleDown { workload, replicas: 1.. } if cx.cluster.autoscaler_of(workload).is_some() => {
@@ -49,6 +54,7 @@ pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
         | Change::Pool(_)
         | Change::CreatePriorityClass { .. }
         | Change::ClaimClass { .. }
+        | Change::ClearSelectedNode(_)
         | Change::RecreateClaim(_)
         | Change::RollBack { .. }
         | Change::ReplacePendingPods
@@ -74,8 +80,9 @@ fn permits_edit(cx: &Context<'_>, edit: &TemplateEdit) -> bool {
         TemplateEdit::RemoveNodeSelector(key) => !cx.is_daemon() && !labels::is_fact(key),
         TemplateEdit::PreferNodeAffinity(it) => !cx.is_daemon() && !labels::is_fact(&it.key),
         TemplateEdit::SetRequest { container, resource, from, to } => {
+            let working = container.as_ref().and_then(|name| requests::working_request(cx, resource, name));
             !container.as_ref().is_some_and(|name| sidecars::is_injected(cx, name))
-                && is_plausible(resource, *from, *to)
+                && (is_plausible(resource, *from, *to) || working == Some(*to))
                 && !is_overridden(cx)
         }
         TemplateEdit::CorrectClaimName { from, to } => !labels::differ_in_numbers(from, to),

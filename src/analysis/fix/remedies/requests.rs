@@ -1,6 +1,6 @@
 //! Proposes a lower request for the container that requests the most.
 
-use schedscope_api::objects::Container;
+use schedscope_api::objects::{Container, Pod, PodReadiness};
 use schedscope_api::quantity::Format;
 use schedscope_api::{Quantity, Str};
 use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, MEMORY};
@@ -15,7 +15,7 @@ use crate::fix::change::{Risk, TemplateEdit};
 
 const MI: i64 = 1 << 20;
 
-/// Proposes the request that was meant, such as `500m` for `500`.
+/// Proposes the request that was meant, such as `500m` for `500`. That is a guess, so one that has worked comes first.
 pub(super) fn correct_unit(
     cx: &Context<'_>,
     resource: &Str,
@@ -23,7 +23,20 @@ pub(super) fn correct_unit(
     meant: Quantity,
     out: &mut Remedies,
 ) {
-    out.add(Proposal::edit(Risk::Low, set_request(cx, resource, requester, meant)));
+    let working = working_request(cx, resource, &requester.name);
+    out.add(Proposal::edit(Risk::Low, set_request(cx, resource, requester, working.unwrap_or(meant))));
+}
+
+/// Returns what a container requests in a ready pod of the same workload, if that is less than in the Pending pod.
+pub(super) fn working_request(cx: &Context<'_>, resource: &Str, container: &Str) -> Option<Quantity> {
+    let request = |pod: &Pod| {
+        let mut containers = pod.spec.containers.iter().chain(&pod.spec.init_containers);
+        containers.find(|it| it.name == *container)?.resources.requests.get(resource).copied()
+    };
+
+    let siblings = cx.cluster.pods_of(&cx.cluster.replica_owner(cx.pod));
+    let ready = siblings.iter().filter(|it| it.readiness() == PodReadiness::Ready);
+    ready.filter_map(|it| request(it)).filter(|amount| Some(*amount) < request(cx.pod)).max()
 }
 
 /// Proposes the highest round requests with which the pods fit on `nodes`.
@@ -49,6 +62,7 @@ pub(super) fn lower(
     }
 
     let rest = amount_of(&cx.pod_info.resources.requests, resource).saturating_sub(requester.amount).max(0);
+    let working = working_request(cx, resource, &requester.name);
     for total in fitting_totals(cx, resource, nodes) {
         let amount = round_down(resource, total.saturating_sub(rest));
         if amount <= 0 || amount >= requester.amount {
@@ -56,7 +70,9 @@ pub(super) fn lower(
         }
 
         let is_device = !matches!(&**resource, CPU | MEMORY | EPHEMERAL_STORAGE);
-        let risk = if is_device || amount < requester.amount / 2 { Risk::High } else { Risk::Medium };
+        let is_untried = working.is_some_and(|it| quantity(resource, amount) < it);
+        let risk =
+            if is_device || is_untried || amount < requester.amount / 2 { Risk::High } else { Risk::Medium };
         let edit = set_request(cx, resource, requester, quantity(resource, amount));
 
         let from_limit = requester.is_from_limit.then(|| Advice::RequestFromLimit(resource.clone()));

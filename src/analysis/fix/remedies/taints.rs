@@ -20,8 +20,10 @@ pub(super) fn explain(cx: &Context<'_>, taint: &Taint, out: &mut Remedies) {
     let is_advised = |clause| {
         out.advice.iter().any(|it| matches!(it, Advice::Taint { reasons, .. } if reasons.contains(&clause)))
     };
-    let reasons = [known.meaning, known.resolution]
-        .into_iter()
+    // If there are workers, what keeps the pod off those is what has to change.
+    let is_resolvable = known.class != TaintClass::ControlPlane || !policy::has_workers(cx);
+    let reasons = std::iter::once(known.meaning)
+        .chain(is_resolvable.then_some(known.resolution))
         .filter(|it| !stated.contains(it) && !is_advised(*it))
         .collect();
     if !out.advice.iter().any(|it| matches!(it, Advice::Taint { key, .. } if *key == taint.key)) {

@@ -18,7 +18,10 @@ pub(super) fn topology(
     blocker: Option<&Cause>,
     out: &mut Remedies,
 ) {
-    if is_unused(cx, &volume.claim) == Some(true) {
+    if !volume.is_bound {
+        return;
+    }
+    if is_unused(cx, &volume.claim) == Some(true) || is_ephemeral(cx, &volume.claim) {
         out.add(Proposal::new(Risk::Medium, [Change::RecreateClaim(volume.claim.clone())]));
     }
 
@@ -35,6 +38,13 @@ pub(super) fn topology(
         }
         _ => out.advise(Advice::LocalVolume(volume.clone())),
     }
+}
+
+/// Returns whether a claim goes with the pod, whose controller creates another.
+fn is_ephemeral(cx: &Context<'_>, key: &NamespacedName) -> bool {
+    let claim = cx.objects().persistent_volume_claims.get(key);
+    let owner = claim.and_then(|it| it.metadata.controller());
+    owner.is_some_and(|it| *it.uid == **cx.pod.uid()) && cx.pod.metadata.controller().is_some()
 }
 
 fn with_template<'a>(cx: &Context<'a>, key: &NamespacedName) -> Option<[&'a PersistentVolumeClaim; 2]> {
@@ -102,7 +112,25 @@ pub(super) fn claim(cx: &Context<'_>, claim: &NamespacedName, problem: &ClaimPro
         {
             out.add(set_class(Risk::Medium, class).with_notes([Advice::OtherClass(class.clone())]));
         }
+        ClaimProblem::SelectedNode(_) => {
+            out.add(Proposal::new(Risk::Medium, [Change::ClearSelectedNode(claim.clone())]));
+        }
+        ClaimProblem::ClassTopology(class) => add_nodes_for_class(cx, class, out),
         _ => {}
+    }
+}
+
+/// Proposes a node in a zone that the class allows.
+fn add_nodes_for_class(cx: &Context<'_>, class: &Str, out: &mut Remedies) {
+    let class = cx.objects().storage_classes.get(&NamespacedName::cluster(class.clone()));
+    let terms = class.into_iter().flat_map(|it| &it.allowed_topologies);
+    let mut zones =
+        terms.flat_map(|term| &term.match_label_expressions).filter(|it| labels::is_zone(&it.key));
+
+    if let Some(zones) = zones.next()
+        && let Some(zone) = zones.values.first()
+    {
+        capacity::add_nodes_with_label(cx, &zones.key.as_str().into(), &zone.as_str().into(), Risk::Low, out);
     }
 }
 
