@@ -52,6 +52,7 @@ fn a_relaxed_pod_affinity_states_that_the_pods_may_run_apart() {
     assert_eq!(kinds(&report)[0], "prefer-affinity");
     assert!(strings(&report["fixes"][0]["consequences"], "code").contains(&"runs-apart"), "{report:#}");
     assert!(text(&report["cause"]["message"]).contains("to node a, which has reached"), "{report:#}");
+    assert_prints("fix backend", &cluster, "maxPods");
 }
 
 #[test]
@@ -208,4 +209,34 @@ fn an_unknown_error_of_a_provisioner_leads_to_its_log() {
 
     let report = fixes("ns/search-0", &cluster);
     assert!(text(&report["nextSteps"][0]["command"]).starts_with("kubectl logs localcsi"), "{report:#}");
+}
+
+#[test]
+fn a_shortened_report_keeps_the_error_and_omits_the_normal_event() {
+    let done = run("fix deploy/deepseek-vllm -n deepseek", &dump("short-report-drops-the-error"));
+
+    assert!(
+        done.stdout.contains("VcpuLimitExceeded") && done.stdout.contains("-v shows more"),
+        "{}",
+        done.stdout
+    );
+    assert!(!done.stdout.contains("Nominated"), "{}", done.stdout);
+}
+
+#[test]
+fn claims_that_wait_for_one_driver_share_a_row() {
+    let workload = |name: &str| {
+        format!(
+            "---\n{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: data-{name}}}, spec: {{
+               storageClassName: fast, accessModes: [ReadWriteOnce], resources: {{requests: {{storage: 1Gi}}}}}}}}
+             \n---\n{{apiVersion: v1, kind: Pod, metadata: {{name: {name}}}, spec: {{containers: [{{name: c, image: c}}],
+               volumes: [{{name: v, persistentVolumeClaim: {{claimName: data-{name}}}}}]}}}}\n"
+        )
+    };
+    let cluster = "{apiVersion: v1, kind: Node, metadata: {name: one}, status: {allocatable: {cpu: 4, pods: 9}}}\n---
+        {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast}, provisioner: csi.example.com}\n";
+
+    let done = run("pending", &(cluster.to_owned() + &["a", "b", "c"].map(workload).concat()));
+    assert_eq!(done.stdout.matches("provisioner csi.example.com").count(), 1, "{}", done.stdout);
+    assert!(done.stdout.contains("(the same for 2 other claims)"), "{}", done.stdout);
 }

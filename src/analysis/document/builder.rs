@@ -3,19 +3,22 @@
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 
 use super::block::{Block, Paragraph, Tone};
+use super::ranks::{self, Part, Rank};
 use super::table::Table;
 use super::{markdown, text};
 
 /// The columns of the smallest common terminal.
 const SCREEN_COLUMNS: usize = 80;
+/// The number of entries that a list keeps in a report that would not fit a screen.
+const FEW: usize = 3;
 
 /// How much a report says. Each level has the sentences of those below it, apart from the hints at `-v`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Detail {
-    /// The answer, its evidence, the best action and every warning. For reports that do not fit a screen otherwise.
-    Least,
     /// The default.
     Normal,
+    /// The default with long lists, for the console, which scrolls and has no `-v`.
+    Scrolled,
     /// Everything, for `-v`.
     Full,
 }
@@ -31,6 +34,7 @@ impl Detail {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Document {
     blocks: Vec<Block>,
+    parts: Vec<Part>,
     detail: Detail,
     has_hint: bool,
 }
@@ -41,7 +45,7 @@ impl Document {
 
     /// Creates an empty document.
     pub const fn new(detail: Detail) -> Self {
-        Self { blocks: Vec::new(), detail, has_hint: false }
+        Self { blocks: Vec::new(), parts: Vec::new(), detail, has_hint: false }
     }
 
     /// Returns the document that `write` fills.
@@ -81,8 +85,8 @@ impl Document {
     /// Returns the number of entries at which a list is cut.
     pub const fn max_listed(&self) -> usize {
         match self.detail {
-            Detail::Least => 3,
             Detail::Normal => 20,
+            Detail::Scrolled => 200,
             Detail::Full => usize::MAX,
         }
     }
@@ -95,8 +99,68 @@ impl Document {
     /// Adds the blocks of another document.
     pub fn append(&mut self, other: Self) {
         self.has_hint |= other.has_hint;
-        for block in other.blocks {
-            if block == Block::Gap { self.gap() } else { self.push(block) }
+
+        // A part never starts with a gap, so it cannot lose its first block here.
+        let mut blocks = other.blocks.into_iter().peekable();
+        let n_skipped = usize::from(blocks.next_if_eq(&Block::Gap).inspect(|_| self.gap()).is_some());
+        let moved = |position: usize| position + self.blocks.len() - n_skipped;
+        let parts = other.parts.into_iter();
+        self.parts.extend(parts.map(|it| Part { range: moved(it.range.start)..moved(it.range.end), ..it }));
+        self.blocks.extend(blocks);
+    }
+
+    /// Adds what `write` adds, as a part that a shortened report can omit.
+    pub fn optional(&mut self, rank: Rank, write: impl FnOnce(&mut Self)) {
+        self.with_short_form(rank, write, |_| {});
+    }
+
+    /// Adds what `write` adds, as a part that a shortened report can replace with the shortest form of what
+    /// `write_short` adds.
+    pub fn with_short_form(
+        &mut self,
+        rank: Rank,
+        write: impl FnOnce(&mut Self),
+        write_short: impl FnOnce(&mut Self),
+    ) {
+        let start = self.blocks.len();
+        write(self);
+
+        // The gap before a section also separates what takes its place.
+        let start = start + usize::from(self.blocks.get(start) == Some(&Block::Gap));
+        let range = start..self.blocks.len();
+        if self.detail == Detail::Normal && !range.is_empty() {
+            let Self { blocks, parts, .. } = Self::build(self.detail, write_short);
+            let short_form = ranks::without(&blocks, &Vec::from_iter(&parts));
+            if short_form != self.blocks[range.clone()] {
+                self.parts.push(Part { rank, range, short_form });
+            }
+        }
+    }
+
+    /// Adds the list that `write` cuts after the given number of entries: `n_entries`, or a few in a shortened report.
+    pub fn abridged(&mut self, n_entries: usize, write: impl Fn(&mut Self, usize)) {
+        self.with_short_form(Rank::Detail, |out| write(out, n_entries), |out| write(out, FEW.min(n_entries)));
+    }
+
+    /// Omits the least important parts, until the document takes at most `max_rows` of a small screen or has no part
+    /// left to omit.
+    pub fn shorten(&mut self, max_rows: usize) {
+        let without = |omitted: &[&Part]| {
+            let blocks = ranks::without(&self.blocks, omitted);
+            let mut short = Self { blocks, has_hint: self.has_hint, ..Self::new(self.detail) };
+            if omitted.iter().any(|part| part.rank > Rank::Routine) {
+                short.hint("-v shows more.");
+            }
+            short
+        };
+        if self.n_screen_rows() <= max_rows {
+            return;
+        }
+
+        let omitted = ranks::omissions(&self.parts, |omitted| without(omitted).n_screen_rows() <= max_rows);
+        let short = without(&omitted);
+        if short.n_screen_rows() < self.n_screen_rows() {
+            *self = short;
         }
     }
 
@@ -141,11 +205,15 @@ impl Document {
     /// Adds the first [`Self::max_listed`] entries of a list, and counts the others.
     pub fn items(&mut self, depth: usize, items: impl IntoIterator<Item = String>) {
         let mut items = items.into_iter();
-        for item in items.by_ref().take(self.max_listed()) {
-            self.item(depth, item);
-        }
+        let listed: Vec<String> = items.by_ref().take(self.max_listed()).collect();
+        let n_items = listed.len() + items.count();
 
-        self.more(depth, items.count());
+        self.abridged(listed.len(), |out, limit| {
+            for item in &listed[..limit] {
+                out.item(depth, item);
+            }
+            out.more(depth, n_items - limit);
+        });
     }
 
     /// Adds a section with a list, unless that is empty.
@@ -160,14 +228,17 @@ impl Document {
     /// Ends a list that omits `n` entries.
     pub fn more(&mut self, depth: usize, n: usize) {
         if n > 0 {
-            let text = format!("and {n} more (-v lists all)");
+            let text = format!(
+                "and {n} more{}",
+                if self.includes(Detail::Scrolled) { "" } else { " (-v lists all)" }
+            );
             self.add(Paragraph::new(text).indented(2 * depth).with_tone(Tone::Muted));
         }
     }
 
-    /// Adds a sentence about what `-v` shows, unless the document has one or omits nothing.
+    /// Adds a sentence about what `-v` shows, unless the document has one or its reader has no such flag.
     pub fn hint(&mut self, text: &str) {
-        if !self.has_hint && !self.includes(Detail::Full) {
+        if !self.has_hint && self.detail == Detail::Normal {
             self.has_hint = true;
             self.add(Paragraph::new(text).with_tone(Tone::Muted));
         }

@@ -7,11 +7,13 @@
 mod block;
 mod builder;
 mod markdown;
+mod ranks;
 mod table;
 mod text;
 
 pub use block::{Block, Count, Paragraph, Tone};
 pub use builder::{Detail, Document};
+pub use ranks::Rank;
 pub use table::{Column, Table};
 pub use text::{BAR, display_rows};
 

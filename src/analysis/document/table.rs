@@ -124,7 +124,7 @@ impl Grid {
         let (long, short): (Vec<usize>, Vec<usize>) =
             all.iter().partition(|column| self.contents[**column] == Content::Sentences);
         let offset = self.width_of(&short) + GAP;
-        if long == [short.len()] && available >= offset + MIN_WRAPPED {
+        if long == [short.len()] && available >= offset + self.widest_word(short.len()).max(MIN_WRAPPED) {
             return self.wrap_last_column(&short, offset, available);
         }
 
@@ -138,6 +138,11 @@ impl Grid {
             }
         }
         lines
+    }
+
+    /// Returns the width below which wrapping a column would break a word, such as a name.
+    fn widest_word(&self, column: usize) -> usize {
+        self.rows.iter().flat_map(|row| row[column].split(' ')).map(width).max().unwrap_or(0)
     }
 
     /// Returns lines in which the column after those that are `short` is wrapped, starting at `offset`.

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use schedscope_api::hidden::is_hidden;
 use schedscope_api::text::width;
 
-use super::{Block, Column, Count, Detail, Document, Paragraph, Table, Tone};
+use super::{Block, Column, Count, Detail, Document, Paragraph, Rank, Table, Tone};
 
 fn table(columns: impl IntoIterator<Item = Column>, rows: &[&[&str]]) -> Document {
     let rows = rows.iter().map(|row| row.iter().map(|cell| (*cell).to_owned()));
@@ -71,12 +71,56 @@ fn a_command_and_code_are_never_broken_and_count_with_all_their_rows() {
 #[test]
 fn a_list_is_cut_by_the_level_of_detail() {
     let list = |detail| {
-        let items = (1..=5).map(|n| n.to_string());
+        let items = (1..=300).map(|n| n.to_string());
         Document::build(detail, |document| document.items(1, items)).to_text(None)
     };
 
-    assert_eq!(list(Detail::Least), "  1\n  2\n  3\n  and 2 more (-v lists all)\n");
-    assert_eq!(list(Detail::Full), "  1\n  2\n  3\n  4\n  5\n");
+    assert!(list(Detail::Normal).ends_with("  20\n  and 280 more (-v lists all)\n"));
+    assert!(list(Detail::Scrolled).ends_with("  200\n  and 100 more\n"));
+    assert!(list(Detail::Full).ends_with("  299\n  300\n"));
+}
+
+/// Returns a report of 15 rows, shortened to `max_rows`, with `|` between its rows.
+fn shortened(max_rows: usize) -> String {
+    let body = Document::build(Detail::Normal, |out| {
+        out.paragraph("answer");
+        out.items(1, ('a'..='i').map(String::from));
+        out.heading("Events:");
+        out.optional(Rank::Background, |out| out.item(1, "normal"));
+    });
+
+    let mut document = Document::build(Detail::Normal, |out| out.append(body));
+    document.gap();
+    document.optional(Rank::Routine, |out| out.paragraph("source"));
+    document.shorten(max_rows);
+    document.to_text(None).lines().map(str::trim).collect::<Vec<_>>().join("|")
+}
+
+#[test]
+fn the_lowest_ranks_go_until_a_report_fits() {
+    assert_eq!(shortened(15), "answer|a|b|c|d|e|f|g|h|i||Events:|normal||source");
+    assert_eq!(shortened(14), "answer|a|b|c|d|e|f|g|h|i||Events:|normal");
+    assert_eq!(shortened(12), "answer|a|b|c|d|e|f|g|h|i|-v shows more.");
+}
+
+#[test]
+fn rows_that_a_large_omission_frees_are_used_again() {
+    assert_eq!(shortened(10), "answer|a|b|c|and 6 more (-v lists all)||Events:|normal|-v shows more.");
+}
+
+#[test]
+fn what_has_no_rank_stays_although_it_does_not_fit() {
+    assert_eq!(shortened(1), "answer|a|b|c|and 6 more (-v lists all)|-v shows more.");
+}
+
+#[test]
+fn a_name_in_a_table_is_not_broken_if_it_fits_below_its_row() {
+    let name = "n".repeat(50);
+    let row = ["w".repeat(30), format!("The node {name} is full")];
+    let mut document = Document::new(Detail::Normal);
+    document.table(Table::new([Column::name("WORKLOAD"), Column::sentences("CAUSE")], [row]));
+
+    assert!(document.to_text(Some(80)).contains(&name));
 }
 
 #[test]

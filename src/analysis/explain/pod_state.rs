@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::{Node, Pod};
+use schedscope_api::time::format_age;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 use schedscope_scheduler::framework::NodeInfo;
@@ -236,6 +237,21 @@ fn in_group(view: &View, key: &NamespacedName) -> PodDescription {
 }
 
 fn active(view: &View, position: usize, row: &QueueRow) -> PodDescription {
+    // The time in this queue says nothing about a pod that was Pending before this scheduler got it.
+    if let Some(verdict) = row.pod.condition("PodScheduled")
+        && verdict.status == "False"
+        && row.attempts == 0
+    {
+        let age = verdict.last_transition_time.map(|since| format_age(view.now.saturating_since(since)));
+        return PodDescription {
+            headline: format!(
+                "Unschedulable in the cluster{}.",
+                age.map(|it| format!(" for {it}")).unwrap_or_default()
+            ),
+            next: format!("This scheduler has not tried it yet. It has position {position} in activeQ."),
+        };
+    }
+
     let waited = human_duration(view.now.saturating_since(row.since));
     if position == 1 {
         return PodDescription {

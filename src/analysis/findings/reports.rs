@@ -46,6 +46,9 @@ pub struct ClusterReport {
     /// Whether this is a warning Event whose message the input omits.
     #[serde(skip)]
     pub is_message_omitted: bool,
+    /// Whether this is an Event of the type `Normal`, which reports progress and not a failure.
+    #[serde(skip)]
+    pub is_normal: bool,
 }
 
 impl ClusterReport {
@@ -288,6 +291,7 @@ impl<'a> Walk<'a> {
             is_message_omitted: observation.channel == Channel::Warning
                 && observation.message.is_empty()
                 && !is_classified,
+            is_normal: observation.channel >= Channel::Normal,
             age: now.zip(observation.at).map(|(now, at)| now.saturating_since(at)),
         });
         reports.collect()

@@ -13,7 +13,7 @@ use super::report::{Fix, FixAction, FixReport, Snippet};
 use super::step::FixStep;
 use super::text::instruction;
 use crate::causes::DiagnosisOutcome;
-use crate::document::{Block, Detail, Document, Paragraph, Tone};
+use crate::document::{Block, Detail, Document, Paragraph, Rank, Tone};
 use crate::explain::report::{write_cluster_reports, write_headline, write_pools};
 use crate::findings::Finding;
 
@@ -40,14 +40,9 @@ pub fn write(out: &mut Document, report: &FixReport, connection: &ConnectionFlag
         write_next_steps(out, &report.next_steps, connection);
     }
 
-    let n_detailed = match out.detail() {
-        Detail::Full => usize::MAX,
-        Detail::Least if is_step_best => 0,
-        Detail::Least | Detail::Normal => 1,
-    };
-    write_fixes(out, &report.fixes, n_detailed, connection);
+    write_fixes(out, &report.fixes, is_step_best, connection);
 
-    if !is_step_best && out.includes(Detail::Normal) {
+    if !is_step_best {
         write_next_steps(out, &report.next_steps, connection);
     }
     write_background(out, report);
@@ -139,15 +134,21 @@ fn is_last_resort(fix: &Fix, report: &FixReport) -> bool {
     fix.risk == Risk::High || report.summary.is_led_by_pool && !needs_node
 }
 
-/// Adds the numbered fixes. Only the first `n_detailed` have more than their title.
-fn write_fixes(out: &mut Document, fixes: &[Fix], n_detailed: usize, connection: &ConnectionFlags) {
+/// Adds the numbered fixes. By default, only the first has more than its title. As a last resort, it can lose the rest.
+fn write_fixes(out: &mut Document, fixes: &[Fix], is_last_resort: bool, connection: &ConnectionFlags) {
+    let n_detailed = if out.includes(Detail::Full) { usize::MAX } else { 1 };
+
     for (position, fix) in fixes.iter().enumerate() {
         if position <= n_detailed {
             out.gap();
         }
         out.answer(format!("{}. {}    risk: {}", position + 1, fix.title(), fix.risk), Tone::Strong);
-        if position < n_detailed {
-            write_fix(out, fix, INDENT, connection);
+
+        let write = |out: &mut Document| write_fix(out, fix, INDENT, connection);
+        if position < n_detailed && is_last_resort {
+            out.optional(Rank::Detail, write);
+        } else if position < n_detailed {
+            write(out);
         }
     }
 
@@ -162,7 +163,13 @@ fn write_fix(out: &mut Document, fix: &Fix, indent: usize, connection: &Connecti
 
     out.add(line(format!("Result: {}", fix.result)));
     for consequence in &fix.consequences {
-        out.add(line(consequence.to_string()).with_tone(Tone::Warning));
+        let paragraph = line(consequence.to_string()).with_tone(Tone::Warning);
+        // The manual step names the owner too.
+        if matches!(consequence, Consequence::UnknownOwner(_)) {
+            out.optional(Rank::Background, |out| out.add(paragraph));
+        } else {
+            out.add(paragraph);
+        }
     }
     for note in &fix.notes {
         out.add(line(note.to_string()));
@@ -191,7 +198,7 @@ fn write_fix(out: &mut Document, fix: &Fix, indent: usize, connection: &Connecti
 
 fn write_actions(out: &mut Document, fix: &Fix, indent: usize, connection: &ConnectionFlags) {
     if fix.steps.iter().any(FixStep::recreates) {
-        out.add(Paragraph::new(RECREATION).indented(indent));
+        out.optional(Rank::Background, |out| out.add(Paragraph::new(RECREATION).indented(indent)));
     }
 
     for action in fix.actions() {
@@ -237,14 +244,14 @@ fn write_next_steps(out: &mut Document, steps: &[NextStep], connection: &Connect
         out.heading("What to do (not verified):");
     }
 
-    let limit = if out.includes(Detail::Normal) { usize::MAX } else { 1 };
-    for step in steps.iter().take(limit) {
+    for (position, step) in steps.iter().enumerate() {
         if let Some(instruction) = &step.action {
             out.item(1, instruction.to_string());
             if let Some(command) = &instruction.command {
                 out.command("Run", 4, command, connection);
             }
-            out.command("Details", 4, &step.command, connection);
+            let write_details = |out: &mut Document| out.command("Details", 4, &step.command, connection);
+            if position == 0 { write_details(out) } else { out.optional(Rank::Detail, write_details) }
         }
     }
 }
@@ -260,15 +267,17 @@ fn write_last_command(out: &mut Document, steps: &[NextStep], connection: &Conne
 
 /// Adds the cluster's reports, the advice, and what was tried if nothing holds.
 fn write_background(out: &mut Document, report: &FixReport) {
-    let has_action = !report.fixes.is_empty() || has_instruction(&report.next_steps);
-    if out.includes(Detail::Normal) || report.fixes.is_empty() {
-        write_cluster_reports(out, &report.summary.reports, &report.summary.pools);
+    write_cluster_reports(out, &report.summary.reports, &report.summary.pools);
+
+    if !report.advice.is_empty() {
+        out.heading("Advice (not verified):");
     }
-    if out.includes(Detail::Normal) || !has_action {
-        out.list("Advice (not verified):", report.advice.iter().map(ToString::to_string));
+    for advice in &report.advice {
+        out.item(1, advice.to_string());
     }
-    if report.fixes.is_empty() && (out.includes(Detail::Normal) || !has_action) {
-        write_rejected(out, report);
+
+    if report.fixes.is_empty() {
+        out.optional(Rank::Background, |out| write_rejected(out, report));
     }
 
     if let Some(reason) = report.stopped_early {

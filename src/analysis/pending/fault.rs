@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use schedscope_api::Str;
 
 use super::report::{PendingGroup, PendingReason};
-use crate::causes::{Cause, OutsideCause, Shortage, TerminationBlock, WorkloadName};
-use crate::explain::{Scale, first_and_more};
+use crate::causes::{Cause, ClaimProblem, OutsideCause, Shortage, TerminationBlock, WorkloadName};
+use crate::explain::{Scale, counted, first_and_more};
 
 /// The groups that one repair resolves, worst first. There is at least one.
 pub(super) struct Fault<'a> {
@@ -20,6 +20,8 @@ enum Origin<'a> {
     Nodes(BTreeSet<&'a Str>),
     /// The same nodes lack a resource, whatever each pod requests.
     Shortage(&'a Shortage),
+    /// The causes have the same wording, apart from the claim and its volume. The text has neither name.
+    Claims(String),
     /// The causes have the same wording.
     Clause(String),
 }
@@ -34,6 +36,9 @@ impl<'a> Origin<'a> {
             PendingReason::Blocked(cause) if let nodes @ [_, ..] = failed_nodes(cause) => {
                 Self::Nodes(nodes.iter().collect())
             }
+            PendingReason::Blocked(cause) if let Some(names) = claim_names(cause) => {
+                Self::Claims(group.clause().replacen(&names, "", 1))
+            }
             _ => Self::Clause(group.clause()),
         }
     }
@@ -46,9 +51,21 @@ impl<'a> Origin<'a> {
                 true
             }
             (Self::Shortage(a), Self::Shortage(b)) => a.resource == b.resource && a.node == b.node,
-            (Self::Clause(a), Self::Clause(b)) => a == b,
+            (Self::Claims(a), Self::Claims(b)) | (Self::Clause(a), Self::Clause(b)) => a == b,
             _ => false,
         }
+    }
+}
+
+/// Returns the words with which a cause names a claim, unless the fault is in that claim itself.
+fn claim_names(cause: &Cause) -> Option<String> {
+    match cause {
+        Cause::Claim { problem: ClaimProblem::Missing { .. } | ClaimProblem::Terminating, .. } => None,
+        Cause::Claim { claim, .. } => Some(format!("Claim {} ", claim.name)),
+        Cause::VolumeTopology { volume, .. } => {
+            Some(format!("claim {} ({}) ", volume.claim.name, volume.volume))
+        }
+        _ => None,
     }
 }
 
@@ -124,6 +141,10 @@ impl<'a> Fault<'a> {
                 format!(
                     "Insufficient {resource}: each pod requests at least {least}, and at most {free} is free, on {node}"
                 )
+            }
+            Origin::Claims(_) => {
+                let claims: BTreeSet<String> = causes().filter_map(claim_names).collect();
+                format!("{first} (the same for {})", counted(claims.len() - 1, "other claim"))
             }
             Origin::Clause(clause) => clause.clone(),
         }

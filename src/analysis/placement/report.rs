@@ -19,7 +19,7 @@ use super::search::{Attribution, Repetition};
 use super::step::{Step, StepKind};
 use crate::analysis::AnalysisError;
 use crate::causes::{ClusterState, WorkloadName};
-use crate::document::{Block, Detail, Document, Tone};
+use crate::document::{Block, Document, Rank, Tone};
 use crate::explain::selectors::describe_term;
 use crate::explain::{OriginReport, counted, listed};
 use crate::past::Past;
@@ -176,9 +176,7 @@ impl PlacementReport {
         for caveat in &self.caveats {
             out.item(1, caveat);
         }
-        if out.includes(Detail::Normal) {
-            out.items(1, self.evidence.iter().cloned());
-        }
+        out.optional(Rank::Detail, |out| out.items(1, self.evidence.iter().cloned()));
     }
 }
 

@@ -3,7 +3,7 @@
 use schedscope_sandbox::store::CreateRejection;
 
 use super::status::{Hold, PendingPods, Replicas, Rollout, RolloutState, Stall};
-use crate::document::{Column, Detail, Document, Table};
+use crate::document::{Column, Detail, Document, Rank, Table};
 use crate::explain::{counted, first_and_more};
 
 /// Maximum number of nodes that are named.
@@ -11,8 +11,15 @@ const MAX_NODES: usize = 5;
 
 /// Adds a table of the rollouts, followed by the reasons for those that do not simply finish.
 pub(crate) fn write(out: &mut Document, rollouts: &[Rollout]) {
-    let is_shown = |it: &&Rollout| out.includes(Detail::Normal) || it.fails() || !it.is_finished();
-    let rollouts: Vec<&Rollout> = rollouts.iter().filter(is_shown).collect();
+    let is_notable = |it: &&Rollout| it.fails() || !it.is_finished();
+    out.with_short_form(
+        Rank::Background,
+        |out| write_rollouts(out, &Vec::from_iter(rollouts)),
+        |out| write_rollouts(out, &Vec::from_iter(rollouts.iter().filter(is_notable))),
+    );
+}
+
+fn write_rollouts(out: &mut Document, rollouts: &[&Rollout]) {
     if rollouts.is_empty() {
         return;
     }
@@ -28,7 +35,7 @@ pub(crate) fn write(out: &mut Document, rollouts: &[Rollout]) {
     out.gap();
     out.table(Table::new(words.into_iter().chain(numbers), rollouts.iter().map(row)));
 
-    for rollout in &rollouts {
+    for rollout in rollouts {
         out.list(&format!("{}:", rollout.workload), reasons(rollout, out.detail()));
     }
     if rollouts.iter().any(|it| matches!(it.state, RolloutState::Stalled(Stall::Pending | Stall::Rejected))) {

@@ -7,7 +7,7 @@ use super::assumption::Assumption;
 use super::list::Warnings;
 use super::recorded::{ComparedVerdict, VerdictAgreement};
 use super::warning::{Severity, Warning};
-use crate::document::{Block, Detail, Document, Paragraph, Tone};
+use crate::document::{Block, Detail, Document, Paragraph, Rank, Tone};
 use crate::explain::{counted, listed};
 
 /// Maximum number of distinct messages of the cluster that are shown as text.
@@ -42,10 +42,12 @@ fn write_warning(out: &mut Document, warning: &Warning) {
     let (label, tone) = if is_note { ("Note", Tone::Muted) } else { ("Warning", Tone::Warning) };
     out.push(Block::Aside { label, paragraph: Paragraph::new(warning.message()).with_tone(tone) });
 
-    if let Some(remedy) = warning.remedy()
-        && (out.includes(Detail::Normal) || !is_note)
-    {
-        out.add(Paragraph::new(remedy).indented(2).with_tone(Tone::Muted));
+    let Some(remedy) = warning.remedy() else { return };
+    let remedy = Paragraph::new(remedy).indented(2).with_tone(Tone::Muted);
+    if is_note {
+        out.optional(Rank::Routine, |out| out.add(remedy));
+    } else {
+        out.add(remedy);
     }
 }
 
@@ -98,7 +100,8 @@ fn write_agreement(out: &mut Document, warnings: &Warnings) {
         [only] => only.age().map(|age| format!(" ({age})")).unwrap_or_default(),
         _ => String::new(),
     };
-    out.add(Paragraph::new(format!("The cluster's scheduler agrees{scope}.")).with_tone(Tone::Muted));
+    let paragraph = Paragraph::new(format!("The cluster's scheduler agrees{scope}.")).with_tone(Tone::Muted);
+    out.optional(Rank::Routine, |out| out.add(paragraph));
 }
 
 /// Adds one paragraph per distinct message, with the age of its first pod.

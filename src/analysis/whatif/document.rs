@@ -10,13 +10,13 @@ use super::effect::{PodEffect, PodOutcome, Setback};
 use super::report::{Verdict, WhatIfReport};
 use super::text;
 use crate::causes::Cause;
-use crate::document::{Column, Detail, Document, Table, Tone};
+use crate::document::{Column, Detail, Document, Rank, Table, Tone};
 use crate::explain::{counted, first_and_more};
 use crate::findings::{ComponentState, Outage};
 use crate::rollout;
 
 /// Maximum number of different causes for one outcome, in a report that would not fit a screen.
-const LEAST_CAUSES: usize = 1;
+const N_CAUSES_IF_SHORT: usize = 1;
 
 /// Adds the report, with the command for the cluster that `connection` selects.
 pub fn write(out: &mut Document, report: &WhatIfReport, connection: &ConnectionFlags) {
@@ -27,27 +27,30 @@ pub fn write(out: &mut Document, report: &WhatIfReport, connection: &ConnectionF
     }
 
     // The verdict names the components that the changes take down.
-    let is_shown = |it: &&ComponentState| {
-        out.includes(Detail::Normal)
-            || it.outage.as_ref().is_some_and(|it| !matches!(it, Outage::LosesInstances))
-    };
-    let components: Vec<String> =
-        report.components.iter().filter(is_shown).map(text::component_message).collect();
-    out.list("Control plane:", components);
+    let is_news =
+        |it: &&ComponentState| it.outage.as_ref().is_some_and(|it| !matches!(it, Outage::LosesInstances));
+    let components = || report.components.iter();
+    out.with_short_form(
+        Rank::Background,
+        |out| out.list("Control plane:", components().map(text::component_message)),
+        |out| out.list("Control plane:", components().filter(is_news).map(text::component_message)),
+    );
 
     write_workloads(out, report);
     rollout::text::write(out, &report.rollouts);
     out.list("Rejected by admission:", report.other_rejections().map(ToString::to_string));
     write_pods(out, &report.pods);
 
-    // Each note is a cost or a limit of the answer, so none is left out.
-    let notes = notes(report, out.detail());
-    if !notes.is_empty() {
-        out.heading("Notes:");
-    }
-    for note in notes {
-        out.item(1, note);
-    }
+    // Each note is a cost or a limit of the answer, so only the answers of autoscalers are ever cut.
+    out.abridged(out.max_listed(), |out, n_refusals| {
+        let notes = notes(report, out.detail(), n_refusals);
+        if !notes.is_empty() {
+            out.heading("Notes:");
+        }
+        for note in notes {
+            out.item(1, note);
+        }
+    });
 
     out.gap();
     // A message can contain the warnings of a manifest, so none is left out.
@@ -72,7 +75,9 @@ pub const fn tone(verdict: Verdict) -> Tone {
 }
 
 /// Returns the sentences that qualify the verdict, and are about no single pod or workload. They are not sanitized.
-pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
+///
+/// At most `n_refusals` of them say why an autoscaler adds no node.
+pub fn notes(report: &WhatIfReport, detail: Detail, n_refusals: usize) -> Vec<String> {
     let mut notes: Vec<String> = report.violated_budgets.iter().map(text::violation_message).collect();
     notes.extend(report.unmet_rules.iter().map(|(rule, n_runs)| {
         format!("After {n_runs} of {}, {}.", counted(report.runs.total, "run"), rule.line())
@@ -85,7 +90,7 @@ pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
         format!("{pod} is a static pod, and keeps running. To stop it, remove its manifest from the node.")
     }));
     notes.extend(report.missed_requeue.iter().map(ToString::to_string));
-    notes.extend(text::refusals(&report.growth, Document::new(detail).max_listed()));
+    notes.extend(text::refusals(&report.growth, n_refusals));
 
     let needs_old_node = |effect: &PodEffect| {
         effect.outcome == PodOutcome::StopsWithNode
@@ -108,23 +113,33 @@ fn write_blocked(out: &mut Document, drain: &DrainReport, n_pods: usize) {
     }
 
     out.heading(text::heading(PodOutcome::Blocked, n_pods) + ":");
-    let (shown, others) = drain.blocked.split_at(drain.blocked.len().min(out.max_listed()));
-    for group in shown {
-        out.item(1, first_and_more(group.pods.iter(), out.max_listed()));
-        out.item(2, text::blocker_message(&group.blocker));
-        out.item(2, format!("What to do: {}", text::blocker_advice(&group.blocker)));
-    }
-    out.more(1, others.iter().map(|group| group.pods.len()).sum());
+    out.abridged(out.max_listed(), |out, limit| {
+        let (shown, others) = drain.blocked.split_at(drain.blocked.len().min(limit));
+        for group in shown {
+            out.item(1, first_and_more(group.pods.iter(), limit));
+            out.item(2, text::blocker_message(&group.blocker));
+            out.item(2, format!("What to do: {}", text::blocker_advice(&group.blocker)));
+        }
+        out.more(1, others.iter().map(|group| group.pods.len()).sum());
+    });
 }
 
 fn write_workloads(out: &mut Document, report: &WhatIfReport) {
-    let is_shown = |it: &&Availability| it.impact() != Impact::Serving || out.includes(Detail::Normal);
-    let workloads: Vec<&Availability> = report.workloads.iter().filter(is_shown).collect();
+    let affected = Vec::from_iter(report.workloads.iter().filter(|it| it.impact() != Impact::Serving));
 
     // The verdict says what happens to the first workloads, except in an upgrade.
-    let n_redundant =
-        if out.includes(Detail::Normal) || report.upgrade().is_some() { 0 } else { text::MAX_NAMES };
-    if workloads.len() <= n_redundant {
+    let n_named = if report.upgrade().is_some() { 0 } else { text::MAX_NAMES };
+    let write_short = |out: &mut Document| {
+        if affected.len() > n_named {
+            out.abridged(affected.len(), |out, limit| write_availability(out, &affected, limit));
+        }
+    };
+    let all = Vec::from_iter(&report.workloads);
+    out.with_short_form(Rank::Detail, |out| write_availability(out, &all, out.max_listed()), write_short);
+}
+
+fn write_availability(out: &mut Document, workloads: &[&Availability], limit: usize) {
+    if workloads.is_empty() {
         return;
     }
 
@@ -135,44 +150,58 @@ fn write_workloads(out: &mut Document, report: &WhatIfReport) {
         names.into_iter().chain(text::availability_cells(it))
     };
 
-    let (shown, others) = workloads.split_at(workloads.len().min(out.max_listed()));
+    let (shown, others) = workloads.split_at(workloads.len().min(limit));
     out.gap();
     out.table(Table::new(words.into_iter().chain(numbers.map(Column::number)), shown.iter().map(row)));
     out.more(1, others.len());
 }
 
 fn write_pods(out: &mut Document, pods: &[PodEffect]) {
-    let is_shown = |effect: &&PodEffect| {
-        let least = match effect.outcome {
-            _ if effect.is_in_rollout => Detail::Full,
-            // The verdict counts these, and nothing is wrong with them.
-            PodOutcome::Moved
-            | PodOutcome::Yields
-            | PodOutcome::StopsWithNode
-            | PodOutcome::Replaced
-            | PodOutcome::Scheduled
-            | PodOutcome::Added
-            | PodOutcome::Removed => Detail::Normal,
-            _ => Detail::Least,
-        };
-        effect.outcome != PodOutcome::Blocked && out.includes(least)
+    let is_shown = |it: &&PodEffect| {
+        it.outcome != PodOutcome::Blocked && (!it.is_in_rollout || out.includes(Detail::Full))
     };
     let shown: Vec<&PodEffect> = pods.iter().filter(is_shown).collect();
 
     let mut messages = BTreeSet::new();
     for effects in shown.chunk_by(|a, b| a.outcome == b.outcome) {
-        write_outcome(out, effects, &mut messages);
+        let mut earlier = messages.clone();
+        let write = |out: &mut Document| write_outcome(out, effects, out.max_listed(), &mut messages);
+        if is_harmless(effects[0].outcome) {
+            out.optional(Rank::Background, write);
+        } else {
+            out.with_short_form(Rank::Detail, write, |out| {
+                write_outcome(out, effects, N_CAUSES_IF_SHORT, &mut earlier)
+            });
+        }
     }
 }
 
-/// Adds the pods that have one outcome. Consecutive pods with the same details share them. `messages` are those of
-/// the scheduler that are already written.
-fn write_outcome(out: &mut Document, effects: &[&PodEffect], messages: &mut BTreeSet<String>) {
+/// Returns whether nothing is wrong with the pods that have an outcome. The verdict counts them.
+const fn is_harmless(outcome: PodOutcome) -> bool {
+    matches!(
+        outcome,
+        PodOutcome::Moved
+            | PodOutcome::Yields
+            | PodOutcome::StopsWithNode
+            | PodOutcome::Replaced
+            | PodOutcome::Scheduled
+            | PodOutcome::Added
+            | PodOutcome::Removed
+    )
+}
+
+/// Adds the pods that have one outcome, with at most `n_causes`. Consecutive pods with the same
+/// details share them. `messages` are those of the scheduler that are already written.
+fn write_outcome(
+    out: &mut Document,
+    effects: &[&PodEffect],
+    n_causes: usize,
+    messages: &mut BTreeSet<String>,
+) {
     out.heading(text::heading(effects[0].outcome, effects.len()) + ":");
 
-    let limit = if out.includes(Detail::Normal) { out.max_listed() } else { LEAST_CAUSES };
     let mut groups = effects.chunk_by(|a, b| a.message == b.message && text::details(a) == text::details(b));
-    for group in groups.by_ref().take(limit) {
+    for group in groups.by_ref().take(n_causes) {
         let lines: Vec<String> = group.iter().map(|effect| pod_line(effect)).collect();
         let merged = lines.chunk_by(|a, b| a == b).map(|same| match same {
             [line] => line.clone(),

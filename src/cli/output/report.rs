@@ -4,7 +4,7 @@ use std::io::{stderr, stdout};
 use std::sync::Arc;
 
 use schedscope_analysis::audit;
-use schedscope_analysis::document::{Detail, Document, Paragraph, Tone};
+use schedscope_analysis::document::{Detail, Document, Paragraph, Rank, Tone};
 use schedscope_analysis::placement::UnmetRule;
 use schedscope_analysis::warnings::{self, Answer, StatedOutcome, Warnings, WarningsDocument};
 use schedscope_analysis::whatif::{Certainty, Harm, Problem, Weakness};
@@ -40,6 +40,7 @@ pub(crate) struct Printer<'a> {
 /// A report with what surrounds it.
 struct Page {
     report: Document,
+    next: Document,
     caveats: Document,
 }
 
@@ -72,32 +73,27 @@ impl<'a> Printer<'a> {
     }
 
     /// Prints the report that `write` adds to a document.
-    pub fn print(&self, write: impl Fn(&mut Document)) -> anyhow::Result<()> {
+    pub fn print(&self, write: impl FnOnce(&mut Document)) -> anyhow::Result<()> {
         print(&self.render(write))
     }
 
-    /// Like [`Self::print`], but with the least detail if the default takes more than a small screen.
-    pub fn print_on_one_screen(&self, write: impl Fn(&mut Document)) -> anyhow::Result<()> {
-        let mut page = self.page(self.detail, &write);
-
-        if self.detail == Detail::Normal && self.format == TextFormat::Text && !page.fits_screen() {
-            let least = self.page(Detail::Least, |out| {
-                write(out);
-                out.hint("-v shows more.");
-            });
-            if least.n_rows() < page.n_rows() {
-                page = least;
-            }
+    /// Like [`Self::print`], but without the least important parts if the default takes more than a small screen.
+    pub fn print_on_one_screen(&self, write: impl FnOnce(&mut Document)) -> anyhow::Result<()> {
+        let mut page = self.page(write);
+        if self.format == TextFormat::Text {
+            page.shorten();
         }
+
         print(&self.finish(page))
     }
 
     /// Returns the text for standard output. That for standard error waits for the end of the report.
-    pub fn render(&self, write: impl Fn(&mut Document)) -> String {
-        self.finish(self.page(self.detail, write))
+    pub fn render(&self, write: impl FnOnce(&mut Document)) -> String {
+        self.finish(self.page(write))
     }
 
-    fn page(&self, detail: Detail, write: impl Fn(&mut Document)) -> Page {
+    fn page(&self, write: impl FnOnce(&mut Document)) -> Page {
+        let detail = self.detail;
         let mut report = Document::new(detail);
         if self.has_verdict {
             write(&mut report);
@@ -107,14 +103,21 @@ impl<'a> Printer<'a> {
         }
 
         write_source(&mut report, self.provenance);
+
+        let mut next = Document::new(detail);
         for command in &self.next_commands {
-            report.command_line("Next", 0, command.clone());
+            next.command_line("Next", 0, command.clone());
         }
 
-        Page { report, caveats: Document::build(detail, |out| warnings::write_caveats(out, &self.warnings)) }
+        Page {
+            report,
+            next,
+            caveats: Document::build(detail, |out| warnings::write_caveats(out, &self.warnings)),
+        }
     }
 
-    fn finish(&self, Page { mut report, caveats }: Page) -> String {
+    fn finish(&self, Page { mut report, next, caveats }: Page) -> String {
+        report.append(next);
         match self.format {
             TextFormat::Text => {
                 print_after_report(&caveats.to_text(columns_of(stderr())));
@@ -129,12 +132,13 @@ impl<'a> Printer<'a> {
 }
 
 impl Page {
-    fn n_rows(&self) -> usize {
-        self.report.n_screen_rows() + self.caveats.n_screen_rows()
-    }
+    fn shorten(&mut self) {
+        let n_fixed = self.next.n_screen_rows() + n_rows_after_report() + ROWS_AROUND_REPORT;
+        let n_rows = Document::SCREEN_ROWS.saturating_sub(n_fixed);
 
-    fn fits_screen(&self) -> bool {
-        self.n_rows() + n_rows_after_report() + ROWS_AROUND_REPORT <= Document::SCREEN_ROWS
+        // All that the caveats can lose is routine, so they go first.
+        self.caveats.shorten(n_rows.saturating_sub(self.report.n_screen_rows()));
+        self.report.shorten(n_rows.saturating_sub(self.caveats.n_screen_rows()));
     }
 }
 
@@ -156,14 +160,15 @@ fn for_source(warnings: &Warnings, provenance: &Provenance) -> Warnings {
 
 /// Adds the paragraph that names the provenance of a report.
 fn write_source(out: &mut Document, provenance: &Provenance) {
-    let is_default = matches!(provenance.scheduler_configuration, ConfigurationSource::Default);
-    let text = if is_default && !out.includes(Detail::Normal) {
-        provenance.of_cluster()
-    } else {
-        provenance.to_string()
-    };
+    let add = |out: &mut Document, text: String| out.add(Paragraph::new(text).with_tone(Tone::Muted));
 
-    out.add(Paragraph::new(text).with_tone(Tone::Muted));
+    // The command names its files, but not the context that is current, or a configuration that the input holds.
+    let write_short = |out: &mut Document| match (&provenance.scheduler_configuration, &provenance.source) {
+        (ConfigurationSource::Default, ClusterSource::Files(_)) => {}
+        (ConfigurationSource::Default, _) => add(out, provenance.of_cluster()),
+        _ => add(out, provenance.to_string()),
+    };
+    out.with_short_form(Rank::Routine, |out| add(out, provenance.to_string()), write_short);
 }
 
 /// Prints the warning about an unsupported version, for a command whose output has no warnings.

@@ -176,7 +176,7 @@ impl Contents {
     ) -> Self {
         let report = Document::build(Detail::Full, write);
 
-        let mut body = Document::new(Detail::Normal);
+        let mut body = Document::new(Detail::Scrolled);
         if has_verdict {
             body.append(report);
             warnings::write_verdicts(&mut body, warnings);
@@ -189,7 +189,7 @@ impl Contents {
 
     /// Returns the title, the body and the warnings as sanitized text.
     pub(crate) fn to_text(&self) -> String {
-        let mut document = Document::new(Detail::Normal);
+        let mut document = Document::new(Detail::Scrolled);
         document.paragraph(&self.title);
         document.append(self.body.clone());
         warnings::write_caveats(&mut document, &self.warnings);

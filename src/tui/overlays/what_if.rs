@@ -31,6 +31,8 @@ pub(super) const WIDTH: u16 = 150;
 pub(super) const MIN_MAP_ROWS: u16 = 5;
 /// The rows of pods that come before the map.
 const FIRST_POD_ROWS: u16 = 12;
+/// Maximum number of answers of autoscalers above the table.
+const MAX_REFUSALS: usize = 3;
 
 const COLUMNS: [GridColumn; 4] =
     [GridColumn::left(""), GridColumn::name("POD"), GridColumn::name("BEFORE"), GridColumn::name("AFTER")];
@@ -278,7 +280,7 @@ fn changed_totals(report: &WhatIfReport) -> Option<String> {
 /// Returns the verdict, followed by its notes and the flags that a drain requires.
 fn headline(report: &WhatIfReport) -> String {
     let mut parts = vec![sentences::summary(report)];
-    parts.extend(document::notes(report, Detail::Least));
+    parts.extend(document::notes(report, Detail::Normal, MAX_REFUSALS));
 
     let flags: Vec<&str> =
         report.drain.iter().flat_map(|drain| &drain.flags).map(|flag| flag.as_str()).collect();

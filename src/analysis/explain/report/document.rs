@@ -15,7 +15,7 @@ use super::model::{
 use super::summary::{FunnelReport, Summary, sentence};
 use crate::autoscaling::PoolReport;
 use crate::causes::as_clause;
-use crate::document::{Block, Column, Count, Detail, Document, Paragraph, Table, Tone};
+use crate::document::{Block, Column, Count, Detail, Document, Paragraph, Rank, Table, Tone};
 use crate::explain::{DecisionMode, counted, cycle_status_line, first_and_more, listed};
 use crate::findings::ClusterReport;
 
@@ -29,8 +29,6 @@ const N_RANKED: usize = 5;
 const N_ORIGINS: usize = 2;
 const N_CANDIDATES: usize = 5;
 const N_FUNNEL_ROWS: usize = 10;
-/// The same for a report that would not fit a screen.
-const LEAST_FUNNEL_ROWS: usize = 3;
 /// Maximum number of pools, unless the document is full.
 const N_POOLS: usize = 3;
 /// The number of events that a report on a recording lists by default.
@@ -66,11 +64,11 @@ pub fn write_evidence(out: &mut Document, summary: &Summary) {
     write_pools(out, summary);
 
     // Both labels mean that removing the root cause is not the whole story, so the first of each is never left out.
-    let limit = if out.includes(Detail::Normal) { usize::MAX } else { 1 };
     for (label, causes) in [("Then", &summary.further), ("Also", &summary.elsewhere)] {
-        for cause in causes.iter().take(limit) {
-            out.item(1, sentence(format!("{label}: {}", as_clause(&cause.message))));
-        }
+        let mut lines =
+            causes.iter().map(|cause| sentence(format!("{label}: {}", as_clause(&cause.message))));
+        lines.next().into_iter().for_each(|line| out.item(1, line));
+        lines.for_each(|line| out.optional(Rank::Detail, |out| out.item(1, line)));
     }
     for remark in &summary.remarks {
         out.item(1, remark);
@@ -92,12 +90,25 @@ pub fn write_evidence(out: &mut Document, summary: &Summary) {
 pub(crate) fn write_pools(out: &mut Document, summary: &Summary) {
     let n_relevant = summary.pools.iter().take(N_POOLS).take_while(|pool| !pool.is_for_other_pods).count();
     let limit = match out.detail() {
-        Detail::Least => 1,
         Detail::Normal if n_relevant > 0 => n_relevant,
         Detail::Normal => N_POOLS,
-        Detail::Full => usize::MAX,
+        Detail::Scrolled | Detail::Full => usize::MAX,
     };
+    out.with_short_form(
+        Rank::Detail,
+        |out| write_answers(out, summary, limit),
+        |out| write_answers(out, summary, 1),
+    );
 
+    if let Some(cause) = &summary.cause
+        && summary.is_led_by_pool
+    {
+        out.item(1, sentence(format!("On the existing nodes: {}", as_clause(&cause.message))));
+    }
+}
+
+/// Adds the answers of the first `limit` pools.
+fn write_answers(out: &mut Document, summary: &Summary, limit: usize) {
     for (position, pool) in summary.pools.iter().take(limit).enumerate() {
         if position > 0 || !summary.is_led_by_pool {
             out.item(1, sentence(pool.message.clone()));
@@ -112,12 +123,6 @@ pub(crate) fn write_pools(out: &mut Document, summary: &Summary) {
             Paragraph::new(format!("No better: {others} (-v lists all).")).indented(2).with_tone(Tone::Muted),
         );
     }
-
-    if let Some(cause) = &summary.cause
-        && summary.is_led_by_pool
-    {
-        out.item(1, sentence(format!("On the existing nodes: {}", as_clause(&cause.message))));
-    }
 }
 
 /// Adds the statements of the cluster's components, apart from those that the answers of `pools` repeat.
@@ -129,26 +134,41 @@ pub(crate) fn write_cluster_reports(out: &mut Document, reports: &[ClusterReport
         })
     };
     let is_news = |report: &&ClusterReport| out.includes(Detail::Full) || !is_repeated(report);
-    let limit = if out.includes(Detail::Normal) { usize::MAX } else { 1 };
-
-    let shown: Vec<&ClusterReport> = reports.iter().filter(is_news).take(limit).collect();
+    let shown: Vec<&ClusterReport> = reports.iter().filter(is_news).collect();
     if !shown.is_empty() {
         out.heading("The cluster reports:");
     }
-    for report in shown {
-        out.add(Paragraph::new(report.to_string()).indented(2).shared_as(report.shareable().to_string()));
+
+    // An error is often the only evidence for the cause behind the cause.
+    let deciding = shown.iter().position(|report| !report.is_normal).unwrap_or(0);
+    for (position, report) in shown.iter().enumerate() {
+        let paragraph =
+            Paragraph::new(report.to_string()).indented(2).shared_as(report.shareable().to_string());
+        let is_repetition = shown[..position].iter().any(|earlier| earlier.reason == report.reason);
+        let rank = if report.is_normal || is_repetition { Rank::Background } else { Rank::Detail };
+        if position == deciding {
+            out.add(paragraph);
+        } else {
+            out.optional(rank, |out| out.add(paragraph));
+        }
     }
 }
 
 /// Adds why no node fits, with each node counted once. Returns whether the summary has that.
 pub fn write_funnel(out: &mut Document, summary: &Summary) -> bool {
-    let funnel = &summary.funnel;
     if !summary.has_funnel() {
         return false;
     }
 
+    out.abridged(N_FUNNEL_ROWS, |out, limit| write_counts(out, &summary.funnel, limit));
+    if let Some(note) = summary.funnel_note {
+        out.optional(Rank::Routine, |out| out.add(Paragraph::new(note).indented(2).with_tone(Tone::Muted)));
+    }
+    true
+}
+
+fn write_counts(out: &mut Document, funnel: &[FunnelReport], limit: usize) {
     // The root cause is in the last row, so a long funnel is shortened at the start.
-    let limit = if out.includes(Detail::Normal) { N_FUNNEL_ROWS } else { LEAST_FUNNEL_ROWS };
     let (folded, shown) = funnel.split_at(if funnel.len() > limit { funnel.len() + 1 - limit } else { 0 });
     let total = |rows: &[FunnelReport]| rows.iter().map(|row| row.nodes).sum::<usize>();
 
@@ -161,13 +181,6 @@ pub fn write_funnel(out: &mut Document, summary: &Summary) -> bool {
     });
     out.heading(counted(total(funnel), "node"));
     out.push(Block::Counts(others.into_iter().chain(shown.iter().map(count)).collect()));
-
-    if let Some(note) = summary.funnel_note
-        && out.includes(Detail::Normal)
-    {
-        out.add(Paragraph::new(note).indented(2).with_tone(Tone::Muted));
-    }
-    true
 }
 
 fn count(row: &FunnelReport) -> Count {

@@ -65,7 +65,7 @@ pub(super) fn explanation(page: &mut Page, pod: &Arc<Pod>, cx: &Cx<'_>) -> Optio
 /// Adds a report of `schedscope explain` with its warnings.
 pub(super) fn write_report(page: &mut Page, report: &ExplainReport) {
     page.report(|out| {
-        let document = Document::build(Detail::Normal, |out| report.write(out, MAX_EVENTS));
+        let document = Document::build(Detail::Scrolled, |out| report.write(out, MAX_EVENTS));
         warnings::write_qualified(out, document, report.warnings());
         warnings::write_caveats(out, report.warnings());
     });

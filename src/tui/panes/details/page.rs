@@ -138,7 +138,7 @@ impl Page {
 
     /// Adds what `write` adds to a document, as the command line prints it by default.
     pub(super) fn report<T>(&mut self, write: impl FnOnce(&mut Document) -> T) -> T {
-        let mut document = Document::new(Detail::Normal);
+        let mut document = Document::new(Detail::Scrolled);
         let result = write(&mut document);
 
         self.blocks.push(Block::Report(document));
