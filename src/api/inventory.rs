@@ -141,6 +141,9 @@ pub struct UnreadyContainer {
     pub error: Option<StartupError>,
     /// The exit code of its last run, if that failed.
     pub exit_code: Option<i32>,
+    /// The reason for the end of that run, such as `OOMKilled`, or an empty string.
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub exit_reason: Str,
 }
 
 impl UnreadyContainer {
@@ -165,6 +168,35 @@ pub struct PodColumns {
     /// A container whose process the runtime cannot start. STATUS shows that only until the back-off begins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unstarted_container: Option<Str>,
+    /// The container that keeps a pod in the phase Running from being ready.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing_container: Option<FailingContainer>,
+}
+
+/// A container of a running pod that is not ready, as `kubectl describe pod` shows it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct FailingContainer {
+    /// The container's name.
+    pub name: Str,
+    /// How far its current run has come.
+    pub progress: ContainerProgress,
+    /// The reason and the exit code of its last termination, if it has had one.
+    pub last_termination: Option<(Str, i32)>,
+}
+
+/// The step on the way to readiness that a container has not completed, earliest first.
+///
+/// See <https://kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle/#types-of-probe>.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum ContainerProgress {
+    /// It is waiting or terminated.
+    NotRunning,
+    /// It runs, and its status has `started: false`.
+    StartupProbe,
+    /// It has started, and its status has `ready: false`.
+    ReadinessProbe,
 }
 
 /// An object of the input that was not loaded because it is invalid.

@@ -10,6 +10,7 @@ use std::fmt;
 use schedscope_api::objects::Pod;
 use schedscope_api::reported::{
     Channel, ObjectId, Observation, Reported, explains_kept_node, is_shareable, normalize_message,
+    probe_result,
 };
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Str, Time};
@@ -55,8 +56,10 @@ impl ClusterReport {
     /// Returns the report for a document that is shared: without its message, unless that holds no credentials.
     #[must_use]
     pub(crate) fn shareable(&self) -> Self {
-        let message = if is_shareable(&self.reason) { self.message.clone() } else { String::new() };
-        Self { message, ..self.clone() }
+        let Self { reason, message, .. } = self;
+        let message =
+            if is_shareable(reason) { message } else { probe_result(reason, message).unwrap_or_default() };
+        Self { message: message.to_owned(), ..self.clone() }
     }
 }
 

@@ -10,7 +10,7 @@ use super::removed_facts;
 use crate::autoscaling::Status;
 use crate::conversion::{api_group, supported_versions};
 use crate::lifecycle::LifecycleMessage;
-use crate::reported::{RELATED_KINDS, is_shareable};
+use crate::reported::{RELATED_KINDS, is_shareable, probe_result};
 use crate::startup::{STARTUP_EVENT_REASONS, StartupError};
 use crate::url::{Url, mask_urls};
 
@@ -443,6 +443,12 @@ fn reduce_message(report: &mut Value, additions: Additions<'_>) {
     let is_whole = additions.has_all_messages
         || is_shareable(reason)
         || LifecycleMessage::parse(reason, message).is_some();
+    if !is_whole && let Some(result) = probe_result(reason, message) {
+        let result = Value::from(result);
+        fields.insert("message".to_owned(), result);
+        return;
+    }
+
     let is_startup = STARTUP_EVENT_REASONS.contains(&reason);
     let is_retained = is_whole
         || is_startup && fields.get_mut("message").is_some_and(|it| retain(it, &KubeletMessage, additions));

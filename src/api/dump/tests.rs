@@ -104,6 +104,15 @@ fn event_keeps_its_message_only_if_the_reason_quotes_no_command() {
 }
 
 #[test]
+fn event_of_a_probe_keeps_its_kind_but_not_its_output() {
+    let message = "Liveness probe failed: curl -H 'token: SECRET'";
+    let event =
+        retained(json!({"apiVersion": "v1", "kind": "Event", "reason": "Unhealthy", "message": message}));
+
+    assert_eq!(event["message"], "Liveness probe failed");
+}
+
+#[test]
 fn custom_condition_keeps_its_message_for_a_listed_reason_or_on_request() {
     let message = |reason: &str, has_all_messages: bool| {
         let condition = json!({"type": "Ready", "reason": reason, "message": "see https://example.test/abc"});

@@ -12,10 +12,12 @@ use super::parts::split;
 use super::tree::{Anchors, Builder, Node, entries, get, get_path, items, text, text_at};
 use super::yaml::Yaml;
 use super::{lifecycle, observations};
+use crate::Str;
 use crate::admission_policies::{BINDING, POLICY, PolicyObject};
 use crate::conversion::api_group;
 use crate::dump::{SchedulerPod, scheduler_flags};
 use crate::finished_pod::is_start_error;
+use crate::finished_pod::leading_name;
 use crate::inventory::{FailureEvent, Lease, PodAutoscaler, SchedulingEvent, UnreadyContainer};
 use crate::objects::Pod;
 use crate::startup::{STARTUP_EVENT_REASONS, StartupError};
@@ -296,10 +298,6 @@ fn read_unready_status(
     status: usize,
     is_init: bool,
 ) -> Option<UnreadyContainer> {
-    let exit_code = |state: &str| {
-        let code = get_path(nodes, status, &[state, "terminated", "exitCode"])?;
-        i32::deserialize(Decoder::new(nodes, code)).ok()
-    };
     let is_set = |field: &str| {
         get(nodes, status, field)
             .is_some_and(|at| bool::deserialize(Decoder::new(nodes, at)).is_ok_and(|it| it))
@@ -307,7 +305,7 @@ fn read_unready_status(
 
     let reason = text_at(nodes, status, &["state", "waiting", "reason"]);
     // A sidecar holds up the next container only until it has started.
-    let is_done = exit_code("state") == Some(0)
+    let is_done = termination(nodes, status, "state").is_some_and(|(_, code)| code == 0)
         || is_set("ready")
         || is_set("started") && is_sidecar(nodes, root, status);
     if reason.is_none() && (!is_init || is_done) {
@@ -317,14 +315,28 @@ fn read_unready_status(
     let reason = start_error(nodes, status)
         .or(reason)
         .or_else(|| text_at(nodes, status, &["state", "terminated", "reason"]));
+    let (exit_reason, exit_code) = last_termination(nodes, status).filter(|(_, code)| *code != 0).unzip();
     Some(UnreadyContainer {
         name: text_at(nodes, status, &["name"])?.into(),
         is_init,
         is_sidecar: is_sidecar(nodes, root, status),
         reason: reason.unwrap_or_default().into(),
         error: text_at(nodes, status, &["state", "waiting", "message"]).and_then(StartupError::parse),
-        exit_code: exit_code("state").or_else(|| exit_code("lastState")).filter(|code| *code != 0),
+        exit_code,
+        exit_reason: exit_reason.unwrap_or_default(),
     })
+}
+
+/// Returns the reason and the exit code of the latest run of a container that has ended.
+pub(super) fn last_termination(nodes: &[Node<'_>], status: usize) -> Option<(Str, i32)> {
+    termination(nodes, status, "state").or_else(|| termination(nodes, status, "lastState"))
+}
+
+fn termination(nodes: &[Node<'_>], status: usize, state: &str) -> Option<(Str, i32)> {
+    let terminated = get_path(nodes, status, &[state, "terminated"])?;
+    let code = i32::deserialize(Decoder::new(nodes, get(nodes, terminated, "exitCode")?)).ok()?;
+
+    Some((leading_name(text_at(nodes, terminated, &["reason"]).unwrap_or_default()), code))
 }
 
 /// Returns the reason in a container's status if the last attempt to start its process has failed.

@@ -3,10 +3,10 @@
 use serde::Deserialize;
 
 use super::decode::Decoder;
-use super::facts::{is_sidecar, start_error};
+use super::facts::{is_sidecar, last_termination, start_error};
 use super::tree::{Node, get_path, items, text_at};
 use crate::finished_pod::{FinalStatus, PodFailure, leading_name};
-use crate::inventory::PodColumns;
+use crate::inventory::{ContainerProgress, FailingContainer, PodColumns};
 use crate::objects::Pod;
 
 struct ContainerState {
@@ -85,7 +85,28 @@ pub(super) fn read(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Option<PodColu
             .find(|status| start_error(nodes, *status).is_some())
             .and_then(|status| text_at(nodes, status, &["name"]))
             .map(leading_name),
+        failing_container: (pod.status.phase == "Running").then(|| failing_container(nodes, root)).flatten(),
     })
+}
+
+/// Returns the container or sidecar that is furthest from being ready. The others often wait for it.
+fn failing_container(nodes: &[Node<'_>], root: usize) -> Option<FailingContainer> {
+    let list = |name| get_path(nodes, root, &["status", name]).into_iter().flat_map(|it| items(nodes, it));
+    let sidecars = list("initContainerStatuses").filter(|it| is_sidecar(nodes, root, *it));
+
+    let read = |status: usize| {
+        let is_running = get_path(nodes, status, &["state", "running"]).is_some();
+        let progress = match field(nodes, status, &["started"]) {
+            _ if !is_running => ContainerProgress::NotRunning,
+            Some(false) => ContainerProgress::StartupProbe,
+            _ => ContainerProgress::ReadinessProbe,
+        };
+        let name = leading_name(text_at(nodes, status, &["name"])?);
+        Some(FailingContainer { name, progress, last_termination: last_termination(nodes, status) })
+    };
+    let unready =
+        sidecars.chain(list("containerStatuses")).filter(|it| field(nodes, *it, &["ready"]) == Some(false));
+    unready.filter_map(read).min_by_key(|it| it.progress)
 }
 
 /// Returns the statuses of the init containers, followed by those of the other containers.

@@ -53,6 +53,14 @@ pub fn is_shareable(reason: &str) -> bool {
     has_word(SHAREABLE_REASONS, reason) || reason.starts_with("OutOf")
 }
 
+/// Returns the start of an `Unhealthy` Event's message, which names the probe. What follows is the probe's output.
+pub fn probe_result<'a>(reason: &str, message: &'a str) -> Option<&'a str> {
+    let start = message.split(':').next().filter(|_| reason == "Unhealthy")?;
+    let (kind, result) = start.split_once(" probe ")?;
+
+    (has_word("Liveness Readiness Startup", kind) && has_word("failed errored", result)).then_some(start)
+}
+
 /// Returns whether an API version belongs to a custom resource.
 pub(crate) fn is_custom(api_version: &str) -> bool {
     let group = api_group(api_version);

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::url::mask_urls;
 use crate::{NamespacedName, Str, Time};
 use conventions::NODE_PROVISIONERS;
-pub use conventions::{RELATED_KINDS, explains_kept_node, is_relevant_event, is_shareable};
+pub use conventions::{RELATED_KINDS, explains_kept_node, is_relevant_event, is_shareable, probe_result};
 
 /// Maximum number of observations per object. The oldest is dropped first.
 const MAX_OBSERVATIONS: usize = 8;

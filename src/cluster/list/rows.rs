@@ -91,6 +91,7 @@ fn add_pod_row(pods: &mut PodRows, headings: &[Value], row: &Value) -> Result<()
         // The time of the last restart follows the number.
         restarts: cell("Restarts")?.split(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0),
         unstarted_container: None,
+        failing_container: None,
     };
     pods.columns.insert(metadata.key(), columns);
 

@@ -1,7 +1,7 @@
 //! The list of causes outside the scheduler, with their stable codes.
 
 use schedscope_api::finished_pod::{KubeletEviction, KubeletRejection, PodFailure};
-use schedscope_api::inventory::{Unprocessed, UnreadyContainer};
+use schedscope_api::inventory::{FailingContainer, Unprocessed, UnreadyContainer};
 use schedscope_api::objects::NodeCondition;
 use schedscope_api::startup::StartupError;
 use schedscope_api::{Duration, NamespacedName, Str};
@@ -193,8 +193,8 @@ pub enum OutsideCause {
         node: Str,
         /// Whether the node is ready, so that the fault is the pod's own.
         is_node_ready: bool,
-        /// A container whose process the runtime cannot start.
-        unstarted_container: Option<Str>,
+        /// What the pod's status says about it.
+        evidence: Unreadiness,
     },
     /// The pod runs, and its StatefulSet keeps failing to update or delete it.
     UpdateFailed {
@@ -393,4 +393,20 @@ impl OutsideCause {
             _ => self.into(),
         }
     }
+}
+
+/// What the status of a running pod says about why it is not ready.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Unreadiness {
+    /// The runtime cannot start the process of the container with this name.
+    StartError(Str),
+    /// A container does not run, or does not pass a probe.
+    Container(FailingContainer),
+    /// No container explains it, as for a readiness gate.
+    Condition {
+        /// The reason of the Ready condition, which may be empty.
+        reason: String,
+        /// Its message, which may be empty.
+        message: String,
+    },
 }

@@ -25,7 +25,8 @@ use queue::Starvation;
 
 pub(crate) use cause::CreateFailureKind;
 pub use cause::{
-    CreateFailure, Gate, GateOwner, HolderRole, KnownGate, OutsideCause, TerminationBlock, VolumeInUse,
+    CreateFailure, Gate, GateOwner, HolderRole, KnownGate, OutsideCause, TerminationBlock, Unreadiness,
+    VolumeInUse,
 };
 pub(crate) use cause::{MAX_SILENCE, PERIODIC_RETRY};
 pub use creation::{MissingPods, missing_pods, top_controller, unexplained_missing_pods};

@@ -1,8 +1,9 @@
 //! Pods that have started and are not ready.
 
-use schedscope_api::objects::{Pod, PodReadiness};
+use schedscope_api::inventory::PodColumns;
+use schedscope_api::objects::{Condition, Pod, PodReadiness};
 
-use super::cause::OutsideCause;
+use super::cause::{OutsideCause, Unreadiness};
 use super::volumes::unready_condition;
 use crate::causes::state::ClusterState;
 
@@ -19,8 +20,16 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
         return None;
     }
 
-    let columns = cluster.inventory.pod_columns.get(&pod.key());
-    let unstarted_container =
-        if is_node_ready { columns.and_then(|it| it.unstarted_container.clone()) } else { None };
-    Some(OutsideCause::NotReady { node: node.clone(), is_node_ready, unstarted_container })
+    let columns = cluster.inventory.pod_columns.get(&pod.key()).filter(|_| is_node_ready);
+    let evidence = match columns {
+        Some(PodColumns { unstarted_container: Some(name), .. }) => Unreadiness::StartError(name.clone()),
+        Some(PodColumns { failing_container: Some(container), .. }) => {
+            Unreadiness::Container(container.clone())
+        }
+        _ => {
+            let Condition { reason, message, .. } = pod.condition("Ready").cloned().unwrap_or_default();
+            Unreadiness::Condition { reason, message }
+        }
+    };
+    Some(OutsideCause::NotReady { node: node.clone(), is_node_ready, evidence })
 }

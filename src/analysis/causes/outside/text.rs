@@ -4,12 +4,14 @@ use std::fmt::{self, Display, Formatter};
 
 use schedscope_api::finished_pod::KubeletEviction;
 use schedscope_api::inventory::Unprocessed;
-use schedscope_api::inventory::UnreadyContainer;
+use schedscope_api::inventory::{ContainerProgress, FailingContainer, UnreadyContainer};
 use schedscope_api::startup::StartupError;
 use schedscope_api::time::format_age;
 use schedscope_api::url::mask_urls;
 
-use super::cause::{CreateFailure, Gate, GateOwner, HolderRole, OutsideCause, TerminationBlock, VolumeInUse};
+use super::cause::{
+    CreateFailure, Gate, GateOwner, HolderRole, OutsideCause, TerminationBlock, Unreadiness, VolumeInUse,
+};
 use crate::explain::{counted, listed};
 
 /// Maximum number of further gates that are named.
@@ -107,12 +109,7 @@ impl Display for OutsideCause {
                     "A container has started on {node}, but its postStart hook has probably not returned"
                 )
             }
-            Self::NotReady { node, unstarted_container: Some(name), .. } => {
-                write!(f, "The container runtime of {node} cannot start the process of container {name}")
-            }
-            Self::NotReady { node, is_node_ready: true, .. } => {
-                write!(f, "It has started on {node}, but its Ready condition is false")
-            }
+            Self::NotReady { node, is_node_ready: true, evidence } => not_ready(f, node, evidence),
             Self::NotReady { node, is_node_ready: false, .. } => write!(f, "Its node {node} is not ready"),
             Self::Provisioning { claim, provisioner: Some(driver), is_driver_missing: true, .. } => {
                 write!(f, "The CSI driver {driver} of claim {} is not registered on any node", claim.name)
@@ -150,7 +147,14 @@ impl Display for OutsideCause {
                 write!(f, "Scheduled on {node}, but the pod's sandbox and network cannot be set up")?;
                 detail(f, error.as_ref(), "the pod's Events")
             }
-            Self::InitContainer(UnreadyContainer { name, reason, exit_code, is_sidecar, .. }) => {
+            Self::InitContainer(UnreadyContainer {
+                name,
+                reason,
+                exit_code,
+                exit_reason,
+                is_sidecar,
+                ..
+            }) => {
                 let role = if *is_sidecar { "sidecar" } else { "init container" };
                 write!(f, "Scheduled, but {role} {name} ")?;
                 match (exit_code, &**reason) {
@@ -159,7 +163,12 @@ impl Display for OutsideCause {
                     (None, "") => f.write_str("has not completed")?,
                     (None, _) => f.write_str("fails")?,
                 }
-                if reason.is_empty() { Ok(()) } else { write!(f, " ({reason})") }
+
+                // `Error` only says that the exit code is not 0.
+                let is_news = &**exit_reason != "Error" && exit_reason != reason;
+                let reasons = is_news.then_some(exit_reason).into_iter().chain([reason]);
+                let reasons: Vec<&str> = reasons.map(|it| &**it).filter(|it| !it.is_empty()).collect();
+                if reasons.is_empty() { Ok(()) } else { write!(f, " ({})", reasons.join(", ")) }
             }
             Self::NodeNotReady { node, condition } => {
                 write!(f, "Scheduled on {node}, but the node is not ready")?;
@@ -211,6 +220,34 @@ impl Display for VolumeInUse {
             HolderRole::Replica => write!(f, "the replica {holder}"),
             HolderRole::Terminating => write!(f, "the terminating pod {holder}"),
             HolderRole::Other => write!(f, "pod {holder}"),
+        }
+    }
+}
+
+fn not_ready(f: &mut Formatter<'_>, node: &str, evidence: &Unreadiness) -> fmt::Result {
+    match evidence {
+        Unreadiness::StartError(name) => {
+            write!(f, "The container runtime of {node} cannot start the process of container {name}")
+        }
+        Unreadiness::Container(FailingContainer { name, progress, last_termination }) => {
+            let state = match progress {
+                ContainerProgress::NotRunning => "is not running",
+                ContainerProgress::StartupProbe => "has not passed its startup probe",
+                ContainerProgress::ReadinessProbe => "has not passed its readiness probe",
+            };
+            write!(f, "It has started on {node}, but container {name} {state}")?;
+
+            last_termination.iter().try_for_each(|(reason, code)| {
+                let separator = if reason.is_empty() { "" } else { ", " };
+                write!(f, " (last termination: {reason}{separator}exit code {code})")
+            })
+        }
+        Unreadiness::Condition { reason, message } => {
+            write!(f, "It has started on {node}, but its Ready condition is false")?;
+            if !reason.is_empty() {
+                write!(f, " ({reason})")?;
+            }
+            if message.is_empty() { Ok(()) } else { write!(f, ": {}", clause(message)) }
         }
     }
 }

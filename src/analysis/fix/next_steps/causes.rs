@@ -7,7 +7,7 @@ use super::evidence::Evidence;
 use super::next_step::{Instruction, NextStep};
 use super::{claims, commands, control_plane, finished_pods, kubelet, nodes, other_pods, resizes};
 use crate::causes::outside::unready_condition;
-use crate::causes::{Cause, OutsideCause};
+use crate::causes::{Cause, OutsideCause, Unreadiness};
 
 /// Returns the step that follows from a cause alone, without findings.
 pub(super) fn step(evidence: Evidence<'_>, cause: &Cause) -> NextStep {
@@ -88,7 +88,7 @@ fn outside(evidence: Evidence<'_>, cause: &OutsideCause) -> Option<Instruction> 
         OutsideCause::PostStartHook(_) => Some(Instruction::owner(
             "Check what the postStart hook waits for. It has no timeout, so move long work into an init container.",
         )),
-        OutsideCause::NotReady { unstarted_container: Some(name), .. } => {
+        OutsideCause::NotReady { evidence: Unreadiness::StartError(name), .. } => {
             Some(finished_pods::for_start_error(name))
         }
         OutsideCause::KubeletRejected { node, rejection, is_pinned, .. } => {

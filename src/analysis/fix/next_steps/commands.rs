@@ -2,11 +2,12 @@
 
 use schedscope_api::NamespacedName;
 use schedscope_api::finished_pod::{KubeletEviction, PodFailure, is_start_error};
+use schedscope_api::inventory::ContainerProgress;
 use schedscope_api::shell::ShellCommand;
 
 use crate::causes::{
     AffinityTargets, Cause, ClaimProblem, CreateFailureKind, DeviceProblem, NodeSet, OutsideCause,
-    TerminationBlock,
+    TerminationBlock, Unreadiness,
 };
 
 pub(super) fn get(kinds: &str) -> ShellCommand {
@@ -134,6 +135,12 @@ fn for_outside(cause: &OutsideCause, subject: &NamespacedName) -> ShellCommand {
         OutsideCause::Provisioning { claim, .. } => describe("persistentvolumeclaim", claim),
         OutsideCause::VolumeInUse(_) => get("volumeattachments"),
         OutsideCause::InitContainer(container) if container.has_log() => {
+            logs(subject).flag("--container", &container.name)
+        }
+        OutsideCause::NotReady { evidence: Unreadiness::Container(container), .. }
+            if container.progress == ContainerProgress::NotRunning
+                && container.last_termination.is_some() =>
+        {
             logs(subject).flag("--container", &container.name)
         }
         OutsideCause::KubeletRejected { node, .. }
