@@ -20,6 +20,8 @@ pub struct Check {
     pub runs: Runs,
     /// What keeps the check from passing, worst first.
     pub problems: Vec<Problem>,
+    /// The problems that only other runs than the worst one have.
+    pub(super) problems_of_other_runs: Vec<Problem>,
     /// The workloads with a pod that waits for a new node.
     pub waiting: Vec<WorkloadName>,
     /// The workloads that have a brief downtime.
@@ -42,6 +44,7 @@ impl Check {
             verdict: report.verdict(),
             runs: report.runs,
             problems: problems_of(report),
+            problems_of_other_runs: report.problems_of_other_runs.clone(),
             waiting: report.growth.waiting.keys().cloned().collect(),
             restarting: restarting.map(|it| it.workload.clone()).collect(),
             limits: limits.cloned().collect(),

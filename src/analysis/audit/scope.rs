@@ -146,11 +146,14 @@ impl AuditScope {
         };
 
         for check in checks {
-            self.remove_other_namespaces(check);
+            check.waiting.retain(|it| self.includes(it));
+            check.restarting.retain(|it| self.includes(it));
+            self.retain_counting(&mut check.problems, &mut counts);
 
-            check.problems.retain(|it| it.weakness.is_due_to_control_plane() || counts(it));
-            if !check.problems.iter().any(is_of_control_plane) {
-                check.problems.retain(|it| !it.weakness.is_due_to_control_plane());
+            // The worst run was chosen for all namespaces, and with the accepted problems.
+            if check.problems.is_empty() {
+                check.problems = std::mem::take(&mut check.problems_of_other_runs);
+                self.retain_counting(&mut check.problems, &mut counts);
             }
             if check.problems.is_empty() {
                 check.problems.extend(check.doubt.take().map(inconclusive).filter(&mut counts));
@@ -168,18 +171,17 @@ impl AuditScope {
         acceptance
     }
 
-    fn remove_other_namespaces(&self, check: &mut Check) {
-        if self.namespaces.is_empty() {
-            return;
-        }
-
-        check.waiting.retain(|it| self.includes(it));
-        check.restarting.retain(|it| self.includes(it));
-        check.problems.retain(|it| it.workload.as_ref().is_none_or(|workload| self.includes(workload)));
+    fn retain_counting(&self, problems: &mut Vec<Problem>, counts: &mut impl FnMut(&Problem) -> bool) {
+        problems.retain(|it| it.workload.as_ref().is_none_or(|workload| self.includes(workload)));
 
         // The control plane concerns a namespace only if one of its pods is not replaced without it.
-        if !check.problems.iter().any(|it| it.weakness.is_due_to_control_plane()) {
-            check.problems.retain(|it| !is_of_control_plane(it));
+        if !self.namespaces.is_empty() && !problems.iter().any(|it| it.weakness.is_due_to_control_plane()) {
+            problems.retain(|it| !is_of_control_plane(it));
+        }
+
+        problems.retain(|it| it.weakness.is_due_to_control_plane() || counts(it));
+        if !problems.iter().any(is_of_control_plane) {
+            problems.retain(|it| !it.weakness.is_due_to_control_plane());
         }
     }
 }

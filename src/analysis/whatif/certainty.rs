@@ -39,6 +39,19 @@ pub(super) fn assess(
     let other_doubt =
         evidence.warnings.inconclusive().find(|warning| known().all(|it| it.doubt() != Some(warning)));
 
+    let mut others: Vec<Problem> = Vec::new();
+    for problem in runs.iter().flatten() {
+        let is_same = |it: &Problem| {
+            (&it.workload, it.harm, it.loses_majority, it.weakness.code())
+                == (&problem.workload, problem.harm, problem.loses_majority, problem.weakness.code())
+        };
+        if problem.harm != Harm::Unknown && !problems.iter().chain(&others).any(is_same) {
+            others.push(problem.clone());
+        }
+    }
+    others.sort_by_key(|it| it.harm);
+
+    report.problems_of_other_runs = others;
     report.other_doubt = other_doubt.cloned();
     report.problems = problems;
     report.warnings = evidence.warnings;

@@ -93,6 +93,8 @@ pub struct WhatIfReport {
     pub workloads: Vec<Availability>,
     /// What the verdict follows from, worst first.
     pub problems: Vec<Problem>,
+    /// The problems that only the other runs have, worst first. They decide if those above do not count.
+    pub problems_of_other_runs: Vec<Problem>,
     /// The affected pods, sorted by outcome, workload and name.
     pub pods: Vec<PodEffect>,
     /// Set if a change is a drain.
