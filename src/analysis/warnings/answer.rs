@@ -11,13 +11,13 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::PodResult;
 use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin};
-use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::Behavior;
 use schedscope_scheduler::framework::{Code, ReasonCode, Status};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::plugins::names;
+use schedscope_scheduler::{Scheduler, hold};
 
-use super::assumption::{Action, Assumption};
+use super::assumption::{Action, Assumption, PodSource};
 use super::dependencies::{Admission, Dependencies, Dependency, Lift, Need, claim_keys};
 use super::doubt::{Doubt, doubts};
 use super::evidence::Evidence;
@@ -167,7 +167,7 @@ impl<'a> Answer<'a> {
         review.confirm_missing_pods();
 
         let explicit = actions.iter().flat_map(|it| it.assumptions(objects, inventory));
-        let assumptions: BTreeSet<Assumption> = explicit.chain(self.implied_assumptions()).collect();
+        let assumptions: BTreeSet<Assumption> = explicit.chain(self.implied_assumptions(loaded)).collect();
         let unwatched = review.unwatched_needs(&assumptions);
         let mut doubted = BTreeMap::new();
         // Handwritten manifests define the whole cluster, so there is no evidence against them.
@@ -222,16 +222,22 @@ impl<'a> Answer<'a> {
     }
 
     /// Returns what an answer takes for granted by stating that a pod without a node gets one, whatever its actions.
-    fn implied_assumptions(&self) -> impl Iterator<Item = Assumption> {
+    fn implied_assumptions(&self, loaded: &ObjectStore) -> impl Iterator<Item = Assumption> {
         let objects = self.sandbox.api().objects();
         let fitting = self
             .pods
             .iter()
             .filter(|(pod, outcome)| *outcome == StatedOutcome::Scheduled && !pod.is_assigned());
-        // The diagnosis of the pod itself covers its binding.
+
+        // A sandbox binds a pod that an operator holds in the cluster.
+        let was_held = |pod: &Pod| loaded.pods.get(&pod.key()).is_some_and(|it| hold::reported(it).is_some());
+        let released = self.pods.iter().filter(move |(pod, _)| pod.is_assigned() && was_held(pod));
+
+        // The diagnosis of a pod without a node covers its binding.
         fitting
             .flat_map(move |(pod, _)| Action::Binds(pod).assumptions(objects, self.sandbox.inventory()))
             .filter(|it| !matches!(it, Assumption::BindingSucceeds(_)))
+            .chain(released.map(|(pod, _)| Assumption::BindingSucceeds(PodSource::of(pod))))
     }
 
     /// Returns those controllers of the answer's new pods for which `loaded` has a pod that admission treats alike.
