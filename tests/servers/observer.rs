@@ -130,6 +130,20 @@ fn observer_reports_pending_pods_by_cause_and_agreement_but_no_cycles() {
 }
 
 #[test]
+fn observer_reports_a_pod_that_has_a_node_and_cannot_start() {
+    let observer = start(&["--observe"]);
+    wait_for("the observer is ready", || get(&observer, "/readyz").starts_with("HTTP/1.1 200"));
+
+    let mut stranded = pod("stranded", "1");
+    stranded["spec"]["nodeName"] = json!("node-1");
+    observer.sandbox.create(PODS, &stranded);
+    stranded["status"] = json!({"phase": "Pending"});
+    observer.sandbox.update(&format!("{PODS}/stranded/status"), &stranded);
+
+    metrics_with(&observer, r#"schedscope_pending_pods{cause="bound",namespace="default"} 1"#);
+}
+
+#[test]
 #[ignore = "slow"]
 fn namespaces_beyond_the_limit_are_combined_and_the_largest_keeps_its_name() {
     let scheduler = start(&["--disabled-metrics=schedscope_pending_pod_oldest_age_seconds"]);

@@ -98,13 +98,21 @@ impl Sandbox {
     }
 
     pub fn create(&self, path: &str, object: &Value) {
+        self.send("POST", path, object, "201 Created");
+    }
+
+    pub fn update(&self, path: &str, object: &Value) {
+        self.send("PUT", path, object, "200 OK");
+    }
+
+    fn send(&self, method: &str, path: &str, object: &Value, status: &str) {
         let body = object.to_string();
         let mut stream = self.client.tls(Version::Http1, b"");
         let headers = format!("host: localhost\r\nauthorization: Bearer {}\r\n", self.token);
         let request =
-            format!("POST {path} HTTP/1.1\r\n{headers}content-length: {}\r\n\r\n{body}", body.len());
+            format!("{method} {path} HTTP/1.1\r\n{headers}content-length: {}\r\n\r\n{body}", body.len());
         stream.write_all(request.as_bytes()).unwrap();
-        read_until(&mut stream, b"201 Created");
+        read_until(&mut stream, status.as_bytes());
     }
 }
 

@@ -30,6 +30,8 @@ use crate::causes::Diagnoser;
 const MAX_NAMESPACES: usize = 100;
 /// The label value of the other namespaces. It is not a valid name of one.
 const OTHER_NAMESPACES: &str = "_other";
+/// The cause of a pod that has a node. Why it has not started is in its Events and its containers, which are not watched.
+const BOUND: &str = "bound";
 /// Maximum time that a scrape waits for the diagnosis that it has started.
 const SCRAPE_WAIT: Duration = Duration::from_secs(2);
 const DIAGNOSIS_TIME_LIMIT: Duration = Duration::from_secs(20);
@@ -41,12 +43,15 @@ const fn gauge(name: &'static str, labels: &'static [&'static str], help: &'stat
     Family { name, kind: Kind::Gauge, stability: Stability::Alpha, labels, help }
 }
 
-const PENDING: Family =
-    gauge("schedscope_pending_pods", &["cause", "namespace"], "Number of pods without a node.");
+const PENDING: Family = gauge(
+    "schedscope_pending_pods",
+    &["cause", "namespace"],
+    "Number of pods without a node, or that have one and have not started.",
+);
 const OLDEST: Family = gauge(
     "schedscope_pending_pod_oldest_age_seconds",
     &["cause", "namespace"],
-    "Time since the creation of the oldest pod without a node.",
+    "Time since the creation of the oldest Pending pod.",
 );
 const DIAGNOSIS_AGE: Family = gauge(
     "schedscope_pending_diagnosis_age_seconds",
@@ -155,15 +160,15 @@ impl ClusterMetrics {
 
 /// Returns the series of the Pending pods.
 fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &MetricFilter) -> String {
-    let unassigned = scheduler.objects().pods.unassigned().values();
-    let pods: Vec<&Arc<Pod>> = unassigned.filter(|pod| !pod.is_terminal() && !pod.is_terminating()).collect();
-    if pods.is_empty() {
-        return String::new();
-    }
+    let is_pending = |pod: &&Arc<Pod>| {
+        (!pod.is_assigned() || pod.status.phase == "Pending") && !pod.is_terminal() && !pod.is_terminating()
+    };
+    let pods: Vec<&Arc<Pod>> = scheduler.objects().pods.values().filter(is_pending).collect();
 
     let job = JobHandle::with_time_limit(Some(DIAGNOSIS_TIME_LIMIT));
-    let diagnoser = Diagnoser::new(ClusterSnapshot::new(scheduler, inventory, at));
-    let report = diagnoser.pending_in(&job).unwrap_or_else(|error| {
+    let diagnose = || Diagnoser::new(ClusterSnapshot::new(scheduler, inventory, at)).pending_in(&job);
+    let report = if pods.iter().all(|pod| pod.is_assigned()) { Ok(Arc::default()) } else { diagnose() };
+    let report = report.unwrap_or_else(|error| {
         tracing::warn!(pods = pods.len(), err = %error, "Unable to diagnose the Pending pods in time");
         Arc::default()
     });
@@ -175,7 +180,8 @@ fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &Metr
     let mut counts = Vec::new();
     let mut ages = Vec::new();
     for pod in &pods {
-        let cause = causes.get(&pod.key()).copied().unwrap_or(PendingReason::NotEvaluated.code());
+        let unknown = if pod.is_assigned() { BOUND } else { PendingReason::NotEvaluated.code() };
+        let cause = causes.get(&pod.key()).copied().unwrap_or(unknown);
         let namespace = named.get(&*pod.metadata.namespace).copied().unwrap_or(OTHER_NAMESPACES);
         let age = at.saturating_since(pod.metadata.creation_timestamp.unwrap_or(at));
         counts.push((vec![cause, namespace], 1.0));
