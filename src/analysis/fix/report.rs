@@ -250,7 +250,9 @@ impl FixReport {
 
     /// Returns whether the pod awaits a node, or its cause ends by itself and has not lasted longer than is normal.
     pub fn only_waits(&self) -> bool {
-        self.awaits_node() || self.diagnosis.findings.iter().any(Finding::is_normal_wait)
+        self.awaits_node()
+            || self.cause().is_some_and(Cause::ends_with_termination)
+            || self.diagnosis.findings.iter().any(Finding::is_normal_wait)
     }
 
     /// Returns whether the pod needs a fix in the cluster, or `None` if that is unknown.
