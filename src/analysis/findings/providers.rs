@@ -228,7 +228,7 @@ impl Need {
     }
 
     /// Whether each node needs its own pod of the provider.
-    fn is_per_node(&self) -> bool {
+    pub(crate) fn is_per_node(&self) -> bool {
         match self {
             Self::Network | Self::Mount(_) | Self::Resource(_) => true,
             Self::Taint(key) => taint_owner(key).is_none(),
@@ -414,7 +414,10 @@ impl<'a> Search<'a> {
 
         let is_unread = |kind: &WorkloadKind| {
             let coverage = self.cluster.inventory.coverage(kind.as_str());
-            matches!(coverage, Coverage::NotRead | Coverage::Forbidden | Coverage::Unavailable)
+            // An input without any DaemonSet was most likely made without that kind.
+            let is_omitted = *coverage == Coverage::Absent && *kind == WorkloadKind::DaemonSet;
+            self.need.is_per_node() && is_omitted
+                || matches!(coverage, Coverage::NotRead | Coverage::Forbidden | Coverage::Unavailable)
         };
         Some(if kinds.iter().any(is_unread) { Provider::WorkloadsUnread } else { Provider::Absent })
     }

@@ -384,7 +384,8 @@ fn group(
             pools: Vec::new(),
         };
         let group = groups.entry(key).or_insert_with(new);
-        group.pods.push(PendingPod { key: pod.key(), node, age, reason });
+        let has_started = pod.is_assigned() && pod.status.phase != "Pending";
+        group.pods.push(PendingPod { key: pod.key(), node, has_started, age, reason });
         group.count += 1;
     }
 
@@ -454,7 +455,11 @@ fn symptoms(cluster: ClusterState<'_>, groups: &[PendingGroup]) -> BTreeSet<Work
             Some(Need::Neighbor(_)) => true,
             Some(need) => {
                 let listed = providers.entry(need).or_insert_with_key(|need| {
-                    groups.iter().filter(|it| meets(it, need)).map(|it| &it.workload).collect()
+                    groups
+                        .iter()
+                        .filter(|it| meets(it, need) && leaves_unmet(it, need))
+                        .map(|it| &it.workload)
+                        .collect()
                 });
                 !listed.is_empty()
             }
@@ -470,6 +475,12 @@ fn symptoms(cluster: ClusterState<'_>, groups: &[PendingGroup]) -> BTreeSet<Work
     // A provider is never the symptom of what waits for it.
     symptoms.retain(|workload| !providers.values().any(|listed| listed.contains(&workload)));
     symptoms
+}
+
+/// Returns whether a need stays unmet for want of the pods of a group that would meet it. A second replica of a
+/// controller is not needed, and the operator of a network plugin is not the agent that each node needs.
+fn leaves_unmet(group: &PendingGroup, need: &Need) -> bool {
+    &*group.workload.kind == "DaemonSet" || !need.is_per_node() && group.count == group.total
 }
 
 /// Adds the number of existing pods to the total of each workload.

@@ -104,6 +104,8 @@ pub struct PendingPod {
     pub key: NamespacedName,
     /// The node that the pod is bound to.
     pub node: Option<Str>,
+    /// Whether it is past its start, and is listed because it is stuck terminating or holds up a StatefulSet.
+    pub has_started: bool,
     /// The pod's age at the time of the input, if the input has its creation time.
     pub age: Option<Duration>,
     /// Why the pod is Pending. Identical pods share the value.
