@@ -9,7 +9,10 @@ use schedscope_analysis::whatif::Harm;
 use schedscope_session::{AnalysisCommand, SessionCommand, SessionView, WhatIfRequest};
 
 use super::what_if::{CONTEXTS, MIN_MAP_ROWS, WIDTH, map_height, put_map, verdict_role};
-use super::{Contents, Overlay, OverlayCx, OverlayOutcome, put_hints, put_table, put_wrapped, result_dialog};
+use super::{
+    Contents, Overlay, OverlayCx, OverlayOutcome, ResultArea, put_hints, put_table, put_wrapped,
+    result_dialog,
+};
 use crate::action::{Action, Context};
 use crate::panes::Cx;
 use crate::panes::map::{NodeMap, finished_audit};
@@ -27,7 +30,7 @@ const COLUMNS: [GridColumn; 4] = [
 /// The lines for the selected row. They do not vary, so that the map stays in place.
 const DETAIL_ROWS: u16 = 3;
 /// The lines of the table that come before the map.
-const FIRST_ROWS: u16 = 5;
+const FIRST_ROWS: u16 = 12;
 
 /// A workload of a finding, with its rank.
 struct Row<'a>(usize, &'a Exposure);
@@ -134,7 +137,8 @@ impl Overlay for AuditOverlay {
         let n_text = n_headline + n_detail + n_notes + 1;
         let n_map = map_height(&self.map, screen, width, cx);
         let size = (width, n_rows.saturating_add(n_text + n_map));
-        let inner = result_dialog(screen, size, 20, &Line::from("audit"), &report.warnings, buf, cx);
+        let area = ResultArea { size, top: 20, n_essential: size.1 - n_map };
+        let inner = result_dialog(screen, area, &Line::from("audit"), &report.warnings, buf, cx);
 
         let left = inner.height.saturating_sub(n_text);
         let n_map = n_map.min(left.saturating_sub(n_rows.min(FIRST_ROWS)));

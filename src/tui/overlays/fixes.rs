@@ -12,8 +12,8 @@ use schedscope_api::summary::counted;
 use schedscope_session::{AnalysisCommand, AnalysisResult, SessionCommand, SessionView};
 
 use super::{
-    Contents, Overlay, OverlayCx, OverlayOutcome, document_lines, put_hints, put_lines, put_table,
-    put_wrapped, result_dialog,
+    Contents, Overlay, OverlayCx, OverlayOutcome, ResultArea, document_lines, put_hints, put_lines,
+    put_table, put_wrapped, result_dialog,
 };
 use crate::action::{Action, Context};
 use crate::panes::Cx;
@@ -112,7 +112,14 @@ impl Overlay for FixesOverlay {
         let n_fixes = text::length(cx.with_pane_cx(|cx| table::height(&COLUMNS, &rows, width + 2, cx)));
         let size = (width + 2, n_fixes.saturating_add(n_details).saturating_add(n_header + 3));
         let title = Line::from(text::clean(&title(report)).into_owned());
-        let inner = result_dialog(screen, size, 30, &title, &report.warnings, buf, cx);
+        let inner = result_dialog(
+            screen,
+            ResultArea { size, top: 30, n_essential: 0 },
+            &title,
+            &report.warnings,
+            buf,
+            cx,
+        );
         let Some(available) = inner.height.checked_sub(n_header + 2) else { return };
         put_wrapped(Rect { height: n_header, ..inner }, buf, &summary, 0, Role::Text, cx);
         let height = n_fixes.min(available - n_details.min(available * 2 / 3));

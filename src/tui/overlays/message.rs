@@ -5,7 +5,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use super::{Contents, Overlay, OverlayCx, OverlayOutcome, document_lines, moved, put_lines, result_dialog};
+use super::{
+    Contents, Overlay, OverlayCx, OverlayOutcome, ResultArea, document_lines, moved, put_lines, result_dialog,
+};
 use crate::action::{Action, Context};
 use crate::widgets::{frame, text};
 
@@ -57,7 +59,14 @@ impl Overlay for Message {
 
         let title = Line::from(text::clean(&self.contents.title).into_owned());
         let size = (width + 2, text::length(lines.len()));
-        let area = result_dialog(screen, size, 38, &title, &self.contents.warnings, buf, cx);
+        let area = result_dialog(
+            screen,
+            ResultArea { size, top: 38, n_essential: 0 },
+            &title,
+            &self.contents.warnings,
+            buf,
+            cx,
+        );
         self.height = usize::from(area.height).max(1);
         self.n_lines = lines.len();
 

@@ -302,17 +302,30 @@ fn dialog(
     Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner }
 }
 
+/// Where a dialog with the result of an analysis is, and how much room its contents require.
+#[derive(Clone, Copy)]
+struct ResultArea {
+    /// The columns and rows of the contents.
+    size: (u16, u16),
+    /// The position, as for [`dialog`].
+    top: u16,
+    /// The rows of the contents that come before all but the first warnings.
+    n_essential: u16,
+}
+
 /// Like `dialog`, with the warnings of an analysis below the returned area. They get at most a quarter of the
-/// screen's height, and less if they are only notes.
+/// screen's height, and less if they are only notes, or if the essential rows would not fit.
 fn result_dialog(
     screen: Rect,
-    size: (u16, u16),
-    top: u16,
+    ResultArea { size, top, n_essential }: ResultArea,
     title: &Line<'_>,
     warnings: &Warnings,
     buf: &mut Buffer,
     cx: &OverlayCx<'_>,
 ) -> Rect {
+    /// The borders, the margins and the row above the warnings.
+    const FRAME_ROWS: u16 = 5;
+
     if warnings.relevant().next().is_none() {
         return dialog(screen, size, top, title, buf, cx);
     }
@@ -321,7 +334,8 @@ fn result_dialog(
     let body = crate::input::result_warnings(warnings);
     let width = size.0.min(screen.width.saturating_sub(4)).saturating_sub(2);
     let n_lines = text::length(text::wrap(&body, usize::from(width)).len());
-    let n_rows = n_lines.min(screen.height / share).max(1);
+    let n_spare = screen.height.saturating_sub(n_essential.saturating_add(FRAME_ROWS));
+    let n_rows = n_lines.min(screen.height / share).min(n_spare.max(2)).max(1);
 
     let mut title = title.clone();
     if warnings.is_inconclusive() {

@@ -14,8 +14,8 @@ use schedscope_session::{AnalysisCommand, SessionCommand, SessionView, WhatIfSta
 
 use super::fixes::connection;
 use super::{
-    Contents, Overlay, OverlayCx, OverlayOutcome, availability, dialog, put_hints, put_table, put_wrapped,
-    result_dialog,
+    Contents, Overlay, OverlayCx, OverlayOutcome, ResultArea, availability, dialog, put_hints, put_table,
+    put_wrapped, result_dialog,
 };
 use crate::action::{Action, Context};
 use crate::panes::map::{NodeMap, finished_audit};
@@ -188,7 +188,14 @@ impl WhatIfOverlay {
                 .into_iter()
                 .fold(1, u16::saturating_add),
         );
-        let inner = result_dialog(screen, size, 20, &Line::from(title(view)), &report.warnings, buf, cx);
+        let inner = result_dialog(
+            screen,
+            ResultArea { size, top: 20, n_essential: 0 },
+            &Line::from(title(view)),
+            &report.warnings,
+            buf,
+            cx,
+        );
         if inner.height < 3 {
             return;
         }
