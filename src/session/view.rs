@@ -194,13 +194,23 @@ impl SessionView {
         self
     }
 
-    /// Returns the age of a pod, if its creation time is known. For a Pending pod of a dump, this is its age when
+    /// Returns the age of a pod, if its creation time is known. For a pod of a dump, this is its age when
     /// the dump was taken plus the simulated time, because the simulated clock is unrelated to the dump's.
     pub fn age_of(&self, pod: &Pod) -> Option<Duration> {
         let inventory = &self.input.inventory;
-        if inventory.is_snapshot && !inventory.has_session_clock && inventory.pending_pod(pod).is_some() {
-            return age_in_snapshot(inventory, pod).map(|age| age.saturating_add(self.elapsed));
+        if inventory.is_snapshot && !inventory.has_session_clock {
+            let is_simulated =
+                |created: &Time| *created <= self.now && self.now.saturating_since(*created) <= self.elapsed;
+            let since_capture = |age: Duration| age.saturating_add(self.elapsed);
+
+            if inventory.pending_pod(pod).is_some() {
+                return age_in_snapshot(inventory, pod).map(since_capture);
+            }
+            if let Some(created) = pod.metadata.creation_timestamp.filter(|it| !is_simulated(it)) {
+                return inventory.captured_at.map(|at| since_capture(at.saturating_since(created)));
+            }
         }
+
         // The clocks of an API server and of this machine may differ.
         let created = pod.metadata.creation_timestamp.filter(|it| *it <= self.now || self.live.is_some())?;
         Some(self.now.saturating_since(created))

@@ -212,7 +212,7 @@ fn an_unknown_error_of_a_provisioner_leads_to_its_log() {
 }
 
 #[test]
-fn a_shortened_report_keeps_the_error_and_omits_the_normal_event() {
+fn a_shortened_report_keeps_the_error_and_omits_its_repetition() {
     let done = run("fix deploy/deepseek-vllm -n deepseek", &dump("short-report-drops-the-error"));
 
     assert!(
@@ -220,7 +220,7 @@ fn a_shortened_report_keeps_the_error_and_omits_the_normal_event() {
         "{}",
         done.stdout
     );
-    assert!(!done.stdout.contains("Nominated"), "{}", done.stdout);
+    assert!(!done.stdout.contains("gpu-nodepool-b7k2p"), "{}", done.stdout);
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod certainty;
 mod codes;
 mod config;
 mod dump;
+mod evidence;
 mod explain;
 mod export;
 mod findings;

@@ -48,7 +48,7 @@ impl Analysis for AuditQuery {
         self.scope.validate(objects)?;
 
         // The search for removable nodes repeats the checks.
-        let has_search = self.scope.namespaces.is_empty();
+        let has_search = self.scope.namespaces.is_empty() && !objects.nodes.is_empty();
         let total = DisruptionKind::ALL.len() * objects.nodes.len() * if has_search { 2 } else { 1 };
         let sampling = if self.is_exhaustive { Sampling::All } else { Sampling::Screening };
         let runner = Runner::new(self.workers, sampling, job, total);

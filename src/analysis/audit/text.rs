@@ -140,8 +140,9 @@ pub fn notes(report: &AuditReport) -> Vec<String> {
             "A drain that does not finish is left out, because of --namespace or --accept.",
         ),
         (report.has_run_first, "The Pending pods that fit were scheduled before the checks, as with --run."),
+        (report.checks.is_empty(), "To include the nodes, add the output of: kubectl get nodes -o yaml"),
         (
-            report.checks_of(DisruptionKind::ZoneOutage).next().is_none(),
+            !report.checks.is_empty() && report.checks_of(DisruptionKind::ZoneOutage).next().is_none(),
             "No zone outage was simulated, because the nodes are labeled with fewer than two zones.",
         ),
     ];

@@ -1,5 +1,7 @@
 //! The first line of a what-if report. It is not sanitized.
 
+use std::cmp::Reverse;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::time::format_age;
@@ -303,7 +305,9 @@ fn workload_clauses(workloads: &[&Availability], max_names: usize) -> Vec<String
     let mut last_subject = Vec::new();
 
     let mut add = |matches: fn(&Availability) -> bool, predicate: fn(&[&Availability]) -> String| {
-        let group: Vec<&Availability> = workloads.iter().copied().filter(|it| matches(it)).collect();
+        let mut group: Vec<&Availability> = workloads.iter().copied().filter(|it| matches(it)).collect();
+        // The clause gives the longest time, so the workload that has it must be among those that it names.
+        group.sort_by_key(|it| Reverse(it.time_range.map(|(_, longest)| longest)));
         let name = |it: &&Availability| format!("{} in {}", it.workload, it.workload.key.namespace);
         if group.is_empty() {
             return;

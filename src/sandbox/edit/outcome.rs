@@ -212,7 +212,7 @@ impl fmt::Display for EditOutcome {
             }
             Self::FaultsCleared { was_active: true } => f.write_str("faults cleared"),
             Self::FaultsCleared { was_active: false } => f.write_str("no faults are active"),
-            Self::Batch(description) => write!(f, "done: {description}"),
+            Self::Batch(description) => f.write_str(description),
         }
     }
 }

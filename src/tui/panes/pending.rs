@@ -75,6 +75,8 @@ struct Listing {
     n_fitting: usize,
     /// The pods that have a node and have not started. `n_pods` does not include them.
     n_unstarted: usize,
+    /// The pods that have started, and are listed because they are stuck.
+    n_stuck: usize,
     /// The number of those that were too many to schedule together with the others.
     n_fitting_alone: usize,
     n_uncreated: usize,
@@ -128,7 +130,8 @@ impl Listing {
             |test: fn(&&PendingGroup) -> bool| report.groups.iter().filter(test).map(|it| it.count).sum();
         Self {
             n_pods: pods().filter(|pod| pod.node.is_none()).count(),
-            n_unstarted: pods().filter(|pod| pod.node.is_some()).count(),
+            n_unstarted: pods().filter(|pod| pod.node.is_some() && !pod.has_started).count(),
+            n_stuck: pods().filter(|pod| pod.has_started).count(),
             n_fitting: count(|it| it.reason.is_schedulable()),
             n_fitting_alone: count(|it| *it.reason == PendingReason::FitsAlone),
             n_uncreated: count(|it| it.pods.is_empty()),
@@ -157,6 +160,7 @@ impl Listing {
             (self.n_fitting, "fits in the simulation", "fit in the simulation"),
             (self.n_fitting_alone, "more fits alone", "more fit alone and were not tried together"),
             (self.n_unstarted, "has a node and has not started", "have a node and have not started"),
+            (self.n_stuck, "has started and is stuck", "have started and are stuck"),
             (self.n_uncreated, "is not created", "are not created"),
             (n_unmet, "workload has an unmet placement rule", "workloads have an unmet placement rule"),
         ];

@@ -334,3 +334,22 @@ fn table_and_details_agree_with_pending_and_explain_on_every_fixture() {
     }
     assert!(n_compared >= 10, "{n_compared}");
 }
+
+#[test]
+fn a_pod_that_is_stuck_terminating_has_its_age_in_the_dump_and_is_not_called_unstarted() {
+    let manifest = r#"
+{apiVersion: v1, kind: Node, metadata: {name: a, uid: a}, status: {allocatable: {cpu: 4, pods: 9},
+  conditions: [{type: Ready, status: "True", lastHeartbeatTime: "2021-01-01T02:30:00Z"}]}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: p, uid: p, finalizers: [example.com/keep],
+  creationTimestamp: "2021-01-01T00:00:00Z", deletionTimestamp: "2021-01-01T01:00:00Z"},
+  spec: {nodeName: a, containers: [{name: c, image: c}]}, status: {phase: Running}}"#;
+    let inventory =
+        load(&[Source { name: "dump.yaml".to_owned(), text: manifest.to_owned() }]).unwrap().inventory;
+    let mut shell = open(&mut SandboxBackend::new(sandbox(manifest).with_inventory(inventory)));
+    press(&mut shell, "1");
+
+    let words = words(&mut shell, SMALL);
+    assert!(words.contains("No pod is Pending; 1 has started and is stuck."), "{words}");
+    assert!(words.contains("pod/p 1 of 1 150m"), "{words}");
+}
