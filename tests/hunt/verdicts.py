@@ -260,6 +260,13 @@ def judge_workload(report, name, real, expected):
     return "wrong" if report["certain"] and expected == real.before else "not certain"
 
 
+def stated_verdict(report):
+    """Returns the verdict of a report as `real_verdict` words it, which does not know the length of a downtime."""
+    if report["verdict"] != "downtime":
+        return report["verdict"]
+    return "degraded" if any(row["after"] < row["before"] for row in report["workloads"]) else "brief-downtime"
+
+
 def real_verdict(cluster, case, drain, is_preempted, workloads, expected):
     """Returns the verdict that describes the cluster after the change of a case."""
     if drain and drain.poll() is None:
@@ -316,9 +323,9 @@ def run_batch(options, cases, workload_outcomes):
                 if outcome == "wrong":
                     print(f"{case.name}: wrong: {name} has {real}\n    {command}", flush=True)
             real = real_verdict(cluster, case, drain, case.name in preempted, workloads.values(), expected.values())
-            outcome = "not certain" if not report["certain"] else "right" if report["verdict"] == real else "wrong"
+            outcome = "not certain" if not report["certain"] else "right" if stated_verdict(report) == real else "wrong"
             # No verdict that waits for a starting pod is certain, but here each of them does become ready.
-            if report["limits"] and report["verdict"] == real:
+            if report["limits"] and stated_verdict(report) == real:
                 outcome = "right if pods start"
             results.append(Result(case.change, real, outcome))
             if not outcome.startswith("right"):
