@@ -137,7 +137,8 @@ fn on_real_nodes_deleting_a_mirror_pod_frees_nothing() {
     cluster.wait_for_output("pods -l app=agent", "Running");
 
     assert_ne!(cluster.get("pod worker")["status"]["phase"], "Running");
-    assert_verdict(&report, "no-effect", true, "remove its manifest");
+    assert_verdict(&report, "no-effect", true, "deleted and recreated");
+    assert_eq!(report["staticPods"][0], "default/agent-n2");
 }
 
 #[test]
@@ -155,11 +156,11 @@ fn on_real_nodes_an_untried_revision_and_an_unsafe_sysctl_make_a_verdict_uncerta
     let report = cluster.schedscope("whatif drain n2");
     cluster.kubectl("drain n2");
     cluster.wait_for_output("pods", "CrashLoopBackOff");
-    assert_verdict(&report, "brief-downtime", false, "untried-revision");
+    assert_verdict(&report, "unknown", false, "untried-revision");
 
     let tuned =
         App::new("tuned").spec("securityContext: {sysctls: [{name: net.core.somaxconn, value: '9'}]}");
     let report = cluster.release(&tuned.deployment(1));
     cluster.wait_for_output("pods", "SysctlForbidden");
-    assert_verdict(&report, "rolls-out", false, "unsafe-sysctl");
+    assert_verdict(&report, "unknown", false, "unsafe-sysctl");
 }
