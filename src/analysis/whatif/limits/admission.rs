@@ -58,6 +58,10 @@ fn for_evictions(run: FinishedRun<'_>, webhook: &Arc<PodWebhook>) -> Option<Limi
         return Some(Limit::EvictionWebhookRestarts(webhook.name.clone()));
     }
 
+    if webhook.fails_open && own_pods.is_empty() && has_known_endpoints(run, webhook) {
+        return None;
+    }
+
     // A policy engine receives every request, and its rules are about the objects that are stored.
     (!webhook.is_for_all_resources).then(|| Limit::EvictionWebhook(webhook.name.clone()))
 }
@@ -110,6 +114,15 @@ fn skipped_webhooks(run: FinishedRun<'_>, workload: &WorkloadName, pod: &Pod) ->
         .filter(|it| it.intercepts(PodRequest::Creation, pod, run.end.api().objects()) && is_interrupted(it))
         .map(|it| Limit::SkippedWebhook(it.name.clone(), workload.clone()))
         .collect()
+}
+
+/// Returns whether the input shows all that can answer for a webhook. Without a selector, a Service has other endpoints.
+fn has_known_endpoints(run: FinishedRun<'_>, webhook: &PodWebhook) -> bool {
+    webhook.service.as_ref().is_some_and(|key| {
+        let is_listed = |kind| run.start.inventory().coverage(kind).is_complete_in(&key.namespace);
+        let service = run.start.api().objects().services.get(key);
+        is_listed("Service") && is_listed("Pod") && service.is_none_or(|it| !it.spec.selector.is_empty())
+    })
 }
 
 /// Returns the pods that answer for a webhook before the change.
