@@ -62,7 +62,9 @@ fn deployed_observer_writes_nothing_serves_metrics_and_logs_downloads() {
     let is_current = || {
         let metrics = scrape();
         sum(&metrics, r#"schedscope_pending_pods{cause="too-large",namespace="default"}"#) == 1
-            && sum(&metrics, "schedscope_pending_pods{") == 1
+            // The cluster has no kubelets, so the seven bound pods stay Pending.
+            && sum(&metrics, r#"schedscope_pending_pods{cause="not-started",namespace="default"}"#) == 7
+            && sum(&metrics, "schedscope_pending_pods{") == 8
             // Nine bindings, and a rejection each for the preemptor and the huge pod.
             && sum(&metrics, "schedscope_decisions_total") >= 11
     };

@@ -140,7 +140,7 @@ fn observer_reports_a_pod_that_has_a_node_and_cannot_start() {
     stranded["status"] = json!({"phase": "Pending"});
     observer.sandbox.update(&format!("{PODS}/stranded/status"), &stranded);
 
-    metrics_with(&observer, r#"schedscope_pending_pods{cause="bound",namespace="default"} 1"#);
+    metrics_with(&observer, r#"schedscope_pending_pods{cause="not-started",namespace="default"} 1"#);
 }
 
 #[test]

@@ -30,8 +30,6 @@ use crate::causes::Diagnoser;
 const MAX_NAMESPACES: usize = 100;
 /// The label value of the other namespaces. It is not a valid name of one.
 const OTHER_NAMESPACES: &str = "_other";
-/// The cause of a pod that has a node. Why it has not started is in its Events and its containers, which are not watched.
-const BOUND: &str = "bound";
 /// Maximum time that a scrape waits for the diagnosis that it has started.
 const SCRAPE_WAIT: Duration = Duration::from_secs(2);
 const DIAGNOSIS_TIME_LIMIT: Duration = Duration::from_secs(20);
@@ -163,12 +161,14 @@ fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &Metr
     let is_pending = |pod: &&Arc<Pod>| {
         (!pod.is_assigned() || pod.status.phase == "Pending") && !pod.is_terminal() && !pod.is_terminating()
     };
-    let pods: Vec<&Arc<Pod>> = scheduler.objects().pods.values().filter(is_pending).collect();
+    let mut pods: Vec<&Arc<Pod>> = scheduler.objects().pods.values().filter(is_pending).collect();
+    if pods.is_empty() {
+        return String::new();
+    }
 
     let job = JobHandle::with_time_limit(Some(DIAGNOSIS_TIME_LIMIT));
-    let diagnose = || Diagnoser::new(ClusterSnapshot::new(scheduler, inventory, at)).pending_in(&job);
-    let report = if pods.iter().all(|pod| pod.is_assigned()) { Ok(Arc::default()) } else { diagnose() };
-    let report = report.unwrap_or_else(|error| {
+    let diagnoser = Diagnoser::new(ClusterSnapshot::new(scheduler, inventory, at));
+    let report = diagnoser.pending_in(&job).unwrap_or_else(|error| {
         tracing::warn!(pods = pods.len(), err = %error, "Unable to diagnose the Pending pods in time");
         Arc::default()
     });
@@ -176,12 +176,14 @@ fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &Metr
     let causes: BTreeMap<&NamespacedName, &str> =
         diagnosed.map(|pod| (&pod.key, pod.reason.code())).collect();
 
+    // The report omits a bound pod if nothing shows that it is held up.
+    pods.retain(|pod| !pod.is_assigned() || causes.contains_key(&pod.key()));
+
     let named = largest_namespaces(&pods);
     let mut counts = Vec::new();
     let mut ages = Vec::new();
     for pod in &pods {
-        let unknown = if pod.is_assigned() { BOUND } else { PendingReason::NotEvaluated.code() };
-        let cause = causes.get(&pod.key()).copied().unwrap_or(unknown);
+        let cause = causes.get(&pod.key()).copied().unwrap_or(PendingReason::NotEvaluated.code());
         let namespace = named.get(&*pod.metadata.namespace).copied().unwrap_or(OTHER_NAMESPACES);
         let age = at.saturating_since(pod.metadata.creation_timestamp.unwrap_or(at));
         counts.push((vec![cause, namespace], 1.0));
