@@ -55,7 +55,11 @@ pub fn is_shareable(reason: &str) -> bool {
 
 /// Returns the start of an `Unhealthy` Event's message, which names the probe. What follows is the probe's output.
 pub fn probe_result<'a>(reason: &str, message: &'a str) -> Option<&'a str> {
-    let start = message.split(':').next().filter(|_| reason == "Unhealthy")?;
+    if reason != "Unhealthy" {
+        return None;
+    }
+
+    let start = message.split(':').next()?;
     let (kind, result) = start.split_once(" probe ")?;
 
     (has_word("Liveness Readiness Startup", kind) && has_word("failed errored", result)).then_some(start)

@@ -20,7 +20,8 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
         return None;
     }
 
-    let columns = cluster.inventory.pod_columns.get(&pod.key()).filter(|_| is_node_ready);
+    // The states of the containers are stale if their kubelet does not report.
+    let columns = if is_node_ready { cluster.inventory.pod_columns.get(&pod.key()) } else { None };
     let evidence = match columns {
         Some(PodColumns { unstarted_container: Some(name), .. }) => Unreadiness::StartError(name.clone()),
         Some(PodColumns { failing_container: Some(container), .. }) => {

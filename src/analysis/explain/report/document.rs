@@ -67,8 +67,12 @@ pub fn write_evidence(out: &mut Document, summary: &Summary) {
     for (label, causes) in [("Then", &summary.further), ("Also", &summary.elsewhere)] {
         let mut lines =
             causes.iter().map(|cause| sentence(format!("{label}: {}", as_clause(&cause.message))));
-        lines.next().into_iter().for_each(|line| out.item(1, line));
-        lines.for_each(|line| out.optional(Rank::Detail, |out| out.item(1, line)));
+        if let Some(first) = lines.next() {
+            out.item(1, first);
+        }
+        for line in lines {
+            out.optional(Rank::Detail, |out| out.item(1, line));
+        }
     }
     for remark in &summary.remarks {
         out.item(1, remark);

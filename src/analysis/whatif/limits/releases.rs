@@ -46,9 +46,13 @@ fn definition<'a>(cluster: &'a Sandbox, name: &WorkloadName) -> Option<&'a Workl
 
 /// Returns the limits of how the controller replaces the pods.
 fn of_replacement(run: FinishedRun<'_>, rollout: &Rollout, new: &Workload) -> Vec<Limit> {
+    if rollout.n_replaced == 0 {
+        return Vec::new();
+    }
+
     let workload = &rollout.workload;
     let own = run.started_pods().filter(|(effect, _)| effect.workload == *workload);
-    let Some((_, pod)) = own.last().filter(|_| rollout.n_replaced > 0) else { return Vec::new() };
+    let Some((_, pod)) = own.last() else { return Vec::new() };
 
     let mut limits = Vec::new();
     if new.custom.as_ref().is_some_and(|it| it.kind != "ReplicationController") {
