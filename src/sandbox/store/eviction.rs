@@ -8,7 +8,7 @@ use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget, PodReadiness};
 use schedscope_api::webhooks::PodRequest;
 use schedscope_api::{Duration, NamespacedName, Selector, Str, Time};
 
-use super::api::SandboxApi;
+use super::api::{SandboxApi, pod_condition};
 use super::denial::Denial;
 
 /// The reason why an eviction was rejected.
@@ -71,6 +71,12 @@ pub fn evict(
         let time = serde_json::Value::from(now.truncate_to_second().to_rfc3339());
         budget.status.disrupted_pods.insert(pod.metadata.name.to_string(), time);
         api.write(budget.into());
+    }
+
+    if !pod.is_terminating() {
+        let condition =
+            pod_condition("DisruptionTarget", "True", "EvictionByEvictionAPI", "Eviction API: evicting");
+        api.patch_pod_status(key, pod.uid(), Some(condition), None, now).map_err(|_| not_found())?;
     }
 
     let deleted = match grace_seconds {
