@@ -51,6 +51,7 @@ mod node_outage;
 mod past;
 pub mod pending;
 pub mod placement;
+pub mod rerun;
 pub mod rollout;
 pub mod subject;
 pub mod warnings;

@@ -243,6 +243,11 @@ pub enum InputPart {
     Setting,
     /// A definition or a field in a manifest.
     Manifest,
+    /// The ends of pods that a rerun runs for longer than its recording shows.
+    RunTimes {
+        /// Whether these pods may be why others stay Pending.
+        is_decisive: bool,
+    },
 }
 
 /// A workload whose status counts more ready pods than the input has.

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use schedscope_api::objects::{EVICTION_ANNOTATIONS, Labels, ObjectMeta, OpaqueDeviceConfiguration, Pod};
+use schedscope_api::time::parse_human_duration;
 use schedscope_api::{Object, Str, Url};
 use schedscope_scheduler::framework::extender::{ExtenderResponse, first_value};
 
@@ -35,6 +36,10 @@ pub const READ_ANNOTATIONS: &[&str] = &[
 /// Annotations that admission reads in a fork of a recording.
 const DEFAULT_CLASS_ANNOTATIONS: &[&str] =
     &["storageclass.beta.kubernetes.io/is-default-class", "storageclass.kubernetes.io/is-default-class"];
+
+/// Annotations from which a rerun takes the durations that a recording does not show.
+const DURATION_ANNOTATIONS: &[&str] =
+    &["sandbox.schedscope.dev/run-time", "sandbox.schedscope.dev/stop-time"];
 
 /// The fields of extender responses that the scheduler reads, in any case.
 const RESPONSE_FIELDS: &[&str] = &[
@@ -153,6 +158,7 @@ impl Masking {
     fn preserves(&self, key: &str, value: &str) -> bool {
         let is_switch = DEFAULT_CLASS_ANNOTATIONS.contains(&key) || EVICTION_ANNOTATIONS.contains(&key);
         is_switch && matches!(value, "true" | "false")
+            || DURATION_ANNOTATIONS.contains(&key) && parse_human_duration(value).is_some()
             || READ_ANNOTATIONS.contains(&key)
             || self.preserved_annotations.contains(key)
     }

@@ -40,6 +40,7 @@ mod recording;
 mod releases;
 mod remedies;
 mod reports;
+mod rerun;
 mod same_answer;
 mod security;
 mod shells;

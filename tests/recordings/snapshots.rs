@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
+use schedscope_analysis::rerun::{Rerun, read_script};
 use schedscope_analysis::whatif::recorded::recorded_summary;
 use schedscope_api::Object;
 use schedscope_debugger::Debugger;
@@ -146,14 +146,16 @@ fn recording_with_a_gap_is_compared_rerun_and_redacted() {
     assert!(comparison.pods.iter().all(|moved| moved.ends[0].is_none()), "{:?}", comparison.pods);
 
     let config = default_configuration();
-    let rerun = replay_with_config(&mut || Ok(&*bytes), &config, None, &registry, Compression::None).unwrap();
-    assert!(rerun.notes.contains(&"left out: gaps in the recording (1)".to_owned()), "{:?}", rerun.notes);
+    let script = read_script(&mut || Ok(&*bytes), &registry).unwrap();
+    let (rerun, limits) =
+        Rerun::new(&script, &config, &registry).unwrap().record(None, Compression::None).unwrap();
+    assert!(limits.notes().contains(&"left out: gaps in the recording (1)".to_owned()), "{limits:?}");
     let nodes = |bytes: &[u8]| {
         let mut debugger = open(bytes);
         debugger.go_to_end();
         debugger.target().scheduler().objects().nodes.keys().cloned().collect::<Vec<_>>()
     };
-    assert_eq!(nodes(&rerun.recording), nodes(&bytes));
+    assert_eq!(nodes(&rerun), nodes(&bytes));
 
     let (result, _) = redacted(&bytes);
     let (report, outcome) = checked(&result);

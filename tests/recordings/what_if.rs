@@ -1,7 +1,7 @@
 //! Tests for replaying a recording with a different configuration, and for sessions that change their
 //! configuration.
 
-use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
+use schedscope_analysis::rerun::{Rerun, read_script};
 use schedscope_api::Duration;
 use schedscope_recording::comparison::{NodeResult, PodFinalState, RunDifference, compare};
 use schedscope_recording::{CheckReport, check};
@@ -41,16 +41,11 @@ fn configuration(text: &str) -> SchedulerConfig {
 
 fn compare_with_config(recording: &[u8], config: &SchedulerConfig) -> (RunDifference, Vec<u8>) {
     let registry = in_tree_registry();
-    let other = replay_with_config(
-        &mut || Ok(recording),
-        config,
-        None,
-        &registry,
-        schedscope_recording::Compression::default(),
-    )
-    .unwrap();
-    let comparison = compare(&mut || Ok(recording), &mut || Ok(&*other.recording), &registry).unwrap();
-    (comparison, other.recording)
+    let script = read_script(&mut || Ok(recording), &registry).unwrap();
+    let rerun = Rerun::new(&script, config, &registry).unwrap();
+    let (other, _) = rerun.record(None, schedscope_recording::Compression::default()).unwrap();
+    let comparison = compare(&mut || Ok(recording), &mut || Ok(&*other), &registry).unwrap();
+    (comparison, other)
 }
 
 fn manifest() -> String {

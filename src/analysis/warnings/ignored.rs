@@ -6,6 +6,7 @@ pub(super) const fn code(part: InputPart) -> &'static str {
     match part {
         InputPart::InitialList | InputPart::RecordingEnd => "recording-truncated",
         InputPart::Step => "step-failed",
+        InputPart::RunTimes { .. } => "run-time-unknown",
         InputPart::Setting | InputPart::Manifest => "input-ignored",
     }
 }
@@ -14,6 +15,7 @@ pub(super) fn summary(ignored: &IgnoredInput) -> String {
     match ignored.part {
         InputPart::InitialList | InputPart::RecordingEnd => "the recording is truncated".to_owned(),
         InputPart::Step => "a step of the scenario has failed".to_owned(),
+        InputPart::RunTimes { .. } => "the recording does not show how long some pods run".to_owned(),
         InputPart::Setting | InputPart::Manifest => {
             let file = ignored.source.rsplit(['/', '\\']).next().unwrap_or_default();
             format!("a part of {file} is ignored")
@@ -32,6 +34,6 @@ pub(super) fn message(IgnoredInput { part, message, .. }: &IgnoredInput) -> Stri
             format!("What happened after the readable part of the recording is unknown: {message}.")
         }
         InputPart::Step => format!("The scenario has not run as written: {message}"),
-        InputPart::Setting | InputPart::Manifest => message.clone(),
+        InputPart::Setting | InputPart::Manifest | InputPart::RunTimes { .. } => message.clone(),
     }
 }

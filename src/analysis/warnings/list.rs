@@ -188,7 +188,10 @@ impl Findings {
 
         for ignored in &inventory.ignored {
             let severity = match ignored.part {
-                InputPart::InitialList | InputPart::Step => Severity::Inconclusive,
+                InputPart::InitialList | InputPart::Step | InputPart::RunTimes { is_decisive: true } => {
+                    Severity::Inconclusive
+                }
+                InputPart::RunTimes { is_decisive: false } => Severity::Warning,
                 // A cluster would ignore the same, and the state at which a recording breaks off did exist.
                 InputPart::RecordingEnd | InputPart::Setting | InputPart::Manifest => Severity::Warning,
             };

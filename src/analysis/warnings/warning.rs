@@ -19,7 +19,7 @@ use crate::explain::{counted, listed};
 const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 25] = [
+pub const CODES: [&str; 26] = [
     "verdict-disagrees",
     "watch-outage",
     "kind-missing",
@@ -31,6 +31,7 @@ pub const CODES: [&str; 25] = [
     "object-invalid",
     "input-ignored",
     "step-failed",
+    "run-time-unknown",
     "recording-truncated",
     "kind-absent",
     "files-unreadable",

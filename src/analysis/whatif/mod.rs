@@ -18,7 +18,6 @@ mod peers;
 mod problem;
 mod query;
 mod readiness;
-pub mod reconfigured_replay;
 pub mod recorded;
 mod repair;
 mod report;

@@ -11,8 +11,8 @@ use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::document::{Column, Detail, Document, Table};
 use schedscope_analysis::explain::counted;
+use schedscope_analysis::rerun::{Rerun, read_script};
 use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome, Warnings, cluster_warnings};
-use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
 use schedscope_analysis::whatif::recorded::recorded_summary;
 use schedscope_analysis::whatif::{Simulation, SimulationSummary, Totals};
 use schedscope_api::inventory::{InputPart, Inventory};
@@ -288,26 +288,27 @@ fn compare_recording(
         .as_ref()
         .map(|path| Compression::from_file_name(&path.to_string_lossy()))
         .unwrap_or_default();
+    let script = read_script(&mut || recorded.open(), registry).with_context(context)?;
     for (name, selection) in selections(args, version, &gates, program)? {
-        let (configuration, omissions) = resolve(selection.without_extenders(), &schedulers, program)?;
+        let (configuration, mut omissions) = resolve(selection.without_extenders(), &schedulers, program)?;
         for scheduler in schedulers.names().filter(|scheduler| configuration.profile(scheduler).is_none()) {
             print_notice(&format!(
                 "{name} has no profile for the schedulerName {scheduler:?}: its pods are not evaluated"
             ));
         }
 
-        let other =
-            replay_with_config(&mut || recorded.open(), &configuration, Some(version), registry, compression)
-                .with_context(context)?;
-        for note in &other.notes {
+        let rerun = Rerun::new(&script, &configuration, registry).with_context(context)?;
+        let (recording, limits) = rerun.record(Some(version), compression).with_context(context)?;
+        omissions.ignored.extend(limits.warning(&name));
+        for note in limits.notes() {
             print_notice(&format!("{name}: {note}"));
         }
         if let Some(path) = &args.record {
             let context = || format!("--record: {}", path.display());
-            new_file(path).with_context(context)?.write_all(&other.recording).with_context(context)?;
+            new_file(path).with_context(context)?.write_all(&recording).with_context(context)?;
         }
 
-        let bytes: Arc<[u8]> = other.recording.into();
+        let bytes: Arc<[u8]> = recording.into();
         let mut open =
             || -> Result<Box<dyn BufRead>, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&bytes)))) };
         let SimulationSummary { totals, outcome, .. } =

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use schedscope_analysis::explain::counted;
-use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
+use schedscope_analysis::rerun::{Rerun, read_script};
 use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::recorded::bundled::BUNDLED;
@@ -97,15 +97,13 @@ fn rerun(
     let config =
         recorded_release::configuration((&own.document, &own.gates), version, &GateArgs::default(), program)?;
 
-    let rerun = replay_with_config(
-        &mut || recorded.open(),
-        &config,
-        Some(version),
-        &program.registry,
-        Compression::None,
-    )?;
-    rerun.notes.iter().for_each(|note| print_notice(note));
-    Ok(RecordedSession::read(Cursor::new(rerun.recording))?)
+    let script = read_script(&mut || recorded.open(), &program.registry)?;
+    let rerun = Rerun::new(&script, &config, &program.registry)?;
+    let (recording, limits) = rerun.record(Some(version), Compression::None)?;
+
+    let warning = limits.warning(&format!("Kubernetes {}", version.cluster.version)).map(|it| it.message);
+    limits.notes().iter().chain(&warning).for_each(|note| print_notice(note));
+    Ok(RecordedSession::read(Cursor::new(recording))?)
 }
 
 fn list() -> String {

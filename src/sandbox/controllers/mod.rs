@@ -57,6 +57,8 @@ use drain::Drainer;
 pub use event_log::{ControllerEvent, ControllerEventLog};
 use kubelet_admission::StartFailure;
 use manager::disruption::NewBudgetController;
+pub use manager::images::{MAX_REPORTED_IMAGES, is_same_image};
+pub use manager::kubelets::{simulated_run_time, simulated_stop_time};
 use manager::workloads::store::{Managed, WorkloadKey, WorkloadStore};
 use manager::workloads::{self, WorkloadController};
 use manager::{ControllerKind, ControllerManager, ControllerSettings, ControllersView};

@@ -45,7 +45,7 @@ pub fn is_controlled_by(pod: &Pod, kind: &str) -> bool {
 }
 
 /// Whether a replacement of the pod has the same name.
-pub(crate) fn is_stateful(pod: &Pod) -> bool {
+pub fn is_stateful(pod: &Pod) -> bool {
     is_controlled_by(pod, "StatefulSet")
 }
 
@@ -223,7 +223,7 @@ pub fn copy_own_claims(
 }
 
 /// Returns an unused name for a copy of the pod, with a new `generateName`-style suffix.
-pub(crate) fn free_name(api: &SandboxApi, pod: &Pod) -> Str {
+pub fn free_name(api: &SandboxApi, pod: &Pod) -> Str {
     let key = pod.key();
     let base = match key.name.rsplit_once('-') {
         Some((base, _)) if pod.metadata.controller().is_some() => base,

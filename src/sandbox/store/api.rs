@@ -252,7 +252,7 @@ impl SandboxApi {
 
     /// Lets the pods that are bound from now on start later than the existing ones, because preemption takes the
     /// youngest pod. The simulated clock is unrelated to that of a dump.
-    pub(crate) fn start_pods_after_existing(&mut self, now: Time) {
+    pub fn start_pods_after_existing(&mut self, now: Time) {
         let newest = self.objects().pods.values().filter_map(|pod| pod.status.start_time).max();
         self.start_time_offset = newest.unwrap_or(now).saturating_since(now);
     }
@@ -291,9 +291,13 @@ impl SandboxApi {
         self.is_served = true;
     }
 
-    /// Sets whether kubelets are running and whether pods are evicted from lost nodes.
-    pub(crate) const fn set_node_controllers(&mut self, has_kubelets: bool, has_node_controllers: bool) {
+    /// Sets whether kubelets are running. If so, a terminating pod stays until it is [removed](Self::remove).
+    pub const fn set_has_kubelets(&mut self, has_kubelets: bool) {
         self.has_kubelets = has_kubelets;
+    }
+
+    /// Sets whether pods are evicted from lost nodes.
+    pub(crate) const fn set_has_node_controllers(&mut self, has_node_controllers: bool) {
         self.admission.has_node_controllers = has_node_controllers;
     }
 
@@ -327,7 +331,7 @@ impl SandboxApi {
     }
 
     /// Returns the UID that an object gets if it is created without one.
-    pub(crate) fn next_uid(&self, kind: Kind, key: &NamespacedName) -> Uid {
+    pub fn next_uid(&self, kind: Kind, key: &NamespacedName) -> Uid {
         generate_uid(kind.as_str(), key, self.deletions.get(&(kind, key.clone()))).into()
     }
 

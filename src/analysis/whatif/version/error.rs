@@ -7,7 +7,7 @@ use schedscope_scheduler::SchedulerError;
 use schedscope_scheduler::config::{Diagnostics, GateErrors};
 use schedscope_scheduler::framework::runtime::ProfileError;
 
-use crate::whatif::reconfigured_replay::ReconfigureError;
+use crate::rerun::RerunError;
 
 /// An error that ends an upgrade rehearsal without a report.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +35,7 @@ pub enum VersionError {
     Header(#[from] HeaderError),
     /// The recording cannot be rerun.
     #[error(transparent)]
-    Rerun(#[from] ReconfigureError),
+    Rerun(#[from] RerunError),
     /// A pod keeps preempting without being scheduled.
     #[error(transparent)]
     PreemptionLoop(#[from] PreemptionLoop),

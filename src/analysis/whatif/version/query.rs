@@ -24,8 +24,8 @@ use super::error::VersionError;
 use super::rehearsal::{Rehearsal, Rerun, Schedulers};
 use super::report::{RejectedSetting, VersionReport};
 use super::timeline::Timeline;
+use crate::rerun::{self, read_script};
 use crate::warnings::{Answer, Aspect, StatedOutcome, Warnings};
-use crate::whatif::reconfigured_replay::{rerun, rerun_options};
 
 /// Compares the decisions of two Kubernetes releases. Extenders are not called.
 #[derive(Clone, Debug)]
@@ -125,9 +125,11 @@ impl VersionQuery {
 
         timeline.push_running_pods(replay.scheduler().objects());
         let end = ClusterSnapshot::new(replay.scheduler(), inventory, replay.now()).resume(|_| {});
+        let script = read_script(&mut || open(), registry)?;
         self.report(&schedulers, &timeline, &end, &|config, tie_break, seed| {
-            let options = SchedulerOptions { tie_break, seed, ..rerun_options(&header, config)? };
-            Ok(rerun(BranchReader::open(&mut || open())?, config, options, registry)?)
+            let mut rerun = rerun::Rerun::new(&script, config, registry)?;
+            rerun.options = SchedulerOptions { tie_break, seed, ..rerun.options };
+            Ok(rerun.run()?.0)
         })
     }
 

@@ -18,7 +18,7 @@ use crate::controllers::context::ControllerContext;
 use crate::controllers::timers::{Timer, next_multiple};
 
 /// Maximum number of images that a kubelet reports (`nodeStatusMaxImages`).
-const MAX_REPORTED_IMAGES: usize = 50;
+pub const MAX_REPORTED_IMAGES: usize = 50;
 /// Interval between reports, in seconds (`nodeStatusUpdateFrequency`).
 const REPORT_INTERVAL: u64 = 10;
 
@@ -161,7 +161,7 @@ fn with_tag(image: &str) -> Str {
 }
 
 /// Whether a name in a node's `status.images` is that of a container's image. CRI-O lists a short name with any registry.
-pub(crate) fn is_same_image(listed: &str, image: &str) -> bool {
+pub fn is_same_image(listed: &str, image: &str) -> bool {
     match image.split_once('@') {
         Some((_, digest)) => listed.ends_with(digest),
         None => full_name(listed) == full_name(image) || listed.ends_with(&format!("/{}", with_tag(image))),

@@ -19,7 +19,7 @@ use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time, Uid};
 
 use super::images::Images;
 use super::pods::{annotation, changed_pod, set_condition};
-use super::settings::ControllerKind;
+use super::settings::{ControllerKind, ControllerSettings};
 use crate::controllers::context::{Controller, ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
 use crate::controllers::pod_replacement::is_controlled_by;
@@ -178,9 +178,7 @@ impl Kubelets {
 
     fn stop(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) {
         let latest = pod.metadata.deletion_timestamp.unwrap_or(cx.now).max(cx.now);
-        let time = duration(pod, "stop-time")
-            .unwrap_or(cx.settings.stop_time.max(min_stop_time(pod)))
-            .min(grace_period(pod));
+        let time = stop_time(pod, &cx.settings).min(grace_period(pod));
         let removed_at = latest.min(cx.now + time);
         let run =
             self.runs.entry(key.clone()).or_insert_with(|| PodRun::new(pod, RunState::Stopping, cx.now));
@@ -437,6 +435,20 @@ impl PodRun {
 /// Parses a duration annotation. Returns `None` if it is missing or invalid.
 fn duration(pod: &Pod, name: &str) -> Option<Duration> {
     annotation(pod, name).and_then(parse_human_duration)
+}
+
+fn stop_time(pod: &Pod, settings: &ControllerSettings) -> Duration {
+    duration(pod, "stop-time").unwrap_or_else(|| settings.stop_time.max(min_stop_time(pod)))
+}
+
+/// Returns how long a simulated kubelet with the default settings takes to stop a pod, if its grace period allows that.
+pub fn simulated_stop_time(pod: &Pod) -> Duration {
+    stop_time(pod, &ControllerSettings::default())
+}
+
+/// Returns how long a simulated kubelet runs a pod's containers, unless that is for ever or chance decides it.
+pub fn simulated_run_time(pod: &Pod) -> Option<Duration> {
+    duration(pod, "run-time")
 }
 
 /// Returns how long the pod runs; `None` means forever. The `run-time` annotation is a duration such as `30s`

@@ -13,7 +13,7 @@
 mod autoscaler;
 pub mod disruption;
 pub(super) mod images;
-mod kubelets;
+pub(super) mod kubelets;
 pub(super) mod node_lifecycle;
 mod podgc;
 mod pods;
@@ -137,5 +137,6 @@ impl ControllerManager {
 /// Hands pod termination and garbage collection from the API to the controllers that are enabled.
 fn configure_api(cx: &mut ControllerContext<'_>) {
     let is_enabled = |kind| cx.settings.is_enabled(kind);
-    cx.api.set_node_controllers(is_enabled(ControllerKind::Kubelets), is_enabled(ControllerKind::Nodes));
+    cx.api.set_has_kubelets(is_enabled(ControllerKind::Kubelets));
+    cx.api.set_has_node_controllers(is_enabled(ControllerKind::Nodes));
 }

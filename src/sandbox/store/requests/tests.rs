@@ -174,7 +174,8 @@ fn failed_precondition_blocks_deletion() {
 #[test]
 fn repeated_apply_keeps_default_tolerations_and_writes_nothing() {
     let mut api = api_with_namespace();
-    api.set_node_controllers(true, true);
+    api.set_has_kubelets(true);
+    api.set_has_node_controllers(true);
     let mut config = pod("a");
     config["spec"]["tolerations"] = json!([{"key": "a", "operator": "Exists"}]);
     let verb = ClientVerb::Apply { config: Arc::new(config), scope: UpdateScope::Main, is_forced: false };
