@@ -21,7 +21,7 @@
 //! # Ok::<(), schedscope_analysis::AnalysisError>(())
 //! ```
 //!
-//! [`causes`] and [`explain`] only read a scheduler's state. [`pending`], [`fix`], [`capacity`], [`whatif`] and [`audit`]
+//! [`causes`] and [`explain`] only read a scheduler's state. [`pending`], [`fix`], [`capacity`], [`whatif`], [`compare`] and [`audit`]
 //! implement the subcommands of the same names. Such an [`Analysis`] runs the scheduler on copies of a sandbox, and its
 //! caller chooses the thread and the time limit.
 //!
@@ -42,6 +42,7 @@ pub mod audit;
 pub mod autoscaling;
 pub mod capacity;
 pub mod causes;
+pub mod compare;
 pub mod document;
 mod event_log;
 pub mod explain;

@@ -77,7 +77,7 @@ pub use placeholders::{NoRandomKey, Placeholders, is_masked};
 pub use reader::{Location, Open, ReadError, RecordLine, RecordingReader};
 pub use record::Record;
 pub use redact::{DUMP_REDACTION_NOTICE, REDACTION_NOTICE, RedactError, RedactReport, redact, redact_dump};
-pub use replay::{CheckReport, Divergence, ReplayError, Replayer, RestoreFailure, check};
+pub use replay::{CheckReport, Divergence, ReplayError, Replayer, RestoreFailure, check, object_changes};
 pub use sink::{InputSink, handle_input};
 pub use snapshot::{Gap, InvalidRecord, RecordedSnapshot};
 pub use writer::{Compression, RecordingWriter, SnapshotError};

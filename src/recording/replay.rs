@@ -342,7 +342,7 @@ fn first_difference(scheduler: &Scheduler, recorded: &IndexMap<String, u64>) -> 
 }
 
 /// Returns the watch events that lead from one set of objects to another. Pending pods come last.
-pub(crate) fn object_changes(before: &ObjectStore, after: &ObjectStore) -> Vec<Input> {
+pub fn object_changes(before: &ObjectStore, after: &ObjectStore) -> Vec<Input> {
     let counterpart = |store: &ObjectStore, object: &Object| {
         store.get(object.kind(), &object.key()).filter(|other| other.metadata().uid == object.metadata().uid)
     };

@@ -70,6 +70,8 @@ impl PodState {
 pub struct RunSummary {
     /// Pods that were pending at the start, and pods that were created later and still exist, sorted by name.
     pub pods: Vec<PodResult>,
+    /// The pods that the run had to schedule and that are gone, in the order of their ends, each with the node that it was bound to.
+    pub ended: Vec<(NamespacedName, Option<Str>)>,
     /// Preempted pods, sorted by name.
     pub evicted: Vec<NamespacedName>,
     /// The pods and claims that admission rejected, and that are still missing.
@@ -110,12 +112,15 @@ pub fn run_with_cycle_time(
     let before = sandbox.api().objects().pods.clone();
     let mut flushes = FlushObserver::new(sandbox.scheduler());
     let mut evicted = BTreeSet::new();
+    let mut ended = Vec::new();
     let result = run_with_observer(sandbox, cycle_time, &mut |sandbox, step| {
         evicted.extend(sandbox.last_events().iter().filter_map(preempted_pod));
+        ended.extend(sandbox.last_events().iter().filter_map(|event| ended_pod(event, &before)));
         flushes.observe(sandbox.scheduler(), sandbox.last_events());
         observer(sandbox, step)
     });
     RunSummary {
+        ended,
         evicted: evicted.into_iter().collect(),
         missed_requeue: flushes.missed_requeue(),
         preemption_loop: result.err(),
@@ -127,6 +132,13 @@ pub fn run_with_cycle_time(
 fn preempted_pod(event: &WatchEvent) -> Option<NamespacedName> {
     let WatchEvent::Modified { old: Object::Pod(old), new: Object::Pod(new) } = event else { return None };
     (new.is_preempted() && !old.is_preempted()).then(|| new.key())
+}
+
+/// Returns the pod that an event deletes, with its node, unless it was already bound `before` the run.
+fn ended_pod(event: &WatchEvent, before: &PodTable) -> Option<(NamespacedName, Option<Str>)> {
+    let WatchEvent::Deleted(Object::Pod(pod)) = event else { return None };
+    let was_bound = before.get(&pod.key()).is_some_and(|old| old.uid() == pod.uid() && old.is_assigned());
+    (!was_bound).then(|| (pod.key(), pod.is_assigned().then(|| pod.spec.node_name.clone())))
 }
 
 /// Runs scheduling cycles and advances time until the sandbox is idle. Calls `observer` after each step and

@@ -1,4 +1,4 @@
-//! The threads of an audit.
+//! The threads of an audit or a comparison.
 
 use std::num::NonZero;
 use std::thread;
@@ -10,9 +10,9 @@ pub const STACK_SIZE: usize = 8 << 20;
 pub fn on_all_cores(work: &(dyn Fn() + Sync)) {
     thread::scope(|scope| {
         for _ in 1..thread::available_parallelism().map_or(1, NonZero::get) {
-            let builder = thread::Builder::new().name("audit".to_owned()).stack_size(STACK_SIZE);
+            let builder = thread::Builder::new().name("worker".to_owned()).stack_size(STACK_SIZE);
             if let Err(error) = builder.spawn_scoped(scope, work) {
-                tracing::debug!(%error, "auditing on fewer threads");
+                tracing::debug!(%error, "working on fewer threads");
             }
         }
         work();

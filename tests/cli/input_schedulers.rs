@@ -144,7 +144,7 @@ fn pod_of_an_unknown_scheduler_is_not_evaluated_by_any_command() {
     assert_eq!((&drained["after"]["pending"], &drained["after"]["notEvaluated"]), (&json!(0), &json!(2)));
     let compared = report(&run(&dir, "compare --configs default --reschedule -o json"));
     let totals = &compared["configurations"][0];
-    assert_eq!([&totals["placed"], &totals["pending"], &totals["notEvaluated"]], [1, 0, 1]);
+    assert_eq!([&totals["placed"], &totals["pending"], &totals["notEvaluated"]], [0, 0, 1]);
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn gke_pods_keep_their_preset_under_another_configuration() {
     let dir = dir(GKE);
     dir.write("wrapped.json", config_map("kube-system", "scheduler", HEAD).to_string());
     let compared = report(&run(&dir, "compare --configs wrapped.json -o json"));
-    assert_eq!(compared["configurations"][0]["placed"], 2);
+    assert_eq!(compared["configurations"][0]["placed"], 1);
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod audit;
 mod autoscalers;
 mod certainty;
 mod codes;
+mod compare;
 mod config;
 mod dump;
 mod evidence;

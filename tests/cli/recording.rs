@@ -165,7 +165,7 @@ fn compare_reruns_a_recording_and_diff_gives_the_reasons() {
         "(NodeResourcesFit -",
         "\n  Cause: NodeResourcesFit",
         "\nnode: pods, cpu and memory requests, A then B\n  big: 3 pods, 3000m, 0Mi | 0 pods, 0m, 0Mi\n",
-        "\nwaits A: 3 pods, median ",
+        "\nRECORDING  PLACED  PENDING  PREEMPTED  ATTEMPTS  WAIT P50  P90  P99\nA               3  ",
         "3 pods with a different outcome, 0 unchanged\n",
     ] {
         assert!(done.stdout.contains(line), "{line:?}: {}", done.stdout);
@@ -176,7 +176,7 @@ fn compare_reruns_a_recording_and_diff_gives_the_reasons() {
     assert_eq!(document["moved"][0]["a"]["node"], "big");
     assert!(document["moved"][0]["b"]["why"]["here"]["points"]["NodeResourcesFit"].is_i64());
     assert_eq!(document["nodes"].as_array().map(Vec::len), Some(2));
-    assert_eq!(document["waits"]["b"]["pods"], 3);
+    assert_eq!(document["totals"][1]["waits"]["pods"], 3);
     let check = dir.run(&["replay", "--check", "b.rec.zst"]);
     assert_eq!(check.code, 0, "{check:?}");
 }

@@ -11,7 +11,7 @@ use schedscope_scheduler::input::Input;
 use super::TestDir;
 use crate::support::sweep::Sweep;
 
-const PACKING: &str = "
+pub(super) const PACKING: &str = "
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
 profiles:
@@ -21,7 +21,8 @@ profiles:
 ";
 
 /// Removes the chance from the kubelets, which two runs of a scenario would draw in different orders.
-const EXACT_START: &str = "sandbox.schedscope.dev/start-time: 0s, sandbox.schedscope.dev/image-size: '1'";
+pub(super) const EXACT_START: &str =
+    "sandbox.schedscope.dev/start-time: 0s, sandbox.schedscope.dev/image-size: '1'";
 
 /// What happened to a pod, and when.
 type Events = BTreeMap<String, Vec<(String, Time)>>;
@@ -92,13 +93,23 @@ fn rerun_and_reference(scenario: &str, recorded: &str, other: &str) -> [Events; 
         let done = dir.run(&["run", "--scenario", "s.yaml", "--config", config, "--record", file]);
         assert_eq!(done.code, 0, "{done:?}");
     }
-    let done = dir.run(&["compare", "--configs", other, "--rec", "recorded.rec", "--record", "rerun.rec"]);
+    let done = dir.run(&[
+        "compare",
+        "--configs",
+        other,
+        "--rec",
+        "recorded.rec",
+        "--seeds",
+        "1",
+        "--record",
+        "rerun.rec",
+    ]);
     assert_eq!(done.code, 0, "{done:?}");
 
     [events(&dir, "rerun.rec"), events(&dir, "reference.rec")]
 }
 
-fn scenario(controllers: &str, nodes: &[u32], steps: &str) -> String {
+pub(super) fn scenario(controllers: &str, nodes: &[u32], steps: &str) -> String {
     let mut text = format!("name: test\ncontrollers: {controllers}\nlasts: 60m\ncluster:\n  objects:\n");
     for (index, cpu) in nodes.iter().enumerate() {
         let status = format!("{{allocatable: {{cpu: '{cpu}', memory: 64Gi, pods: '110'}}}}");
@@ -108,16 +119,16 @@ fn scenario(controllers: &str, nodes: &[u32], steps: &str) -> String {
     text + "steps:\n" + steps
 }
 
-fn spec(cpu: usize, more: &str) -> String {
+pub(super) fn spec(cpu: usize, more: &str) -> String {
     format!("{{containers: [{{name: c, image: job, resources: {{requests: {{cpu: '{cpu}'}}}}}}], {more}}}")
 }
 
-fn pod_step(at: &str, name: &str, annotations: &str, spec: &str) -> String {
+pub(super) fn pod_step(at: &str, name: &str, annotations: &str, spec: &str) -> String {
     let metadata = format!("{{name: {name}, annotations: {{{annotations}}}}}");
     format!("- {{at: {at}, apply: {{apiVersion: v1, kind: Pod, metadata: {metadata}, spec: {spec}}}}}\n")
 }
 
-fn job_pod(at: &str, name: &str, cpu: usize, run_time: &str, priority: usize) -> String {
+pub(super) fn job_pod(at: &str, name: &str, cpu: usize, run_time: &str, priority: usize) -> String {
     let annotations = format!("{EXACT_START}, sandbox.schedscope.dev/run-time: {run_time}");
     pod_step(at, name, &annotations, &spec(cpu, &format!("restartPolicy: Never, priority: {priority}")))
 }
@@ -135,7 +146,7 @@ fn workload_step(kind: &str, name: &str, fields: &str, annotations: &str, spec: 
 }
 
 /// Returns the steps of forty pods of three priorities that overload a small cluster.
-fn random_pods(rng: &mut Rng, annotations: &str) -> String {
+pub(super) fn random_pods(rng: &mut Rng, annotations: &str) -> String {
     let mut steps = String::new();
     let mut at = 0;
     for index in 0..40 {

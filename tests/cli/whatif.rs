@@ -224,15 +224,24 @@ fn configurations_are_compared_over_a_cluster_a_recording_and_a_scenario() {
     assert!(deviation(1) >= deviation(0), "packing is less even: {report}");
     let table = dir.run(&["compare", "--configs", "default,pack.yaml", "-f", "cluster.yaml", "--reschedule"]);
     assert_eq!(table.code, 0, "{table:?}");
-    assert!(table.stdout.starts_with("CONFIGURATION  PLACED  PENDING  PREEMPTED"), "{}", table.stdout);
+    assert!(table.stdout.contains("\nCONFIGURATION  PLACED  PENDING  PREEMPTED"), "{}", table.stdout);
     let table = dir.run(&["compare", "--configs", "default,pack.yaml", "-f", "pods.yaml"]);
-    let row = table.stdout.lines().find(|line| line.starts_with("pack.yaml")).unwrap();
+    let row = table.stdout.lines().rfind(|line| line.starts_with("pack.yaml")).unwrap();
     assert!(row.contains(&format!("{}.{}%", deviation(1) / 10, deviation(1) % 10)), "{}", table.stdout);
     let recorded = dir.run(&["compare", "--configs", "pack.yaml", "--rec", "backoff-storm", "-o", "json"]);
     assert_eq!(recorded.code, 0, "{recorded:?}");
     assert_eq!(parsed(&recorded.stdout)["configurations"][0]["name"], "as recorded");
-    let scenario =
-        dir.run(&["compare", "--configs", "default,pack.yaml", "--scenario", "noisy-batch", "-o", "json"]);
+    let scenario = dir.run(&[
+        "compare",
+        "--configs",
+        "default,pack.yaml",
+        "--scenario",
+        "noisy-batch",
+        "--seeds",
+        "1",
+        "-o",
+        "json",
+    ]);
     assert_eq!(scenario.code, 0, "{scenario:?}");
     let scenario = parsed(&scenario.stdout);
     assert!(scenario["configurations"][1]["waits"]["pods"].as_u64().unwrap() > 100);
@@ -243,7 +252,9 @@ fn configurations_are_compared_over_a_cluster_a_recording_and_a_scenario() {
     let of = |field: &str| scenario["configurations"][0][field].as_u64().unwrap();
     let pods = run["pods"].as_array().unwrap();
     let n_bound = pods.iter().filter(|pod| pod["state"] == "bound").count() as u64;
-    assert_eq!((n_bound, pods.len() as u64 - n_bound), (of("placed"), of("pending")));
+    let n_ended =
+        run["ended"].as_array().unwrap().iter().filter(|pod| pod["node"].is_string()).count() as u64;
+    assert_eq!((n_bound + n_ended, pods.len() as u64 - n_bound), (of("placed"), of("pending")));
 }
 
 #[test]

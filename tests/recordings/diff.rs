@@ -12,7 +12,7 @@ use schedscope_scheduler::trace::SelectionReason;
 use super::session::record_until_idle;
 
 fn compared(a: &[u8], b: &[u8]) -> RunDifference {
-    compare(&mut || Ok(a), &mut || Ok(b), &in_tree_registry()).unwrap()
+    compare(&mut || Ok(a), &mut || Ok(b), &in_tree_registry()).unwrap().0
 }
 
 fn manifest() -> String {

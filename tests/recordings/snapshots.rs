@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::rerun::{Rerun, read_script};
-use schedscope_analysis::whatif::recorded::recorded_summary;
+use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
 use schedscope_api::Object;
 use schedscope_debugger::Debugger;
 use schedscope_debugger::decision::find_decision;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::search::{SearchQuery, SeekResult, SeekTo};
-use schedscope_recording::comparison::compare;
+use schedscope_recording::comparison::{compare, read_run};
 use schedscope_recording::recorder::RecorderOptions;
 use schedscope_recording::{
     Compression, Divergence, Gap, JoinError, Masking, Part, Record, RecordingReader, ReplayError, Replayer,
@@ -131,7 +130,7 @@ fn gap_is_reported_and_shown_on_the_timeline() {
     let timeline = backend.timeline();
     let markers: Vec<&str> = timeline.marks.iter().filter(|it| !it.is_note).map(|it| &*it.text).collect();
     assert_eq!(markers, [format!("gap: {gap}")]);
-    let totals = recorded_summary(&mut || Ok(&*bytes), &in_tree_registry()).unwrap().totals;
+    let totals = read_run(&mut || Ok(&*bytes), &in_tree_registry()).unwrap();
     assert_eq!(timeline.total.attempts, totals.attempts.0, "neither counts the cycles that are not recorded");
     assert_eq!(final_digest(&bytes), final_digest(long_recording()));
 }
@@ -140,14 +139,14 @@ fn gap_is_reported_and_shown_on_the_timeline() {
 #[ignore = "slow"]
 fn recording_with_a_gap_is_compared_rerun_and_redacted() {
     let ((bytes, gap), registry) = (with_gap(), in_tree_registry());
-    let comparison = compare(&mut || Ok(&*bytes), &mut || Ok(long_recording()), &registry).unwrap();
+    let (comparison, _) = compare(&mut || Ok(&*bytes), &mut || Ok(long_recording()), &registry).unwrap();
     assert_eq!(comparison.nodes, [], "both end with the same cluster");
     assert!(comparison.n_equal > 10, "{comparison:?}");
     assert!(comparison.pods.iter().all(|moved| moved.ends[0].is_none()), "{:?}", comparison.pods);
 
     let config = default_configuration();
     let script = read_script(&mut || Ok(&*bytes), &registry).unwrap();
-    let (rerun, limits) =
+    let (rerun, FinishedRerun { limits, .. }) =
         Rerun::new(&script, &config, &registry).unwrap().record(None, Compression::None).unwrap();
     assert!(limits.notes().contains(&"left out: gaps in the recording (1)".to_owned()), "{limits:?}");
     let nodes = |bytes: &[u8]| {

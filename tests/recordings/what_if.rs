@@ -44,7 +44,7 @@ fn compare_with_config(recording: &[u8], config: &SchedulerConfig) -> (RunDiffer
     let script = read_script(&mut || Ok(recording), &registry).unwrap();
     let rerun = Rerun::new(&script, config, &registry).unwrap();
     let (other, _) = rerun.record(None, schedscope_recording::Compression::default()).unwrap();
-    let comparison = compare(&mut || Ok(recording), &mut || Ok(&*other), &registry).unwrap();
+    let (comparison, _) = compare(&mut || Ok(recording), &mut || Ok(&*other), &registry).unwrap();
     (comparison, other)
 }
 

@@ -36,6 +36,7 @@ use schedscope_scheduler::tasks::TaskMode;
 
 pub use self::error::RerunError;
 pub use self::limits::{Omission, RerunLimits};
+pub use self::player::FinishedRerun;
 use self::player::Player;
 pub use self::scan::read_script;
 pub use self::script::Script;
@@ -64,15 +65,15 @@ impl<'a> Rerun<'a> {
         Ok(Self { script, config, registry, options: options.configured(config) })
     }
 
-    /// Returns the cluster at the end of the rerun.
+    /// Plays the script.
     ///
     /// # Errors
     /// Returns an error if no scheduler can be created from the configuration.
-    pub fn run(&self) -> Result<(Sandbox, RerunLimits), RerunError> {
+    pub fn run(&self) -> Result<FinishedRerun, RerunError> {
         Ok(Player::play(self.script, self.sandbox(None)?))
     }
 
-    /// Returns the rerun as a recording. `version` is that for which the release of the configuration was selected.
+    /// Plays the script, and returns it as a recording too. `version` is that for which the release of the configuration was selected.
     ///
     /// # Errors
     /// Returns an error if no scheduler can be created from the configuration.
@@ -80,7 +81,7 @@ impl<'a> Rerun<'a> {
         &self,
         version: Option<SelectedVersion>,
         compression: Compression,
-    ) -> Result<(Vec<u8>, RerunLimits), RerunError> {
+    ) -> Result<(Vec<u8>, FinishedRerun), RerunError> {
         let recorded = &self.script.header;
         let source = format!("what if: {}", recorded.source);
         let omissions = Inventory { omitted_extenders: self.config.extender_urls(), ..Inventory::default() };
@@ -91,10 +92,10 @@ impl<'a> Rerun<'a> {
         let options = RecorderOptions { compression, ..RecorderOptions::default() };
         let (recorder, input_log) = Recorder::start(Box::new(buffer.clone()), &header, options)?;
 
-        let (mut sandbox, limits) = Player::play(self.script, self.sandbox(Some(input_log))?);
-        sandbox.finish_recording("the recorded session ended here");
+        let mut finished = Player::play(self.script, self.sandbox(Some(input_log))?);
+        finished.sandbox.finish_recording("the recorded session ended here");
         recorder.finish()?;
-        Ok((buffer.take(), limits))
+        Ok((buffer.take(), finished))
     }
 
     fn sandbox(&self, input_log: Option<InputLog>) -> Result<Sandbox, RerunError> {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use schedscope_api::objects::{ContainerImage, Node, Pod};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time, Uid};
+use schedscope_recording::comparison::{RunLog, RunResult};
 use schedscope_sandbox::controllers::pod_replacement::{
     EvictionOutcome, eviction_outcome, free_name, is_stateful, recreated_pod,
 };
@@ -53,6 +54,17 @@ struct PlayedPod {
     departure: Option<Departure>,
 }
 
+/// The result of a rerun.
+#[derive(Debug)]
+pub struct FinishedRerun {
+    /// The cluster at the end.
+    pub sandbox: Sandbox,
+    /// What happened until then.
+    pub result: RunResult,
+    /// What the rerun could not take from the recording.
+    pub limits: RerunLimits,
+}
+
 pub(super) struct Player<'s> {
     script: &'s Script,
     sandbox: Sandbox,
@@ -70,6 +82,7 @@ pub(super) struct Player<'s> {
     waiting: BTreeMap<NamespacedName, VecDeque<NewPod>>,
     throttle: Throttle,
     limits: RerunLimits,
+    log: RunLog,
 }
 
 /// Decides when the scheduler can run a cycle that the recording does not have.
@@ -97,8 +110,9 @@ impl Throttle {
 
 impl<'s> Player<'s> {
     /// Plays a script in an empty sandbox, and returns that at the end of the recorded time.
-    pub fn play(script: &'s Script, sandbox: Sandbox) -> (Sandbox, RerunLimits) {
+    pub fn play(script: &'s Script, sandbox: Sandbox) -> FinishedRerun {
         let mut player = Self {
+            log: RunLog::new(sandbox.scheduler(), sandbox.now()),
             script,
             sandbox,
             agenda: BTreeMap::new(),
@@ -158,7 +172,7 @@ impl<'s> Player<'s> {
         }
     }
 
-    fn finish(mut self) -> (Sandbox, RerunLimits) {
+    fn finish(mut self) -> FinishedRerun {
         // A recording can end with its last cycle, where another scheduler needs more of them.
         if self.throttle.is_recorded_idle {
             for _ in 0..self.sandbox.scheduler().n_pending() {
@@ -181,7 +195,8 @@ impl<'s> Player<'s> {
         self.limits.unknown_run_times.sort();
 
         self.change(|api, _| api.set_has_kubelets(false));
-        (self.sandbox, self.limits)
+        let result = self.log.finish(self.sandbox.scheduler(), self.script.end);
+        FinishedRerun { sandbox: self.sandbox, result, limits: self.limits }
     }
 
     fn entry(&mut self, entry: &'s Entry) {
@@ -259,6 +274,7 @@ impl<'s> Player<'s> {
     /// Runs an operation, and plans what follows from its events.
     fn observe<R>(&mut self, operation: impl FnOnce(&mut Sandbox) -> R) -> R {
         let result = self.sandbox.capture_events(operation);
+        self.log.on_events(self.sandbox.now(), self.sandbox.last_events());
 
         for event in self.sandbox.last_events().to_vec() {
             match event {

@@ -3,30 +3,17 @@
 //! All values are integers, so they are identical on every machine. Ratios are in thousandths.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::{Arc, LazyLock};
 
-use schedscope_api::inventory::IgnoredInput;
 use schedscope_api::{Duration, Str};
-use schedscope_recording::comparison::{RunOutcome, Waits};
-use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
+use schedscope_recording::comparison::{RunResult, Waits};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names;
 
 use crate::explain::{ResourceUse, main_uses, resource_uses, stranded};
-
-/// The result of a simulation or a recording.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SimulationSummary {
-    /// The statistics.
-    pub totals: Totals,
-    /// The placements.
-    pub outcome: RunOutcome,
-    /// What had no effect, such as a step of a scenario that failed.
-    pub ignored: BTreeSet<IgnoredInput>,
-}
 
 /// Summary statistics of a simulation or a recording.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,6 +34,23 @@ pub struct Totals {
     pub measures: LazyMeasures,
     /// Elapsed simulated time.
     pub simulated: Duration,
+}
+
+impl Totals {
+    /// Sums up a whole run. The placed pods are those that it has bound, whether they still exist or not.
+    pub fn of_run(run: &RunResult) -> Self {
+        let waits = run.outcome.waits();
+        Self {
+            placed: waits.n,
+            pending: waits.n_pending.saturating_sub(run.n_not_evaluated),
+            not_evaluated: run.n_not_evaluated,
+            preempted: run.n_preempted,
+            attempts: run.attempts,
+            waits,
+            measures: measure(&run.nodes).into(),
+            simulated: run.duration(),
+        }
+    }
 }
 
 /// Utilization of one resource across the nodes that provide it.
@@ -158,11 +162,11 @@ fn measure_resource(resource: Str, uses: &[ResourceUse]) -> ResourceMeasure {
 
 fn is_empty(node: &NodeInfo) -> bool {
     // DaemonSet pods start with their node, so the last pod usually decides.
-    node.pods().iter().rev().all(|info| eviction_outcome(&info.pod) == EvictionOutcome::NodeBound)
+    node.pods().iter().rev().all(|info| info.pod.is_tied_to_node())
 }
 
 /// Computes the metrics for `nodes`.
-pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
+fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
     let mut measures = Measures { nodes: nodes.len(), ..Measures::default() };
     let mut by_resource: BTreeMap<Cow<'static, str>, Vec<ResourceUse>> = BTreeMap::new();
 

@@ -1,5 +1,4 @@
-//! What-if analysis: runs a sandbox until it is idle, with and without changes or under several
-//! configurations, and compares the outcomes.
+//! What-if analysis: runs a sandbox until it is idle, with and without changes, and compares the outcomes.
 
 mod actions;
 mod availability;
@@ -36,7 +35,7 @@ pub use effect::{PodEffect, PodOutcome, Setback};
 pub use growth::Growth;
 pub(crate) use growth::GrowthScope;
 pub use limits::{Bearing, Limit, LimitKind, LimitRow};
-pub use measures::{LazyMeasures, Measures, ResourceMeasure, SimulationSummary, Totals};
+pub use measures::{LazyMeasures, Measures, ResourceMeasure, Totals};
 pub(crate) use peers::services_of;
 pub use problem::{Certainty, Harm, Problem, Weakness};
 pub use query::WhatIfQuery;
@@ -45,4 +44,3 @@ pub use repair::RepairOutcome;
 pub use report::{Verdict, WhatIfReport};
 pub use runs::{Chance, Runs};
 pub(crate) use simulation::Run;
-pub use simulation::Simulation;

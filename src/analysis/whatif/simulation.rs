@@ -15,27 +15,9 @@ use schedscope_sandbox::run::{RunStep, run_with_observer};
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_scheduler::view::Counts;
 
-use super::measures::{LazyMeasures, SimulationSummary, Totals};
+use super::measures::{LazyMeasures, Totals};
 use super::readiness::ReadinessLog;
-use crate::analysis::{Analysis, AnalysisError, scratch_copy};
-
-/// Runs a copy of a sandbox until it is idle or its scenario ends. Progress is the number of scheduling cycles.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Simulation {
-    /// The simulated duration of one scheduling cycle.
-    pub cycle_time: Duration,
-}
-
-impl Analysis for Simulation {
-    type Report = SimulationSummary;
-
-    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<SimulationSummary, AnalysisError> {
-        let mut run = Run::new(scratch_copy(base));
-        run.settle(self.cycle_time, job)?;
-        let ignored = run.sandbox.inventory().ignored.clone();
-        Ok(SimulationSummary { totals: run.totals(), outcome: run.observed.outcome, ignored })
-    }
-}
+use crate::analysis::AnalysisError;
 
 /// What was observed during a run.
 #[derive(Default)]

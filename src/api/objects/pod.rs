@@ -59,6 +59,11 @@ impl Pod {
             || self.metadata.controller().is_some_and(|owner| owner.kind == "Node")
     }
 
+    /// Returns whether the pod exists only for its node, as a DaemonSet pod or a static pod does.
+    pub fn is_tied_to_node(&self) -> bool {
+        self.is_static() || self.metadata.controller().is_some_and(|owner| owner.kind == "DaemonSet")
+    }
+
     /// Returns the number of containers and sidecars (KEP-753), which are those that can be ready.
     pub fn n_lasting_containers(&self) -> usize {
         let sidecars =

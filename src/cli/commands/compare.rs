@@ -1,31 +1,28 @@
 //! `schedscope compare`: runs one cluster, recording or scenario under several configurations.
 
 use std::collections::BTreeSet;
-use std::io::{BufRead, Cursor, Write as _};
+use std::io::Write as _;
 use std::iter::once;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use schedscope_analysis::Analysis as _;
-use schedscope_analysis::document::{Column, Detail, Document, Table};
-use schedscope_analysis::explain::counted;
-use schedscope_analysis::rerun::{Rerun, read_script};
+use schedscope_analysis::compare::{Candidate, ComparisonReport, Figures, simulate};
+use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
 use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome, Warnings, cluster_warnings};
-use schedscope_analysis::whatif::recorded::recorded_summary;
-use schedscope_analysis::whatif::{Simulation, SimulationSummary, Totals};
 use schedscope_api::inventory::{InputPart, Inventory};
-use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, SelectedVersion};
-use schedscope_recording::comparison::{RunDifference, RunOutcome, WorkloadDifference};
+use schedscope_api::{Duration, Object, ObjectStore, SelectedVersion, Str};
+use schedscope_recording::Compression;
+use schedscope_recording::comparison::{RunResult, WorkloadDifference, read_run};
 use schedscope_recording::recorder::new_file;
-use schedscope_recording::{Compression, ReadError};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
-use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::store::SandboxApi;
+use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{FeatureGates, Release, SchedulerConfig};
+use schedscope_session::on_all_cores;
 use serde_json::{Value, json};
 
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
@@ -33,25 +30,22 @@ use crate::cli::configuration::profiles::{ClusterSchedulers, ConfigSelection, Pr
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::flags::{GateArgs, InputArgs, OutputFormat, RecordArgs, file_only};
-use crate::cli::output::print_notice;
+use crate::cli::output::comparison::candidate_document;
 use crate::cli::output::provenance::{ConfigurationSource, Provenance};
 use crate::cli::output::report::{Printer, print_data};
-use crate::cli::output::totals::{largest_free_text, totals_document, waits};
+use crate::cli::output::{print_notice, progress};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 use crate::cli::sources::recording_source::RecordingSource;
 use crate::cli::sources::scenario;
 use crate::cli::sources::setup::{self, RunMode};
-use schedscope_analysis::whatif::text::percent;
 
 const SCHEMA: &str = "schedscope.dev/compare/v1";
-/// Maximum number of pods that are listed without `-v`.
-const MAX_LISTED_PODS: usize = 10;
 
 /// Arguments of `schedscope compare`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. Each configuration schedules the same pods on a copy of the same cluster, with the same seed, until the scheduler is idle. For a recording without a position (@T), the whole session is replayed with each configuration. Wait times are most meaningful for a recording or a scenario: with manifests, all pods exist from the start. -v lists all pods that are placed differently.\n\n\
+    after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. Each configuration schedules the same pods on a copy of the same cluster, until the scheduler is idle, once for each seed. The first line names the differences that exceed the range of the seeds. For a recording without a position (@T), the whole session is rerun with each configuration. For a recording or a scenario, the totals cover the whole time. A file with one profile uses it for all pods. -v lists all pods that are placed differently.\n\n\
                   Exit codes: 0 success; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 pub struct CompareArgs {
@@ -67,6 +61,9 @@ pub struct CompareArgs {
     /// Save the rerun of a whole recording with one configuration to this new file, for `replay` or `recording diff`
     #[arg(long, value_name = "FILE", value_parser = file_only, requires = "rec", conflicts_with = "reschedule")]
     pub record: Option<PathBuf>,
+    /// Number of runs of each configuration, each with another seed
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..=100))]
+    pub seeds: u8,
     /// Output format
     #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
     pub output: OutputFormat,
@@ -75,27 +72,26 @@ pub struct CompareArgs {
     pub target: AnalysisArgs,
 }
 
-struct ConfigResult {
+/// One entry of `--configs`.
+struct Entry {
     name: String,
-    totals: Totals,
-    outcome: RunOutcome,
-    warnings: Warnings,
+    /// The flags that select it.
+    input: InputArgs,
+    text: ConfigText,
 }
 
-impl ConfigResult {
-    /// Runs a sandbox until it is idle.
-    fn simulate(name: String, sandbox: &Sandbox, cycle_time: Duration) -> anyhow::Result<Self> {
-        let SimulationSummary { totals, outcome, ignored } =
-            Simulation { cycle_time }.run(sandbox, &JobHandle::default())?;
+/// The result of one configuration with one seed.
+struct SeedRun {
+    result: RunResult,
+    warnings: Warnings,
+    notes: Vec<String>,
+}
 
-        let pending =
-            sandbox.api().objects().pods.values().filter(|pod| !pod.is_assigned() && !pod.is_terminal());
-        let pods = pending.map(|pod| (Arc::clone(pod), StatedOutcome::Counted)).collect();
-        let mut warnings = Answer { sandbox, pods, aspects: vec![Aspect::AllPods] }.warnings();
-        warnings
-            .merge(cluster_warnings(&ObjectStore::default(), &Inventory { ignored, ..Inventory::default() }));
-        Ok(Self { name, totals, outcome, warnings })
-    }
+/// All runs, with the reasons to doubt them.
+#[derive(Default)]
+struct Runs {
+    candidates: Vec<Candidate>,
+    warnings: Warnings,
 }
 
 /// Runs the comparison, prints it and returns the exit code.
@@ -111,53 +107,79 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
         );
     }
 
-    let (results, mut provenance) = match (&args.scenario, whole) {
+    let (Runs { candidates, warnings }, mut provenance) = match (&args.scenario, whole) {
         (Some(name), _) => compare_scenario(args, name, program)?,
         (None, Some(file)) => compare_recording(args, file, program)?,
         (None, None) => compare_cluster(args, program)?,
     };
-    let names: Vec<String> = results.iter().map(|result| result.name.clone()).collect();
+    let names = candidates.iter().map(|candidate| candidate.name.clone()).collect();
     provenance.scheduler_configuration = ConfigurationSource::Compared(names);
 
-    let mut warnings = Warnings::default();
-    for result in &results {
-        warnings.merge(result.warnings.clone());
-    }
-
+    let report = ComparisonReport::new("CONFIGURATION", candidates);
     match args.output.text() {
-        Some(format) => Printer::new(&warnings, &provenance, format, args.target.input.verbose)
-            .print(|out| write(out, &results))?,
-        None => print_data(args.output, &document(&results), &warnings, &provenance)?,
+        Some(format) => {
+            Printer::new(&warnings, &provenance, format, args.target.input.verbose).print(|out| {
+                report.write_totals(out);
+                if report.candidates.len() > 1 {
+                    let placements = report.placements();
+                    placements.write_workloads(out);
+                    placements.write_pods(out);
+                }
+            })?
+        }
+        None => print_data(args.output, &document(&report), &warnings, &provenance)?,
     }
     Ok(exit_code::from_answer(true, &warnings))
 }
 
-/// Returns the flags that select one entry of `--configs`. A file takes precedence over a name.
-fn select(entry: &Path, input: &InputArgs) -> InputArgs {
-    let name = if entry.exists() { None } else { entry.to_str() };
+/// Reads the entries of `--configs`. A file takes precedence over a name.
+///
+/// They are to schedule the same pods, so each gets the scheduler names of all, and those that are `recorded`.
+fn entries(
+    args: &CompareArgs,
+    gates: &str,
+    recorded: &ClusterSchedulers,
+    program: &Program,
+) -> anyhow::Result<Vec<Entry>> {
+    let mut names: BTreeSet<Str> = recorded.names().cloned().chain([DEFAULT_SCHEDULER_NAME.into()]).collect();
+    let gates = GateArgs { list: gates.to_owned(), ..args.target.input.gates };
 
-    let mut input = input.clone();
-    input.profiles.preset = name.and_then(|name| name.parse().ok());
-    input.config = (name != Some("default") && input.profiles.preset.is_none()).then(|| entry.to_owned());
-    input
+    let mut entries = Vec::new();
+    for path in &args.configs {
+        let word = if path.exists() { None } else { path.to_str() };
+        let mut input = args.target.input.clone();
+        input.profiles.preset = word.and_then(|word| word.parse().ok());
+        input.config = (word != Some("default") && input.profiles.preset.is_none()).then(|| path.clone());
+
+        let name = path.display().to_string();
+        let text = ConfigText::read(input.config.as_deref())?;
+        let profiles =
+            ConfigRequest::new(text.clone(), &gates, &input.profiles).select_any(program)?.config.profiles;
+        if let [only] = &profiles[..]
+            && &*only.scheduler_name != DEFAULT_SCHEDULER_NAME
+        {
+            print_notice(&format!("{name}: its only profile, {}, is used for all pods", only.scheduler_name));
+        }
+
+        names.extend(profiles.into_iter().map(|profile| profile.scheduler_name));
+        entries.push(Entry { name, input, text });
+    }
+
+    entries.iter_mut().for_each(|entry| entry.input.profiles.compared_names.clone_from(&names));
+    Ok(entries)
 }
 
-/// Reads the configurations of `--configs`, each with its display name.
-fn selections(
-    args: &CompareArgs,
-    version: SelectedVersion,
-    gates: &FeatureGates,
-    program: &Program,
-) -> anyhow::Result<Vec<(String, ConfigSelection)>> {
-    let gates = GateArgs { list: gates.to_list(), kubernetes_version: None };
-    let read = |entry: &PathBuf| {
-        let input = select(entry, &args.target.input);
-        let text = ConfigText::read(input.config.as_deref())?;
-        let request = ConfigRequest::new(text, &gates, &input.profiles);
-        let selection = request.select(Some(version.cluster), program)?;
-        Ok((entry.display().to_string(), selection))
-    };
-    args.configs.iter().map(read).collect()
+impl Entry {
+    fn select(
+        &self,
+        version: SelectedVersion,
+        gates: &FeatureGates,
+        program: &Program,
+    ) -> anyhow::Result<ConfigSelection> {
+        let gates = GateArgs { list: gates.to_list(), kubernetes_version: None };
+        ConfigRequest::new(self.text.clone(), &gates, &self.input.profiles)
+            .select(Some(version.cluster), program)
+    }
 }
 
 /// Adapts a configuration to the cluster. Returns it with what it omits or approximates.
@@ -172,7 +194,76 @@ fn resolve(
     Ok((resolved.config, omissions))
 }
 
-fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec<ConfigResult>, Provenance)> {
+/// Returns the seeds of each configuration. The first is that of `--seed`, or else the `own` seed of the input.
+fn seeds(args: &CompareArgs, own: u64) -> Vec<u64> {
+    let flag = args.target.input.seed;
+    let first = if flag == InputArgs::SEED { own } else { flag };
+
+    // As a flag, the default seed selects the input's own.
+    let others = (1..).map(|step| first.wrapping_add(step)).filter(|seed| *seed != InputArgs::SEED);
+    once(first).chain(others).take(args.seeds.into()).collect()
+}
+
+/// Runs each entry with each seed, on all cores. `run` receives the index of the entry, and the seed.
+fn run_all(
+    entries: &[Entry],
+    seeds: &[u64],
+    run: impl Fn(usize, u64) -> anyhow::Result<SeedRun> + Sync,
+) -> anyhow::Result<Runs> {
+    let slots: Vec<OnceLock<_>> = (0..entries.len() * seeds.len()).map(|_| OnceLock::new()).collect();
+    let n_started = AtomicUsize::new(0);
+    let n_done = AtomicUsize::new(0);
+
+    progress::of_job(&format!("simulating {} runs", slots.len()), |job| {
+        on_all_cores(&|| {
+            while let position = n_started.fetch_add(1, Ordering::Relaxed)
+                && let Some(slot) = slots.get(position)
+            {
+                let finished = run(position / seeds.len(), seeds[position % seeds.len()]);
+                let has_failed = finished.is_err();
+                slot.get_or_init(|| finished);
+
+                if has_failed || job.report(n_done.fetch_add(1, Ordering::Relaxed) + 1, slots.len()).is_err()
+                {
+                    n_started.fetch_add(slots.len(), Ordering::Relaxed);
+                }
+            }
+        });
+    });
+    let finished: Vec<SeedRun> =
+        slots.into_iter().filter_map(OnceLock::into_inner).collect::<anyhow::Result<_>>()?;
+
+    let mut runs = Runs::default();
+    let mut finished = finished.into_iter();
+    for entry in entries {
+        let first = finished.next().context("the comparison was canceled")?;
+        first.notes.iter().for_each(|note| print_notice(&format!("{}: {note}", entry.name)));
+        runs.warnings.merge(first.warnings);
+
+        let others = finished.by_ref().take(seeds.len() - 1).map(|other| Figures::of(&other.result));
+        runs.candidates.push(Candidate::new(&entry.name, Arc::new(first.result), others.collect()));
+    }
+    Ok(runs)
+}
+
+/// Returns the warnings about the pods that have no node in a sandbox.
+fn pending_pod_warnings(sandbox: &Sandbox) -> Warnings {
+    let pending = sandbox.api().objects().pods.unassigned().values();
+    let pods = pending.map(|pod| (Arc::clone(pod), StatedOutcome::Counted)).collect();
+    Answer { sandbox, pods, aspects: vec![Aspect::AllPods] }.warnings()
+}
+
+fn run_sandbox(mut sandbox: Sandbox, cycle_time: Duration) -> anyhow::Result<SeedRun> {
+    let mut warnings = pending_pod_warnings(&sandbox);
+    let result = simulate(&mut sandbox, cycle_time)?;
+
+    if sandbox.scenario().is_some() {
+        warnings.merge(pending_pod_warnings(&sandbox));
+    }
+    Ok(SeedRun { result, warnings, notes: Vec::new() })
+}
+
+fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Runs, Provenance)> {
     let input = &args.target.input;
     // The flags refer to the profiles of the configurations that are compared.
     let mut source = args.target.clone();
@@ -181,42 +272,49 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Vec
 
     let base = target.cluster.fork();
     let version = Release::select(base.inventory().version.map(|version| version.cluster));
-    let selections = selections(args, version, base.scheduler().gates(), program)?;
-    let now = base.now();
+    let gates = base.scheduler().gates();
+    let entries = entries(args, &gates.to_list(), &ClusterSchedulers::default(), program)?;
+
     let is_queued = |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned());
     let mut objects: Vec<Object> = base.api().objects().iter().filter(|object| !is_queued(object)).collect();
     objects.extend(base.api().initial_queue().into_iter().map(Object::Pod));
     let schedulers = ClusterSchedulers::of_objects(&objects);
+    let resolved =
+        entries.iter().map(|entry| resolve(entry.select(version, gates, program)?, &schedulers, program));
+    let resolved = resolved.collect::<anyhow::Result<Vec<_>>>()?;
 
-    let mut results = Vec::new();
-    for (name, selection) in selections {
-        let (configuration, omissions) = resolve(selection, &schedulers, program)?;
+    let now = base.now();
+    let new_budgets = base.new_budgets();
+    // A scheduler cannot be shared between threads.
+    let base = Mutex::new(base.clone());
+
+    let runs = run_all(&entries, &seeds(args, input.seed), |index, seed| {
+        let (configuration, omissions) = &resolved[index];
         let mut objects = objects.clone();
         if args.reschedule {
-            objects.iter_mut().for_each(|object| unbind(object, &configuration));
+            objects.iter_mut().for_each(|object| unbind(object, configuration));
         }
 
-        let options = setup::options(&configuration, input.seed, RunMode::Headless);
-        let cluster = ClusterInput::new(&objects, Vec::new(), false).with_new_budgets(base.new_budgets());
+        let options = setup::options(configuration, seed, RunMode::Headless);
+        let cluster = ClusterInput::new(&objects, Vec::new(), false).with_new_budgets(new_budgets.clone());
         let mut api = SandboxApi::new(objects, now)?;
         api.quota.limit = input.limit.max_objects;
-        let mut sandbox =
-            setup::new_sandbox(&configuration, options, api, now, None, program)?.with_input_of(base);
+        let mut sandbox = setup::new_sandbox(configuration, options, api, now, None, program)?;
+        sandbox = sandbox.with_input_of(&base.lock().unwrap_or_else(PoisonError::into_inner));
 
         let inventory = sandbox.inventory_mut();
-        inventory.omitted_plugins = omissions.omitted_plugins;
-        inventory.omitted_extenders = omissions.omitted_extenders;
-        inventory.approximations = omissions.approximations;
-        inventory.ignored.extend(omissions.ignored);
-        sandbox = sandbox.with_extenders(setup::extender_policy(&configuration, &input.profiles)?);
+        inventory.omitted_plugins.clone_from(&omissions.omitted_plugins);
+        inventory.omitted_extenders.clone_from(&omissions.omitted_extenders);
+        inventory.approximations.clone_from(&omissions.approximations);
+        inventory.ignored.extend(omissions.ignored.iter().cloned());
+        sandbox = sandbox.with_extenders(setup::extender_policy(configuration, &input.profiles)?);
         if !input.controllers.is_scheduler_only() {
-            sandbox = sandbox.with_controllers(Controllers::new(input.seed).with_input(cluster));
+            sandbox = sandbox.with_controllers(Controllers::new(seed).with_input(cluster));
         }
 
-        results.push(ConfigResult::simulate(name, &sandbox, Duration::ZERO)?);
-    }
-
-    Ok((results, target.provenance.clone()))
+        run_sandbox(sandbox, Duration::ZERO)
+    })?;
+    Ok((runs, target.provenance.clone()))
 }
 
 /// Unbinds a pod, unless it is terminating, tied to its node, or has no profile that could schedule it again.
@@ -224,7 +322,7 @@ fn unbind(object: &mut Object, configuration: &SchedulerConfig) {
     let Object::Pod(pod) = object else { return };
     if !pod.is_assigned()
         || pod.is_terminating()
-        || eviction_outcome(pod) == EvictionOutcome::NodeBound
+        || pod.is_tied_to_node()
         || configuration.profile(&pod.spec.scheduler_name).is_none()
     {
         return;
@@ -234,31 +332,33 @@ fn unbind(object: &mut Object, configuration: &SchedulerConfig) {
     pod.status = schedscope_api::objects::PodStatus::default().into();
 }
 
-fn compare_scenario(
-    args: &CompareArgs,
-    name: &str,
-    program: &Program,
-) -> anyhow::Result<(Vec<ConfigResult>, Provenance)> {
+fn compare_scenario(args: &CompareArgs, name: &str, program: &Program) -> anyhow::Result<(Runs, Provenance)> {
     let scenario = scenario::load(name, &args.target.input)?;
+    let flag = &args.target.input.gates.list;
+    let gates = if flag.is_empty() { &scenario.file.feature_gates } else { flag };
+    let entries = entries(args, gates, &ClusterSchedulers::default(), program)?;
 
-    let mut results = Vec::new();
-    let mut provenance = None;
-    for path in &args.configs {
-        let input = select(path, &args.target.input);
-        let setup = scenario::build(&scenario, &input, &RecordArgs::default(), RunMode::Headless, program)?;
-        let name = path.display().to_string();
-        results.push(ConfigResult::simulate(name, &setup.sandbox, scenario.file.plan.attempt)?);
-        provenance = Some(setup.provenance);
+    if scenario.file.config.is_some() {
+        for Entry { name, .. } in entries.iter().filter(|entry| entry.input.config.is_none()) {
+            print_notice(&format!("{name}: starts from the configuration in the scenario"));
+        }
     }
 
-    Ok((results, provenance.context("--configs: specify at least one configuration")?))
+    let provenance = OnceLock::new();
+    let runs = run_all(&entries, &seeds(args, scenario.file.plan.seed), |index, seed| {
+        let input = InputArgs { seed, ..entries[index].input.clone() };
+        let setup = scenario::build(&scenario, &input, &RecordArgs::default(), RunMode::Headless, program)?;
+        provenance.get_or_init(|| setup.provenance);
+        run_sandbox(setup.sandbox, scenario.file.plan.attempt)
+    })?;
+    Ok((runs, provenance.into_inner().context("--configs: specify at least one configuration")?))
 }
 
 fn compare_recording(
     args: &CompareArgs,
     file: &Path,
     program: &Program,
-) -> anyhow::Result<(Vec<ConfigResult>, Provenance)> {
+) -> anyhow::Result<(Runs, Provenance)> {
     let recorded = RecordingSource::find(file)?;
     let context = || format!("playing {}", recorded.name());
     let registry = &program.registry;
@@ -267,203 +367,65 @@ fn compare_recording(
     let version = flags.select(header.version().map(|version| version.cluster));
     let gates = recorded_release::gates(&header.feature_gates().with_context(context)?, version, flags)?;
 
-    let SimulationSummary { totals, outcome, .. } =
-        recorded_summary(&mut || recorded.open(), registry).with_context(context)?;
+    let schedulers = ClusterSchedulers::recorded(&mut || recorded.open()).with_context(context)?;
+    let entries = entries(args, &gates.to_list(), &schedulers, program)?;
+    let select = |entry: &Entry| anyhow::Ok(entry.select(version, &gates, program)?.without_extenders());
+    let resolved = entries.iter().map(|entry| resolve(select(entry)?, &schedulers, program));
+    let resolved = resolved.collect::<anyhow::Result<Vec<_>>>()?;
+
+    let as_recorded = read_run(&mut || recorded.open(), registry).with_context(context)?;
+    let script = read_script(&mut || recorded.open(), registry).with_context(context)?;
     if header.observed {
         print_notice(
-            "as recorded: the placements are the cluster's, and attempts and preemptions are predictions unless the \
-             session was armed",
+            "as recorded: the placements are the cluster's, and attempts are predictions unless the session was armed",
         );
     }
 
+    let seeds = seeds(args, header.seed);
+    let mut runs = run_all(&entries, &seeds, |index, seed| {
+        let (configuration, omissions) = &resolved[index];
+        let mut rerun = Rerun::new(&script, configuration, registry).with_context(context)?;
+        rerun.options.seed = seed;
+
+        let FinishedRerun { sandbox, result, limits } = match &args.record {
+            Some(path) if seed == seeds[0] => save(&rerun, version, path)?,
+            _ => rerun.run().with_context(context)?,
+        };
+
+        let mut omissions = omissions.clone();
+        omissions.ignored.extend(limits.warning(&entries[index].name));
+        let mut warnings = cluster_warnings(&ObjectStore::default(), &omissions);
+        if result.n_not_evaluated > as_recorded.n_not_evaluated {
+            warnings.merge(pending_pod_warnings(&sandbox));
+        }
+        Ok(SeedRun { result, warnings, notes: limits.notes() })
+    })?;
+
     // Without a cycle, nothing shows that the first list is complete.
-    let part = if totals.attempts.0 == 0 { InputPart::InitialList } else { InputPart::RecordingEnd };
+    let part = if as_recorded.attempts.0 == 0 { InputPart::InitialList } else { InputPart::RecordingEnd };
     let ignored = recorded.index()?.damage_at_end().map(|damage| damage.ignored(part)).into_iter().collect();
-    let warnings = cluster_warnings(&ObjectStore::default(), &Inventory { ignored, ..Inventory::default() });
-    let mut results = vec![ConfigResult { name: "as recorded".to_owned(), totals, outcome, warnings }];
+    runs.warnings
+        .merge(cluster_warnings(&ObjectStore::default(), &Inventory { ignored, ..Inventory::default() }));
+    runs.candidates.insert(0, Candidate::new("as recorded", Arc::new(as_recorded), Vec::new()));
 
-    let schedulers = ClusterSchedulers::recorded(&mut || recorded.open()).with_context(context)?;
-    let compression = args
-        .record
-        .as_ref()
-        .map(|path| Compression::from_file_name(&path.to_string_lossy()))
-        .unwrap_or_default();
-    let script = read_script(&mut || recorded.open(), registry).with_context(context)?;
-    for (name, selection) in selections(args, version, &gates, program)? {
-        let (configuration, mut omissions) = resolve(selection.without_extenders(), &schedulers, program)?;
-        for scheduler in schedulers.names().filter(|scheduler| configuration.profile(scheduler).is_none()) {
-            print_notice(&format!(
-                "{name} has no profile for the schedulerName {scheduler:?}: its pods are not evaluated"
-            ));
-        }
-
-        let rerun = Rerun::new(&script, &configuration, registry).with_context(context)?;
-        let (recording, limits) = rerun.record(Some(version), compression).with_context(context)?;
-        omissions.ignored.extend(limits.warning(&name));
-        for note in limits.notes() {
-            print_notice(&format!("{name}: {note}"));
-        }
-        if let Some(path) = &args.record {
-            let context = || format!("--record: {}", path.display());
-            new_file(path).with_context(context)?.write_all(&recording).with_context(context)?;
-        }
-
-        let bytes: Arc<[u8]> = recording.into();
-        let mut open =
-            || -> Result<Box<dyn BufRead>, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&bytes)))) };
-        let SimulationSummary { totals, outcome, .. } =
-            recorded_summary(&mut open, registry).with_context(|| name.clone())?;
-        let warnings = cluster_warnings(&ObjectStore::default(), &omissions);
-        results.push(ConfigResult { name, totals, outcome, warnings });
-    }
-
-    Ok((results, Provenance::recorded(recorded.name(), recorded.has_only_observed()?, version)))
+    Ok((runs, Provenance::recorded(recorded.name(), recorded.has_only_observed()?, version)))
 }
 
-/// The placements of the pods that all runs have to schedule.
-struct PlacementTable<'a> {
-    n_pods: usize,
-    /// Those on which the runs disagree, with the node in each run.
-    different: Vec<(NamespacedName, Vec<Option<&'a str>>)>,
+/// Runs a rerun, and writes its recording to a new file.
+fn save(rerun: &Rerun<'_>, version: SelectedVersion, path: &Path) -> anyhow::Result<FinishedRerun> {
+    let context = || format!("--record: {}", path.display());
+    let (recording, finished) =
+        rerun.record(Some(version), Compression::from_file_name(&path.to_string_lossy()))?;
+
+    new_file(path).with_context(context)?.write_all(&recording).with_context(context)?;
+    Ok(finished)
 }
 
-impl<'a> PlacementTable<'a> {
-    fn new(results: &'a [ConfigResult]) -> Self {
-        let runs: Vec<&'a RunOutcome> = results.iter().map(|result| &result.outcome).collect();
-        let is_in_all = |pod: &NamespacedName| runs.iter().all(|run| run.contains(pod));
-        let n_pods = runs.first().map_or(0, |first| first.pods().filter(|pod| is_in_all(pod)).count());
-        let differences = runs.windows(2).flat_map(|pair| RunDifference::new([pair[0], pair[1]]).pods);
-        let pods: BTreeSet<NamespacedName> = differences.map(|it| it.pod).filter(is_in_all).collect();
-        let mut different = Vec::new();
-        for pod in pods {
-            let nodes: Vec<Option<&'a str>> =
-                runs.iter().map(|&run| run.node(&pod).map(|node| &**node)).collect();
-            different.push((pod, nodes));
-        }
-        // Pods that only some configurations schedule matter most.
-        different.sort_by_key(|(_, nodes)| !nodes.contains(&None));
-        Self { n_pods, different }
-    }
-}
-
-fn workload_differences(results: &[ConfigResult]) -> Vec<WorkloadDifference> {
-    let runs: Vec<&RunOutcome> = results.iter().map(|result| &result.outcome).collect();
-    WorkloadDifference::all(&runs)
-}
-
-fn write_distributions(out: &mut Document, results: &[ConfigResult]) {
-    let differences = workload_differences(results);
-    if differences.is_empty() {
-        return;
-    }
-
-    let n_listed = out.max_listed();
-    let names = [Column::word("NAMESPACE"), Column::name("WORKLOAD")];
-    let columns = names.into_iter().chain(results.iter().map(|result| Column::word(&result.name)));
-    let rows = differences.iter().take(n_listed).map(|WorkloadDifference { workload, distributions }| {
-        let names = [workload.key.namespace.to_string(), workload.to_string()];
-        names.into_iter().chain(distributions.iter().map(ToString::to_string))
-    });
-
-    out.heading("Placed pods by node, for the workloads that are spread differently:");
-    out.table(Table::new(columns, rows));
-    out.more(0, differences.len().saturating_sub(n_listed));
-}
-
-fn write_placements(out: &mut Document, results: &[ConfigResult]) {
-    let PlacementTable { n_pods, different } = PlacementTable::new(results);
-    let share = format!("{} of {}", different.len(), counted(n_pods, "pod"));
-
-    out.gap();
-    if different.is_empty() {
-        return out.paragraph(format!("{share} placed differently."));
-    }
-    out.paragraph(format!("{share} placed differently. Ties between nodes can contribute to this."));
-
-    let n_listed = if out.includes(Detail::Full) { different.len() } else { MAX_LISTED_PODS };
-    let columns = once(Column::name("POD")).chain(results.iter().map(|result| Column::word(&result.name)));
-    let rows = different.iter().take(n_listed).map(|(pod, nodes)| {
-        once(pod.to_string()).chain(nodes.iter().map(|node| node.unwrap_or("<none>").to_owned()))
-    });
-    out.gap();
-    out.table(Table::new(columns, rows));
-
-    if different.len() > n_listed {
-        out.gap();
-        out.paragraph(format!("{} more not shown (-v lists them).", different.len() - n_listed));
-    }
-}
-
-fn write(out: &mut Document, results: &[ConfigResult]) {
-    let mut header = vec![
-        "PLACED",
-        "PENDING",
-        "PREEMPTED",
-        "ATTEMPTS",
-        "CPU MEAN",
-        "SD",
-        "MEMORY MEAN",
-        "SD",
-        "EMPTY",
-        "LARGEST FREE",
-        "WAIT P50",
-        "P90",
-        "P99",
-    ];
-    let has_other_schedulers = results.iter().any(|result| result.totals.not_evaluated > 0);
-    if has_other_schedulers {
-        header.insert(2, "NOT EVALUATED");
-    }
-
-    let rows: Vec<Vec<String>> = results
-        .iter()
-        .map(|ConfigResult { name, totals, .. }| {
-            let utilization = |resource: &str| {
-                let measure = totals.measures.resource(resource);
-                let format_value = |value: Option<u64>| value.map_or_else(|| "-".to_owned(), percent);
-                [format_value(measure.map(|it| it.mean)), format_value(measure.map(|it| it.deviation))]
-            };
-
-            let mut row = vec![
-                name.clone(),
-                totals.placed.to_string(),
-                totals.pending.to_string(),
-                totals.preempted.to_string(),
-                totals.attempts.0.to_string(),
-            ];
-            if has_other_schedulers {
-                row.insert(3, totals.not_evaluated.to_string());
-            }
-            row.extend(utilization("cpu"));
-            row.extend(utilization("memory"));
-            row.push(format!("{}/{}", totals.measures.empty_nodes, totals.measures.nodes));
-            row.push(largest_free_text(totals));
-            row.extend(waits(totals));
-            row
-        })
-        .collect();
-
-    out.table(Table::new(
-        once(Column::name("CONFIGURATION")).chain(header.into_iter().map(Column::number)),
-        rows,
-    ));
-    if results.len() > 1 {
-        write_distributions(out, results);
-        write_placements(out, results);
-    }
-}
-
-fn document(results: &[ConfigResult]) -> Value {
-    let configurations = results.iter().map(|ConfigResult { name, totals, .. }| {
-        let mut entry = totals_document(totals);
-        if let Some(map) = entry.as_object_mut() {
-            map.insert("name".to_owned(), name.as_str().into());
-        }
-        entry
-    });
-    let different = PlacementTable::new(results).different;
-    let pods = different.iter().map(|(pod, nodes)| json!({"pod": pod.to_string(), "nodes": nodes}));
-    let workloads = workload_differences(results).into_iter().map(|WorkloadDifference { workload, distributions }| {
+fn document(report: &ComparisonReport) -> Value {
+    let placements = report.placements();
+    let configurations = report.candidates.iter().map(|candidate| candidate_document(report, candidate));
+    let pods = placements.pods.iter().map(|(pod, nodes)| json!({"pod": pod.to_string(), "nodes": nodes}));
+    let workloads = placements.workloads.iter().map(|WorkloadDifference { workload, distributions }| {
         json!({"namespace": workload.key.namespace, "workload": workload.to_string(), "distributions": distributions})
     });
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use schedscope_analysis::explain::counted;
-use schedscope_analysis::rerun::{Rerun, read_script};
+use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
 use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::recorded::bundled::BUNDLED;
@@ -99,7 +99,7 @@ fn rerun(
 
     let script = read_script(&mut || recorded.open(), &program.registry)?;
     let rerun = Rerun::new(&script, &config, &program.registry)?;
-    let (recording, limits) = rerun.record(Some(version), Compression::None)?;
+    let (recording, FinishedRerun { limits, .. }) = rerun.record(Some(version), Compression::None)?;
 
     let warning = limits.warning(&format!("Kubernetes {}", version.cluster.version)).map(|it| it.message);
     limits.notes().iter().chain(&warning).for_each(|note| print_notice(note));

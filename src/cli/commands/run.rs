@@ -10,6 +10,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::{PodState, RunSummary, run_with_cycle_time};
 use schedscope_sandbox::scenario::Scenario;
 use serde::Serialize;
+use serde_json::json;
 
 use crate::cli::exit_code;
 use crate::cli::flags::{InputArgs, OutputFormat, RecordArgs, ScenarioArgs};
@@ -157,7 +158,13 @@ fn summary_line(summary: &RunSummary) -> String {
     let count = |state: PodState| summary.pods.iter().filter(|pod| pod.state == state).count();
     let pending = summary.pods.iter().filter(|pod| pod.state.is_pending()).count();
 
-    let mut text = format!("{} bound, {pending} pending", count(PodState::Bound));
+    let n_ended = summary.ended.iter().filter(|(_, node)| node.is_some()).count();
+    let of_which = if n_ended > 0 { format!(" ({n_ended} ended)") } else { String::new() };
+
+    let mut text = format!("{} bound{of_which}, {pending} pending", count(PodState::Bound) + n_ended);
+    if let n @ 1.. = summary.ended.len() - n_ended {
+        text.push_str(&format!(", {n} deleted while pending"));
+    }
     if let n @ 1.. = count(PodState::NotEvaluated) {
         text.push_str(&format!(", {n} not evaluated"));
     }
@@ -180,6 +187,8 @@ fn summary_line(summary: &RunSummary) -> String {
 struct Report<'a> {
     schema: &'static str,
     pods: Vec<PodReport<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    ended: Vec<serde_json::Value>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     rejected: Vec<serde_json::Value>,
     evicted: Vec<String>,
@@ -215,6 +224,11 @@ fn document<'a>(summary: &'a RunSummary, scenario: Option<&Scenario>) -> Report<
     Report {
         schema: SCHEMA,
         pods: pods.collect(),
+        ended: summary
+            .ended
+            .iter()
+            .map(|(pod, node)| json!({"pod": pod.to_string(), "node": node}))
+            .collect(),
         rejected: rejections::documents(&summary.rejected),
         evicted: summary.evicted.iter().map(ToString::to_string).collect(),
         attempts: summary.cycles,

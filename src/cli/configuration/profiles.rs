@@ -52,6 +52,9 @@ pub struct ProfileArgs {
     /// but are not called to bind
     #[arg(long, overrides_with = "allow_extenders")]
     pub allow_extenders: bool,
+    /// The scheduler names of all configurations in a comparison. One with a single profile uses it for each of them.
+    #[arg(skip)]
+    pub compared_names: BTreeSet<Str>,
 }
 
 impl ProfileArgs {
@@ -260,9 +263,11 @@ impl ConfigSelection {
 
         if let Some(preset) = self.flags.preset {
             self.origin = ConfigurationSource::Preset(preset.as_str());
+            self.substitute(DEFAULT_SCHEDULER_NAME, preset.as_str(), &catalog, inventory)
+                .with_context(|| format!("--preset {preset}"))?;
         }
-        let preset = self.flags.preset.map(|preset| (DEFAULT_SCHEDULER_NAME.to_owned(), preset.to_string()));
-        for (scheduler, profile) in preset.into_iter().chain(self.flags.substitutes.clone()) {
+        self.share_only_profile(&catalog)?;
+        for (scheduler, profile) in self.flags.substitutes.clone() {
             self.substitute(&scheduler, &profile, &catalog, inventory)
                 .with_context(|| format!("--scheduler-profile {scheduler}={profile}"))?;
         }
@@ -308,6 +313,20 @@ impl ConfigSelection {
         Ok(ResolvedConfig { config, version, origin, source, notes, is_verbatim })
     }
 
+    /// Uses the only profile for the compared scheduler names too, apart from those that identify a preset.
+    fn share_only_profile(&mut self, catalog: &PluginCatalog) -> anyhow::Result<()> {
+        let [only] = &self.config.profiles[..] else { return Ok(()) };
+        let own = only.scheduler_name.clone();
+        let Some(profile) = self.config.resolve_profile(&own) else { return Ok(()) };
+
+        for name in &self.flags.compared_names {
+            if *name != own && Preset::for_scheduler_name(name).is_none() {
+                self.config.set_profile(name, profile.clone(), catalog)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Evaluates the pods of `scheduler` with the profile or preset named `profile`.
     fn substitute(
         &mut self,
@@ -316,6 +335,16 @@ impl ConfigSelection {
         catalog: &PluginCatalog,
         inventory: &mut Inventory,
     ) -> anyhow::Result<()> {
+        // In a comparison, the default profile would pass for that of the file.
+        let is_foreign = !self.flags.compared_names.is_empty()
+            && profile == DEFAULT_SCHEDULER_NAME
+            && self.config.profile(profile).is_none();
+        if is_foreign {
+            let names: Vec<&str> =
+                self.config.profiles.iter().map(|profile| &*profile.scheduler_name).collect();
+            bail!("a compared file has no profile {profile}; use one of its own: {}", names.join(", "));
+        }
+
         let found = self.config.resolve_profile(profile).ok_or_else(|| {
             let profiles = self.config.profiles.iter().map(|profile| &*profile.scheduler_name);
             let names: Vec<&str> = profiles.chain(Preset::ALL.map(Preset::as_str)).collect();

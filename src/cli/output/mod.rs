@@ -1,5 +1,6 @@
 //! Writes to standard output and standard error, and sanitizes text for a terminal.
 
+pub(crate) mod comparison;
 pub(crate) mod progress;
 pub(crate) mod provenance;
 pub(crate) mod queued_output;

@@ -3,7 +3,6 @@
 use schedscope_analysis::document::{Column, Table};
 use schedscope_analysis::whatif::Totals;
 use schedscope_analysis::whatif::text::percent;
-use schedscope_api::time::human_duration;
 use serde_json::{Value, json};
 
 use crate::cli::output::milliseconds;
@@ -55,16 +54,11 @@ fn rows(totals: &Totals) -> Vec<(String, String)> {
 }
 
 /// Formats the largest free capacity of an outcome as CPU and memory.
-pub(crate) fn largest_free_text(totals: &Totals) -> String {
+fn largest_free_text(totals: &Totals) -> String {
     totals
         .measures
         .largest_free
         .map_or_else(|| "-".to_owned(), |(cpu, memory)| format!("{} {}", cores(cpu), bytes(memory)))
-}
-
-/// Formats the p50, p90 and p99 wait times.
-pub(crate) fn waits(totals: &Totals) -> [String; 3] {
-    [totals.waits.p50, totals.waits.p90, totals.waits.p99].map(human_duration)
 }
 
 fn cores(milli: u64) -> String {

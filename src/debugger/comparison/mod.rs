@@ -13,9 +13,10 @@ mod runner;
 mod sides;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use schedscope_api::NamespacedName;
-use schedscope_recording::comparison::{DifferenceCause, PodDifference, Preempted, RunDifference};
+use schedscope_recording::comparison::{DifferenceCause, PodDifference, Preempted, RunDifference, RunResult};
 
 use self::baseline::ManualMoves;
 pub use self::cycles::ComparedCycles;
@@ -27,7 +28,7 @@ use crate::history::{BranchId, History};
 use crate::target::Target;
 
 /// A comparison of two branches, of which the first may be a baseline.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct BranchComparison {
     /// What is compared.
     pub sides: Sides,
@@ -48,6 +49,8 @@ pub struct BranchComparison {
     pub n_tie_breaks: usize,
     /// Number of pods bound in each branch.
     pub bound: [u64; 2],
+    /// What happens on each side from where they diverge, until both have settled.
+    pub results: [Arc<RunResult>; 2],
 }
 
 impl BranchComparison {
@@ -147,7 +150,10 @@ fn compare(
     pods.retain(|pod| !is_tie_break(pod));
     pods.sort_by_key(|pod| (pod.cycle().unwrap_or(u64::MAX), pod.preempted.is_some()));
 
+    // The side that settles first stays as it is.
+    let end = runs[0].result.end.max(runs[1].result.end);
     let comparison = BranchComparison {
+        results: runs.each_ref().map(|run| Arc::new(RunResult { end, ..run.result.clone() })),
         n_tie_breaks: n_differing - pods.len(),
         first,
         present_cycle: runs[0].present_cycle.max(runs[1].present_cycle),

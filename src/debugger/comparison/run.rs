@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 
 use schedscope_api::NamespacedName;
-use schedscope_recording::comparison::{CycleDecision, PodDifference, RunOutcome};
+use schedscope_recording::comparison::{CycleDecision, PodDifference, RunOutcome, RunResult};
 use schedscope_scheduler::trace::CycleTrace;
 
 use super::runner::Runner;
@@ -54,7 +54,9 @@ pub(super) struct Run {
     attempts: BTreeMap<NamespacedName, Vec<Attempt>>,
     /// The preemptor of each victim, with its attempt.
     pub victims: BTreeMap<NamespacedName, (NamespacedName, Attempt)>,
+    /// The pods at the end, also those that were bound before the run.
     pub outcome: RunOutcome,
+    pub result: RunResult,
     pub present_cycle: u64,
     pub digest: u64,
     pub beyond: usize,
@@ -90,13 +92,13 @@ impl Run {
 
         runner.fork()?;
         let beyond = runner.settle()?;
-        let (mut target, added) = runner.finish();
+        let (mut target, added, result) = runner.finish();
 
         let (bound, _) = applied_counts(target.scheduler());
         let outcome = RunOutcome::from_final_state(target.fork().api().objects());
         let path = Path { branch, stored, added };
         let victims = victims(&attempts);
-        Some(Self { path, attempts, victims, outcome, present_cycle, digest, beyond, bound })
+        Some(Self { path, attempts, victims, outcome, result, present_cycle, digest, beyond, bound })
     }
 
     pub fn attempts_of(&self, pod: &NamespacedName) -> &[Attempt] {

@@ -2,6 +2,8 @@
 
 use std::ops::ControlFlow;
 
+use schedscope_recording::comparison::{RunLog, RunResult};
+use schedscope_recording::object_changes;
 use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::trace::CycleTrace;
 
@@ -26,6 +28,8 @@ pub(super) struct Runner<'a> {
     first: usize,
     visit: Visitor<'a>,
     applied: Vec<Operation>,
+    /// Set once the position `first` is reached.
+    log: Option<RunLog>,
 }
 
 impl<'a> Runner<'a> {
@@ -41,26 +45,57 @@ impl<'a> Runner<'a> {
         target.scheduler_mut().set_lean(false);
         target.scheduler_mut().set_tracing(true);
 
-        Some(Self { history, branch, target, position, first, visit, applied: Vec::new() })
+        Some(Self { history, branch, target, position, first, visit, applied: Vec::new(), log: None })
     }
 
     pub const fn target(&self) -> &Target {
         &self.target
     }
 
-    /// Returns the final state, and the operations that were not stored ones.
-    pub fn finish(self) -> (Target, Vec<Operation>) {
-        (self.target, self.applied)
+    /// Returns the final state, the operations that were not stored ones, and the result from the position `first` on.
+    pub fn finish(mut self) -> (Target, Vec<Operation>, RunResult) {
+        let log = self.log.take().unwrap_or_else(|| self.new_log());
+        let result = log.finish(self.target.scheduler(), self.target.now());
+        (self.target, self.applied, result)
+    }
+
+    fn new_log(&self) -> RunLog {
+        RunLog::new(self.target.scheduler(), self.target.now())
+    }
+
+    /// Executes an operation with `execute`, and logs the changes to the cluster.
+    fn logged(&mut self, op: &Operation, execute: impl FnOnce(&mut Target) -> Option<()>) -> Option<()> {
+        if self.position < self.first {
+            return execute(&mut self.target);
+        }
+        let mut log = self.log.take().unwrap_or_else(|| self.new_log());
+
+        let has_snapshot = op.input_group().is_some_and(|group| group.split_at_snapshot().is_some());
+        let before = has_snapshot.then(|| self.target.scheduler().objects().clone());
+        execute(&mut self.target)?;
+
+        let now = self.target.now();
+        if let Some(before) = before {
+            let changes = object_changes(&before, self.target.scheduler().objects());
+            changes.iter().for_each(|change| log.on_input(now, change));
+        } else if let Some(group) = op.input_group() {
+            group.timed_inputs().for_each(|(at, input, _)| log.on_input(at, input));
+        } else {
+            log.on_events(now, self.target.last_events());
+        }
+        self.log = Some(log);
+        Some(())
     }
 
     /// Executes the stored operations up to the position `end`.
     pub fn follow_to(&mut self, end: usize) -> Option<()> {
         while self.position < end {
-            let entry = self.history.entry_of(self.branch, self.position)?;
+            let Self { history, branch, position, .. } = *self;
+            let entry = history.entry_of(branch, position)?;
             let is_reported = self.position >= self.first && entry.op.is_step();
             let group_copy = if is_reported { group_stepping_copy(&self.target, entry) } else { None };
 
-            self.history.reexecute(&mut self.target, self.branch, self.position)?;
+            self.logged(&entry.op, |target| history.reexecute(target, branch, position).map(drop))?;
             self.end_operation(is_reported, group_copy)?;
         }
         Some(())
@@ -73,7 +108,10 @@ impl<'a> Runner<'a> {
         let group_copy = (has_groups && op.is_cycle()).then(|| sandbox.clone());
         let is_step = op.is_step();
 
-        op.apply_to(sandbox);
+        self.logged(&op, |target| {
+            op.apply_to(target.fork());
+            Some(())
+        })?;
         self.applied.push(op);
         self.end_operation(is_step, group_copy)
     }

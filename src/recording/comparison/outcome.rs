@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::workload_name::{WorkloadName, apparent_owner};
-use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, Str, Time, Uid};
+use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time, Uid};
 use schedscope_scheduler::framework::{PodResources, RequestOptions};
-use schedscope_scheduler::input::Input;
 
 /// The state of a pod at the end of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -39,12 +38,14 @@ pub struct Waits {
     pub n: usize,
     /// Number of pods that are still pending. They are not part of the distribution.
     pub n_pending: usize,
+    /// Number of pods that were deleted while they were pending. They are not part of it either.
+    pub n_deleted: usize,
+    /// The longest time that a pod of these two kinds has waited.
+    pub longest_unbound: Duration,
     /// The median.
     pub p50: Duration,
     /// The 90th percentile.
     pub p90: Duration,
-    /// The 95th percentile.
-    pub p95: Duration,
     /// The 99th percentile.
     pub p99: Duration,
     /// The longest wait.
@@ -52,13 +53,13 @@ pub struct Waits {
 }
 
 impl Waits {
-    fn new(mut waits: Vec<Duration>, n_pending: usize) -> Self {
+    fn new(mut waits: Vec<Duration>) -> Self {
         waits.sort_unstable();
         let at = |percent: usize| {
             let rank = (waits.len() * percent).div_ceil(100).saturating_sub(1);
             waits.get(rank).copied().unwrap_or_default()
         };
-        Self { n: waits.len(), n_pending, p50: at(50), p90: at(90), p95: at(95), p99: at(99), max: at(100) }
+        Self { n: waits.len(), p50: at(50), p90: at(90), p99: at(99), max: at(100), ..Self::default() }
     }
 }
 
@@ -93,6 +94,8 @@ pub struct RunOutcome {
     pods: BTreeMap<NamespacedName, TrackedPod>,
     /// One for each binding, also of a pod whose name was reused.
     waits: Vec<Duration>,
+    /// One for each pod that was deleted while it was pending.
+    abandoned_waits: Vec<Duration>,
     /// Empty unless measured, which takes a pass over all pods of the cluster.
     pub(super) loads: BTreeMap<Str, NodeLoad>,
     end: Time,
@@ -103,18 +106,6 @@ impl RunOutcome {
     pub fn from_final_state(objects: &ObjectStore) -> Self {
         let pods = objects.pods.values().map(|pod| (pod.key(), TrackedPod::new(pod, Time::default())));
         Self { pods: pods.collect(), ..Self::default() }
-    }
-
-    /// Processes an input of the scheduler.
-    pub fn on_input(&mut self, at: Time, input: &Input) {
-        self.end = at;
-        match input {
-            Input::Added(Object::Pod(pod)) | Input::Updated { new: Object::Pod(pod), .. } => {
-                self.on_pod_changed(at, pod);
-            }
-            Input::Deleted(Object::Pod(pod)) => self.on_pod_deleted(at, pod),
-            _ => {}
-        }
     }
 
     /// Processes a pod that was added or updated.
@@ -150,12 +141,15 @@ impl RunOutcome {
         {
             if tracked.is_pending() {
                 tracked.state.waited = at - tracked.since;
+                self.abandoned_waits.push(tracked.state.waited);
             }
             tracked.state.is_deleted = true;
         }
     }
 
-    pub(super) fn measure_loads(&mut self, objects: &ObjectStore, options: RequestOptions) {
+    /// Ends the run, whose cluster has `objects` then.
+    pub(super) fn finish(&mut self, end: Time, objects: &ObjectStore, options: RequestOptions) {
+        self.end = end;
         for pod in objects.pods.values().filter(|pod| pod.is_assigned() && !pod.is_terminal()) {
             let load = self.loads.entry(pod.spec.node_name.clone()).or_default();
             let requests = PodResources::with_options(pod, options).requests;
@@ -194,7 +188,13 @@ impl RunOutcome {
 
     /// Returns the distribution of the wait times.
     pub fn waits(&self) -> Waits {
-        Waits::new(self.waits.clone(), self.pods.values().filter(|pod| pod.is_pending()).count())
+        let pending = self.pods.values().filter(|pod| pod.is_pending()).map(|pod| self.end - pod.since);
+        Waits {
+            n_pending: pending.clone().count(),
+            n_deleted: self.abandoned_waits.len(),
+            longest_unbound: pending.chain(self.abandoned_waits.iter().copied()).max().unwrap_or_default(),
+            ..Waits::new(self.waits.clone())
+        }
     }
 }
 
@@ -204,10 +204,10 @@ mod tests {
 
     #[test]
     fn percentiles_use_nearest_rank() {
-        let waits = Waits::new((1..=200).map(Duration::from_secs).collect(), 0);
+        let waits = Waits::new((1..=200).map(Duration::from_secs).collect());
         assert_eq!((waits.n, waits.p50.as_secs(), waits.p90.as_secs()), (200, 100, 180));
-        assert_eq!((waits.p95.as_secs(), waits.p99.as_secs(), waits.max.as_secs()), (190, 198, 200));
-        assert_eq!(Waits::new(Vec::new(), 0), Waits::default());
+        assert_eq!((waits.p99.as_secs(), waits.max.as_secs()), (198, 200));
+        assert_eq!(Waits::new(Vec::new()), Waits::default());
     }
 
     #[test]

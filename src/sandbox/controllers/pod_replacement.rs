@@ -31,11 +31,12 @@ pub enum EvictionOutcome {
 
 /// Returns what happens to `pod` if it is removed from its node.
 pub fn eviction_outcome(pod: &Pod) -> EvictionOutcome {
-    match pod.metadata.controller().map(|owner| owner.kind.as_str()) {
-        _ if pod.is_static() => EvictionOutcome::NodeBound,
-        None => EvictionOutcome::Lost,
-        Some("DaemonSet") => EvictionOutcome::NodeBound,
-        Some(_) => EvictionOutcome::Recreated,
+    if pod.is_tied_to_node() {
+        EvictionOutcome::NodeBound
+    } else if pod.metadata.controller().is_some() {
+        EvictionOutcome::Recreated
+    } else {
+        EvictionOutcome::Lost
     }
 }
 

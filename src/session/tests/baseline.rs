@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_debugger::comparison::{BranchComparison, Sides};
 use schedscope_debugger::search::SeekTo;
+use schedscope_recording::comparison::{ResourceKind, RunResult};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_scheduler::config::Preset;
@@ -120,6 +121,22 @@ fn the_baseline_of_a_running_session_schedules_while_the_session_has_no_pod() {
     let comparison = compared(&mut session);
 
     assert_eq!((comparison.bound, comparison.beyond), ([2, 0], [0, 0]));
+}
+
+#[test]
+fn both_sides_are_measured_over_the_same_time_from_the_change_on() {
+    let mut session = session();
+    session.command(cordon("big"));
+    step_cycles(&mut session, 2);
+    session.command(delete("web-0"));
+
+    let [without, with] = compared(&mut session).results;
+
+    // Two pods have a ninth of the 18 CPUs, and one of them takes its grace period to stop.
+    let cpu =
+        |run: &RunResult| [run.start, run.end].map(|at| run.usage.resources[&ResourceKind::Cpu].share_at(at));
+    assert_eq!([cpu(&without), cpu(&with)], [[111, 111], [111, 56]]);
+    assert_eq!([without.duration().as_secs(), with.duration().as_secs()], [30, 30]);
 }
 
 fn forward_step() -> impl Strategy<Value = SessionCommand> {

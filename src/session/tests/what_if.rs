@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use schedscope_analysis::whatif::{PodOutcome, Simulation, WhatIfQuery, WhatIfReport};
+use schedscope_analysis::whatif::{PodOutcome, WhatIfQuery, WhatIfReport};
 use schedscope_analysis::{Analysis, AnalysisError};
 use schedscope_api::{Duration, Kind};
 use schedscope_debugger::{Machine, Operation, Target};
@@ -157,7 +157,7 @@ fn drain_evicts_only_as_many_pods_at_a_time_as_the_budget_allows() {
 fn canceled_run_returns_an_error() {
     let job = JobHandle::default();
     job.cancel_all();
-    let error = Simulation { cycle_time: Duration::ZERO }.run(&generated(1), &job).unwrap_err();
+    let error = WhatIfQuery { edits: Vec::new() }.run(&generated(1), &job).unwrap_err();
     assert!(matches!(error, AnalysisError::Canceled(_)), "{error}");
 }
 

@@ -2,10 +2,13 @@
 
 mod sentences;
 
+use std::sync::Arc;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
+use schedscope_analysis::compare::{Candidate, ComparisonReport};
 use schedscope_api::NamespacedName;
 use schedscope_debugger::comparison::{BranchComparison, Sides};
 use schedscope_recording::comparison::{DifferenceCause, PodDifference};
@@ -173,7 +176,11 @@ impl CompareOverlay {
         );
 
         let can_open = self.table.selected(&rows).is_some_and(ComparedPod::has_any_cycle);
-        let hints = [(Action::Accept, "open the cycle on each side"), (Action::Close, "close")];
+        let hints = [
+            (Action::Accept, "open the cycle on each side"),
+            (Action::ShowReport, "totals"),
+            (Action::Close, "close"),
+        ];
         let last_line = Rect { y: inner.bottom() - 1, height: 1, ..inner };
         put_hints(last_line, buf, &hints[usize::from(!can_open)..], CONTEXTS, cx);
 
@@ -234,6 +241,7 @@ impl Overlay for CompareOverlay {
                 .opened
                 .take()
                 .map_or(OverlayOutcome::Close, |opened| OverlayOutcome::SendCommand(opened.leave)),
+            (Action::ShowReport, None) => OverlayOutcome::ShowContents,
             (Action::Stay, Some(OpenedCycle { from, .. })) => {
                 let here = cx.view.position.branch;
                 OverlayOutcome::Warn(format!(
@@ -254,7 +262,14 @@ impl Overlay for CompareOverlay {
         let names = names(comparison);
         let [a, b] = labels(comparison);
 
+        let candidates = [a, b].into_iter().zip(&comparison.results);
+        let candidates = candidates.map(|(label, run)| Candidate::new(label, Arc::clone(run), Vec::new()));
+        let report = ComparisonReport::new("", candidates.collect());
+
         Contents::new(title(comparison), |out| {
+            report.write_totals(out);
+
+            out.gap();
             for paragraph in summary(comparison) {
                 out.paragraph(paragraph);
             }

@@ -122,6 +122,7 @@ pub fn comparison() -> BranchComparison {
         },
         n_tie_breaks: 0,
         bound: [20, 19],
+        results: Default::default(),
     }
 }
 

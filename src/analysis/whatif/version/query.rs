@@ -129,7 +129,7 @@ impl VersionQuery {
         self.report(&schedulers, &timeline, &end, &|config, tie_break, seed| {
             let mut rerun = rerun::Rerun::new(&script, config, registry)?;
             rerun.options = SchedulerOptions { tie_break, seed, ..rerun.options };
-            Ok(rerun.run()?.0)
+            Ok(rerun.run()?.sandbox)
         })
     }
 

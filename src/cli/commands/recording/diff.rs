@@ -1,9 +1,13 @@
 //! `schedscope recording diff`: compares two recordings.
 
+use std::io::stdout;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use clap::Args;
+use schedscope_analysis::compare::{Candidate, ComparisonReport};
+use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::warnings::{self, cluster_warnings};
 use schedscope_api::inventory::{InputPart, Inventory};
 use schedscope_api::text::clean;
@@ -11,7 +15,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{ObjectStore, Str};
 use schedscope_recording::comparison::{
     CycleDecision, NodeLoad, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference,
-    Waits, compare,
+    compare,
 };
 use schedscope_scheduler::config::Release;
 use schedscope_scheduler::trace::SelectionReason;
@@ -20,7 +24,8 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::OutputFormat;
-use crate::cli::output::{data_text, milliseconds, print, print_input_warnings};
+use crate::cli::output::comparison::candidate_document;
+use crate::cli::output::{columns_of, data_text, milliseconds, print, print_input_warnings};
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
 
@@ -47,8 +52,12 @@ const SCHEMA: &str = "schedscope.dev/diff/v1";
 pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     let a = RecordingSource::find(&args.a)?;
     let b = RecordingSource::find(&args.b)?;
-    let comparison = compare(&mut || a.open(), &mut || b.open(), &program.registry)
+    let (comparison, [run_a, run_b]) = compare(&mut || a.open(), &mut || b.open(), &program.registry)
         .with_context(|| format!("comparing {} with {}", args.a.display(), args.b.display()))?;
+
+    let candidates =
+        [("A", run_a), ("B", run_b)].map(|(name, run)| Candidate::new(name, Arc::new(run), Vec::new()));
+    let report = ComparisonReport::new("RECORDING", candidates.into());
 
     let mut inventory = Inventory::default();
     for recording in [&a, &b] {
@@ -65,10 +74,15 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     let text = match args.output.text() {
         Some(_) => {
             let sources = format!("\nA: {}\nB: {}\n", clean(&a.to_string()), clean(&b.to_string()));
-            table(&comparison, releases) + &sources
+            let totals = Document::build(Detail::Normal, |out| {
+                report.write_totals(out);
+                report.placements().write_workloads(out);
+            });
+            format!("{}\n{}{sources}", totals.to_text(columns_of(stdout())), table(&comparison, releases))
         }
         None => {
             let mut document = document(&comparison, releases);
+            document["totals"] = report.candidates.iter().map(|it| candidate_document(&report, it)).collect();
             document["recordings"] = json!({"a": a, "b": b});
             document["warnings"] = serde_json::to_value(warnings::json(&warnings))?["warnings"].take();
             data_text(args.output, &document)?
@@ -117,8 +131,9 @@ fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) -> St
         }
     }
 
-    let [a, b] = &comparison.waits;
-    text.push_str(&format!("\nwaits A: {}\nwaits B: {}\n", waits_text(a), waits_text(b)));
+    if !text.is_empty() && !text.ends_with("\n\n") {
+        text.push('\n');
+    }
     let n = comparison.pods.len();
     text.push_str(&format!("{n} pods with a different outcome, {} unchanged\n", comparison.n_equal));
     text
@@ -201,13 +216,7 @@ fn load_text(load: &NodeLoad) -> String {
     format!("{} pods, {}m, {mebibytes}Mi", load.pods, load.milli_cpu)
 }
 
-fn waits_text(waits: &Waits) -> String {
-    let [median, p95, max] = [waits.p50, waits.p95, waits.max].map(human_duration);
-    format!("{} pods, median {median}, 95% {p95}, longest {max}; {} without a node", waits.n, waits.n_pending)
-}
-
 fn document(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) -> Value {
-    let [a, b] = &comparison.waits;
     json!({
         "schema": SCHEMA,
         "releases": {"a": release_a.to_string(), "b": release_b.to_string()},
@@ -216,17 +225,6 @@ fn document(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) ->
         "nodes": comparison.nodes.iter().map(|(node, [a, b])| {
             json!({"node": &**node, "a": load_document(a), "b": load_document(b)})
         }).collect::<Vec<_>>(),
-        "waits": {"a": waits_document(a), "b": waits_document(b)},
-    })
-}
-
-fn waits_document(waits: &Waits) -> Value {
-    json!({
-        "pods": waits.n,
-        "medianMilliseconds": milliseconds(waits.p50),
-        "p95Milliseconds": milliseconds(waits.p95),
-        "maxMilliseconds": milliseconds(waits.max),
-        "withoutNode": waits.n_pending,
     })
 }
 
