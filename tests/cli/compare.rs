@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::TestDir;
 use super::rerun::{EXACT_START, PACKING, job_pod, pod_step, random_pods, scenario, spec};
+use crate::support::process::Command;
 
 fn words(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -223,5 +224,73 @@ steps:";
         let shares =
             ["mean", "final"].map(|it| measure(candidate, &format!("{it}Permille:gpu.example.com devices")));
         assert_eq!(shares, [187, 125], "{}", candidate["name"]);
+    }
+}
+
+#[test]
+fn plots_and_csv_show_when_a_pod_waits() {
+    let dir = TestDir::with(&[("s.yaml", &starving()), ("pack.yaml", PACKING)]);
+    let compare = ["compare", "--configs", "default,pack.yaml", "--scenario", "s.yaml", "--seeds", "1"];
+
+    // A cell is a minute, and `large` waits from the second to the thirtieth.
+    let text = dir.run(&compare).stdout;
+    let (_, pending) = text.split_once("Pending pods over time:\n").unwrap();
+    let rows: Vec<&str> = pending.lines().collect();
+    assert!(
+        rows[0].starts_with(&format!("  1 │ {}", "█".repeat(29))) && rows[0].chars().count() <= 36,
+        "{text}"
+    );
+    assert!(rows[3].contains("└ default ─") && rows[4..7] == ["  1 │", "    │", "  0 │"], "{text}");
+    assert!(
+        text.contains("Allocation of cpu over time:") && !text.contains("Allocation of memory"),
+        "{text}"
+    );
+
+    let csv = dir.run(&[&compare[..], &["-o", "csv"]].concat()).stdout;
+    let mut rows = csv.lines().map(|line| line.split(',').collect::<Vec<_>>());
+    let titles =
+        ["name", "seconds", "pendingPods", "nodes", "nodesInUse", "requested:cpu", "allocatable:cpu"];
+    assert_eq!(rows.next().unwrap()[..7], titles);
+    let rows: Vec<_> = rows.collect();
+    let at_5_minutes = |name| {
+        rows.iter().rfind(|row| row[0] == name && row[1].parse::<f64>().unwrap() <= 300.0).unwrap()[2..7]
+            .to_vec()
+    };
+    assert_eq!(at_5_minutes("default"), ["1", "2", "2", "4000", "8000"]);
+    assert_eq!(at_5_minutes("pack.yaml"), ["0", "2", "2", "8000", "8000"]);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn converter_turns_a_trace_into_both_workloads() {
+    let nodes = "sn,cpu_milli,memory_mib,gpu,model\na,64000,262144,2,X\nb,64000,262144,2,X\n";
+    let pods = "name,cpu_milli,memory_mib,num_gpu,gpu_milli,creation_time,deletion_time,scheduled_time\n\
+                early,1000,1024,1,500,10,20,10\nlate,1000,1024,1,500,86400,129700,86500\n";
+    let dir = TestDir::with(&[("nodes.csv", nodes), ("pods.csv", pods)]);
+    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/examples");
+    let convert = |args: &[&str], file: &str| {
+        let mut python = Command::new("python3");
+        python.arg(format!("{examples}/openb.py")).args(args).args(["nodes.csv", "pods.csv"]);
+        dir.write(file, python.current_dir(dir.path()).output().unwrap().stdout);
+    };
+    for file in ["gpu_packing.yaml", "random.yaml", "best_fit.yaml"] {
+        dir.write(file, std::fs::read(format!("{examples}/{file}")).unwrap());
+    }
+
+    // One of four GPUs for half of the day.
+    convert(&["arrivals", "--day", "1"], "day.json");
+    let day = report(&dir, "compare --configs gpu_packing.yaml --scenario day.json --seeds 1");
+    assert_eq!(
+        ["placed", "meanPermille:nvidia.com/gpu"].map(|it| measure(&day["configurations"][0], it)),
+        [1, 125]
+    );
+
+    // Eleven halves of a GPU, of which eight fit.
+    convert(&["filling"], "full.json");
+    let full = report(&dir, "compare --configs random.yaml,best_fit.yaml -f full.json --seeds 1");
+    for candidate in full["configurations"].as_array().unwrap() {
+        let found =
+            ["placed", "pending", "finalPermille:gpu.example.com devices"].map(|it| measure(candidate, it));
+        assert_eq!(found, [8, 3, 1_000]);
     }
 }

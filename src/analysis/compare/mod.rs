@@ -5,6 +5,7 @@
 
 mod figures;
 mod placements;
+mod plots;
 mod report;
 mod simulation;
 

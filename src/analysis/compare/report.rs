@@ -1,5 +1,6 @@
 //! The report of `compare`, `recording diff` and the console's comparison.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::iter::once;
 use std::sync::Arc;
@@ -11,7 +12,8 @@ use schedscope_recording::comparison::RunResult;
 
 use super::figures::{Figures, Measure, Range};
 use super::placements::Placements;
-use crate::document::{Column, Document, Table, Tone};
+use super::plots;
+use crate::document::{Block, Column, Detail, Document, Table, Tone};
 
 /// A run in which nothing changes after this time only schedules the pods that exist at its start.
 const SETTLING_TIME: Duration = Duration::from_secs(60);
@@ -63,7 +65,7 @@ impl ComparisonReport {
     }
 
     /// Returns whether the cluster changes over time. Otherwise its averages are those of its end.
-    fn has_history(&self) -> bool {
+    pub fn has_history(&self) -> bool {
         self.candidates.iter().any(|Candidate { run, .. }| {
             let last_change = run.usage.series().filter_map(|series| series.changes().next_back()).max();
             last_change.is_some_and(|at| at.saturating_since(run.start) > SETTLING_TIME)
@@ -109,7 +111,7 @@ impl ComparisonReport {
     }
 
     /// Returns one sentence for each candidate after the first.
-    fn headlines(&self) -> Vec<String> {
+    pub fn headlines(&self) -> Vec<String> {
         let Some((first, others)) = self.candidates.split_first() else { return Vec::new() };
 
         let headline = |other: &Candidate| {
@@ -132,7 +134,7 @@ impl ComparisonReport {
         others.iter().map(headline).collect()
     }
 
-    /// Adds the differences that matter, and the totals of all runs.
+    /// Adds the differences that matter, the totals of all runs, and their plots.
     pub fn write_totals(&self, out: &mut Document) {
         for headline in self.headlines() {
             out.answer(headline, Tone::Strong);
@@ -155,6 +157,33 @@ impl ComparisonReport {
         }
         out.heading("Allocated at the end:");
         out.table(self.table(finals));
+
+        self.write_plots(means, out);
+    }
+
+    /// Plots the resources among `means`, by default only the scarcest, and the Pending pods.
+    fn write_plots(&self, means: &[&Measure], out: &mut Document) {
+        let runs: Vec<_> = self.candidates.iter().map(|it| (it.name.as_str(), &*it.run)).collect();
+
+        let mut resources = Vec::new();
+        for measure in means {
+            if let Measure::MeanAllocation(resource) = measure {
+                resources.push((self.candidates.iter().map(|it| it.range(measure).value).max(), resource));
+            }
+        }
+        resources.sort_by_key(|(share, _)| Reverse(*share));
+        resources.truncate(if out.includes(Detail::Full) { usize::MAX } else { 1 });
+
+        for (_, resource) in &resources {
+            out.heading(format!("Allocation of {resource} over time:"));
+            out.push(Block::Plot(plots::allocation(&runs, resource)));
+        }
+        if !means.is_empty()
+            && let Some(plot) = plots::pending_pods(&runs)
+        {
+            out.heading("Pending pods over time:");
+            out.push(Block::Plot(plot));
+        }
     }
 
     fn durations(&self) -> String {

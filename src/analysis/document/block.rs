@@ -2,6 +2,7 @@
 
 use schedscope_api::distribution::Distribution;
 
+use super::plot::Plot;
 use super::table::Table;
 
 /// One part of a [`Document`](super::Document).
@@ -29,6 +30,8 @@ pub enum Block {
     Counts(Vec<Count>),
     /// The pods of a workload by topology domain, as a chart.
     Distribution(Distribution),
+    /// A quantity over time.
+    Plot(Plot),
     /// A shell command. A writer never inserts a line break into it.
     Command {
         /// The words that introduce the command, or nothing.

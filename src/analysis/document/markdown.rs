@@ -48,6 +48,7 @@ fn text_of(block: &Block, depth: usize) -> Option<String> {
         Block::Aside { label, paragraph } => format!("> **{label}:** {}", shareable(paragraph)?),
         Block::Table(table) => table_text(table),
         Block::Distribution(distribution) => code_block(&chart(distribution, None)),
+        Block::Plot(plot) => code_block(&plot.lines(None)),
         Block::Counts(counts) => table_text(&counts_table(counts)),
         Block::Command { label: "", lines, .. } | Block::Code { lines, .. } => code_block(lines),
         Block::Command { label, lines, .. } => {

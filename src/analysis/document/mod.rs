@@ -7,12 +7,14 @@
 mod block;
 mod builder;
 mod markdown;
+mod plot;
 mod ranks;
 mod table;
 mod text;
 
 pub use block::{Block, Count, Paragraph, Tone};
 pub use builder::{Detail, Document};
+pub use plot::{Curve, Plot};
 pub use ranks::Rank;
 pub use table::{Column, Table};
 pub use text::{BAR, display_rows};

@@ -33,6 +33,7 @@ pub(super) fn lines(block: &Block, columns: Option<usize>) -> Vec<String> {
         Block::Table(table) => table.lines(columns),
         Block::Counts(counts) => tree(counts, columns),
         Block::Distribution(distribution) => chart(distribution, columns),
+        Block::Plot(plot) => plot.lines(columns),
         Block::Command { label, indent, lines } => command_lines(label, *indent, lines),
         Block::Code { indent, lines } => {
             lines.iter().map(|line| format!("{:indent$}{CODE_PREFIX}{}", "", clean(line))).collect()

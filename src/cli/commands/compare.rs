@@ -30,10 +30,10 @@ use crate::cli::configuration::profiles::{ClusterSchedulers, ConfigSelection, Pr
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::flags::{GateArgs, InputArgs, OutputFormat, RecordArgs, file_only};
-use crate::cli::output::comparison::candidate_document;
+use crate::cli::output::comparison::{candidate_document, series_csv};
 use crate::cli::output::provenance::{ConfigurationSource, Provenance};
-use crate::cli::output::report::{Printer, print_data};
-use crate::cli::output::{print_notice, progress};
+use crate::cli::output::report::{Printer, print_context, print_data};
+use crate::cli::output::{print, print_notice, progress};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 use crate::cli::sources::recording_source::RecordingSource;
@@ -45,7 +45,7 @@ const SCHEMA: &str = "schedscope.dev/compare/v1";
 /// Arguments of `schedscope compare`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. Each configuration schedules the same pods on a copy of the same cluster, until the scheduler is idle, once for each seed. The first line names the differences that exceed the range of the seeds. For a recording without a position (@T), the whole session is rerun with each configuration. For a recording or a scenario, the totals cover the whole time. A file with one profile uses it for all pods. -v lists all pods that are placed differently.\n\n\
+    after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. Each configuration schedules the same pods on a copy of the same cluster, until the scheduler is idle, once for each seed. The first line names the differences that exceed the range of the seeds. For a recording without a position (@T), the whole session is rerun with each configuration. For a recording or a scenario, the totals cover the whole time. A file with one profile uses it for all pods. -v plots all resources, and lists all pods that are placed differently. -o csv writes the values over time.\n\n\
                   Exit codes: 0 success; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 pub struct CompareArgs {
@@ -65,7 +65,7 @@ pub struct CompareArgs {
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..=100))]
     pub seeds: u8,
     /// Output format
-    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_REPORT))]
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_COMPARISON))]
     pub output: OutputFormat,
     /// The cluster to analyze.
     #[command(flatten)]
@@ -126,6 +126,10 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
                     placements.write_pods(out);
                 }
             })?
+        }
+        None if args.output == OutputFormat::Csv => {
+            print_context(&warnings, &provenance, args.target.input.verbose);
+            print(&series_csv(&report)?)?;
         }
         None => print_data(args.output, &document(&report), &warnings, &provenance)?,
     }

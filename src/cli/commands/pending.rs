@@ -175,7 +175,9 @@ fn render(
     let is_verbose = args.target.input.verbose;
     let document = || report::json_document(&document(report), &report.warnings, provenance);
     match args.output {
-        OutputFormat::Json | OutputFormat::Yaml => return data_text(args.output, &document()?),
+        OutputFormat::Json | OutputFormat::Yaml | OutputFormat::Csv => {
+            return data_text(args.output, &document()?);
+        }
         OutputFormat::Name => {
             report::print_context(&report.warnings, provenance, is_verbose);
             let pods = report.groups.iter().flat_map(|group| &group.pods);

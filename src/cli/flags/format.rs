@@ -21,6 +21,8 @@ pub enum OutputFormat {
     Yaml,
     /// Markdown, for an issue or a chat.
     Markdown,
+    /// The values over time, for a spreadsheet or a plotting program.
+    Csv,
 }
 
 /// The format of a report that people read.
@@ -35,6 +37,11 @@ impl OutputFormat {
     pub(crate) const BASIC: &[Self] = &[Self::Text, Self::Json, Self::Yaml];
     /// The formats of a report about a cluster.
     pub(crate) const OF_REPORT: &[Self] = &[Self::Text, Self::Json, Self::Yaml, Self::Markdown];
+    /// The formats of a comparison of configurations.
+    pub(crate) const OF_COMPARISON: &[Self] =
+        &[Self::Text, Self::Json, Self::Yaml, Self::Markdown, Self::Csv];
+    /// The formats of a comparison of recordings.
+    pub(crate) const OF_DIFF: &[Self] = &[Self::Text, Self::Json, Self::Yaml, Self::Csv];
 
     /// Returns a parser that accepts only these formats.
     pub(crate) fn parser(formats: &[Self]) -> impl TypedValueParser<Value = Self> + use<> {
@@ -42,12 +49,12 @@ impl OutputFormat {
         values.map(|name| Self::from_str(&name, false).unwrap_or(Self::Text))
     }
 
-    /// Returns the format of the text, or `None` for JSON and YAML.
+    /// Returns the format of the text, or `None` for data.
     pub(crate) const fn text(self) -> Option<TextFormat> {
         match self {
             Self::Text | Self::Wide | Self::Name => Some(TextFormat::Text),
             Self::Markdown => Some(TextFormat::Markdown),
-            Self::Json | Self::Yaml => None,
+            Self::Json | Self::Yaml | Self::Csv => None,
         }
     }
 }

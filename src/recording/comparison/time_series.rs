@@ -50,6 +50,11 @@ impl TimeSeries {
         sum.saturating_add(area(current.1, current.0, to))
     }
 
+    /// Returns the highest value between two times.
+    pub fn peak(&self, from: Time, to: Time) -> i64 {
+        self.between(from, to).iter().map(|(_, value)| *value).fold(self.at(from), i64::max)
+    }
+
     fn between(&self, from: Time, to: Time) -> &[(Time, i64)] {
         self.steps.get(self.n_steps_until(from)..self.n_steps_until(to)).unwrap_or_default()
     }

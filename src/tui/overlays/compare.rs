@@ -36,6 +36,8 @@ const DOCKED_HEIGHT: u16 = 6;
 pub struct CompareOverlay {
     table: Table<NamespacedName>,
     opened: Option<OpenedCycle>,
+    /// The number of a comparison, with its first paragraphs. Finding them takes a pass over both runs.
+    headlines: Option<(u64, Vec<String>)>,
 }
 
 /// The cycle of the selected pod that the panes show.
@@ -111,6 +113,21 @@ fn pods(comparison: &BranchComparison) -> impl Iterator<Item = ComparedPod<'_>> 
     first.into_iter().chain(others).map(move |difference| ComparedPod { difference, comparison })
 }
 
+fn report(comparison: &BranchComparison) -> ComparisonReport {
+    let sides = labels(comparison).into_iter().zip(&comparison.results);
+    let candidates = sides.map(|(label, run)| Candidate::new(label, Arc::clone(run), Vec::new()));
+    ComparisonReport::new("", candidates.collect())
+}
+
+/// Returns what the list cannot show about runs over a longer time, because it has only the pods that exist at the end.
+fn headlines(comparison: &BranchComparison) -> Vec<String> {
+    let report = report(comparison);
+    if !report.has_history() {
+        return Vec::new();
+    }
+    [report.headlines(), vec!["Pods that have ended count only in the totals.".to_owned()]].concat()
+}
+
 const fn columns(comparison: &BranchComparison) -> [GridColumn; 5] {
     let [first, second] = match comparison.sides {
         Sides::Branches(_) => ["FIRST", "SECOND"],
@@ -156,8 +173,11 @@ impl CompareOverlay {
     ) {
         let rows = self.rows(comparison, cx);
         let width = screen.width.saturating_sub(6);
-        let summary = [summary(comparison), workload_lines(comparison, MAX_WORKLOADS)].concat().join("\n");
-        let n_summary = text::length(text::wrap(&summary, usize::from(width)).len()).min(screen.height / 3);
+        let headlines = self.headlines.iter().flat_map(|(_, lines)| lines).cloned().collect();
+        let summary =
+            [headlines, summary(comparison), workload_lines(comparison, MAX_WORKLOADS)].concat().join("\n");
+        let max_summary = screen.height / if rows.n_all() == 0 { 2 } else { 3 };
+        let n_summary = text::length(text::wrap(&summary, usize::from(width)).len()).min(max_summary);
 
         let n_rows = text::length(rows.n_all());
         let n_below = if n_rows == 0 { 2 } else { n_rows.saturating_add(REASONS + 5) };
@@ -262,12 +282,8 @@ impl Overlay for CompareOverlay {
         let names = names(comparison);
         let [a, b] = labels(comparison);
 
-        let candidates = [a, b].into_iter().zip(&comparison.results);
-        let candidates = candidates.map(|(label, run)| Candidate::new(label, Arc::clone(run), Vec::new()));
-        let report = ComparisonReport::new("", candidates.collect());
-
         Contents::new(title(comparison), |out| {
-            report.write_totals(out);
+            report(comparison).write_totals(out);
 
             out.gap();
             for paragraph in summary(comparison) {
@@ -287,7 +303,11 @@ impl Overlay for CompareOverlay {
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        let Some((_, comparison)) = &cx.view.comparison else { return };
+        let Some((number, comparison)) = &cx.view.comparison else { return };
+        if self.headlines.as_ref().is_none_or(|(known, _)| known != number) {
+            self.headlines = Some((*number, headlines(comparison)));
+        }
+
         let Some(side) = self.opened.as_ref().map(|opened| opened.side) else {
             return self.render_list(screen, buf, comparison, cx);
         };

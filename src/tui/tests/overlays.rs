@@ -7,8 +7,11 @@ use schedscope_debugger::branches::BranchView;
 use schedscope_debugger::breakpoints::{BreakpointView, DebugCommand, DebugView, WatchView};
 use schedscope_debugger::comparison::{BranchComparison, Sides};
 use schedscope_recording::comparison::{
-    CycleDecision, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference,
+    CycleDecision, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference, RunLog,
 };
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::testkit::sandboxes;
 use schedscope_session::{AnalysisCommand, NavigateCommand, SessionCommand, SessionView};
 use schedscope_tui::shell::{Shell, ShellEffect};
 use schedscope_tui::theme::Theme;
@@ -173,6 +176,35 @@ fn two_branches_are_compared_pod_by_pod() {
         snapshot(format!("compare_second_{name}"), &screen(&mut shell, size));
         press(&mut shell, "q");
         assert!(!shell.has_overlay());
+    }
+}
+
+#[test]
+fn comparison_over_time_has_its_totals_and_charts() {
+    // A pod waits for ten minutes on one side, and then takes three quarters of the node.
+    let run = |minutes: u64| {
+        let mut cluster = sandboxes::sandbox(&sandboxes::node("a", "4"));
+        let mut log = RunLog::new(cluster.scheduler(), cluster.now());
+        let start = cluster.now();
+
+        let text = sandboxes::pod("web", "3", "", "");
+        cluster.capture_events(|it| it.edit(&Edit::Apply { source: "test".to_owned(), text })).unwrap();
+        log.on_events(start, cluster.last_events());
+        cluster.capture_events(Sandbox::step_cycle);
+        log.on_events(start + Duration::from_secs(minutes * 60), cluster.last_events());
+        Arc::new(log.finish(cluster.scheduler(), start + Duration::from_secs(20 * 60)))
+    };
+    let compared = Arc::new(BranchComparison { results: [run(10), run(0)], ..comparison() });
+
+    for (name, size) in [("80x24", (80, 24)), ("120x36", (120, 36))] {
+        let mut shell = console();
+        shell.on_view(Arc::new(SessionView { comparison: Some((1, Arc::clone(&compared))), ..view() }));
+        assert!(screen(&mut shell, size).contains("second differs from first in"));
+
+        press(&mut shell, "v");
+        screen(&mut shell, size);
+        press(&mut shell, &["j"; 15].join(" "));
+        snapshot(format!("compare_charts_{name}"), &screen(&mut shell, size));
     }
 }
 

@@ -4,7 +4,7 @@ use ratatui::text::{Line, Span};
 
 use schedscope_analysis::document::{BAR, Block, Count, Document, Tone, display_rows};
 
-use super::{bar, text};
+use super::{bar, plot, text};
 use crate::panes::Cx;
 use crate::theme::Role;
 
@@ -23,6 +23,10 @@ pub(crate) fn lines(document: &Document, width: usize, cx: &Cx<'_>) -> Vec<Line<
         let (mark, role) = match block {
             Block::Counts(counts) => {
                 lines.extend(counts_lines(counts, width, cx));
+                continue;
+            }
+            Block::Plot(it) => {
+                lines.extend(plot::lines(it, width, cx));
                 continue;
             }
             Block::Distribution(_) => {

@@ -7,6 +7,7 @@ pub mod frame;
 pub mod glyphs;
 pub mod grid;
 pub mod line_editor;
+mod plot;
 pub mod share;
 pub(crate) mod short_names;
 pub mod table;

@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::OutputFormat;
-use crate::cli::output::comparison::candidate_document;
+use crate::cli::output::comparison::{candidate_document, series_csv};
 use crate::cli::output::{columns_of, data_text, milliseconds, print, print_input_warnings};
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
@@ -36,7 +36,7 @@ use crate::cli::sources::recording_source::RecordingSource;
 )]
 pub struct DiffArgs {
     /// Output format
-    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::BASIC))]
+    #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::OF_DIFF))]
     pub output: OutputFormat,
     /// First recording: a file, or the name of a built-in recording
     #[arg(value_name = "A")]
@@ -80,6 +80,7 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
             });
             format!("{}\n{}{sources}", totals.to_text(columns_of(stdout())), table(&comparison, releases))
         }
+        None if args.output == OutputFormat::Csv => series_csv(&report)?,
         None => {
             let mut document = document(&comparison, releases);
             document["totals"] = report.candidates.iter().map(|it| candidate_document(&report, it)).collect();
