@@ -53,6 +53,11 @@ impl<'a> FilterBatch<'a> {
         }
     }
 
+    /// Like [`Self::filter_groups`], for one group. The other nodes pass.
+    pub fn filter_alike(&mut self, nodes: &NodeSet, filter: impl Fn(&NodeInfo) -> Status) {
+        self.filter_blocks(&nodes.blocks().collect::<Vec<_>>(), &filter);
+    }
+
     /// Like [`Self::filter_groups`], for groups of nodes that are members of exactly the same `sets`.
     pub fn filter_by_membership(&mut self, sets: &[NodeSet], filter: impl Fn(&NodeInfo) -> Status) {
         let mut rest: Vec<Block> = self.remaining.blocks().collect();

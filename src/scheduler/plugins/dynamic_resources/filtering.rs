@@ -6,12 +6,12 @@ use super::DynamicResources;
 use super::allocator::{AllocateError, Allocator, RequestError};
 use super::binding_conditions::Readiness;
 use super::pod_claims::{claim_not_ready, pod_claims};
-use super::state::{ClaimState, NodeAllocation, PodClaim, StateData, read};
+use super::state::{ClaimState, DeferredAllocations, NodeAllocation, PodClaim, StateData, read};
 use super::{extended_resources, node_allocatable};
 use crate::config::Behavior;
 use crate::framework::{
-    CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, Reason,
-    ReasonCode, Status,
+    CycleState, FilterBatch, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterPlugin,
+    PreFilterResult, Reason, ReasonCode, Status,
 };
 use crate::plugins::helper::devices::{DeviceState, supports_allocation};
 use schedscope_api::Time;
@@ -204,6 +204,47 @@ impl FilterPlugin for DynamicResources {
             result
         });
         result.err().unwrap_or_default()
+    }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
+
+        // In the other cases, the result depends on more than whether the node has devices for the claims.
+        let is_plain = |entry: &PodClaim| !entry.is_extended && matches!(entry.state, ClaimState::Pending);
+        let Ok(data @ StateData { allocator: Some(allocator), .. }) = read(state) else {
+            return batch.filter_each(filter);
+        };
+        if self.node_allocatable || state.is_observed() || !data.claims.iter().all(is_plain) {
+            return batch.filter_each(filter);
+        }
+
+        let claims: Vec<Arc<ResourceClaim>> = data.named_claims().cloned().collect();
+        let node_at = |position: usize| handle.snapshot.list()[position].node();
+        let mut passed = Vec::new();
+        let mut is_decided = true;
+        self.verdicts.with(allocator, &claims, |verdicts| {
+            let lacks_devices = batch.remaining().select(|position| {
+                let verdict = node_at(position).and_then(|node| Some((node, verdicts.has_devices(node)?)));
+                match verdict {
+                    Some((node, true)) => passed.push(Arc::clone(node)),
+                    Some((_, false)) => return true,
+                    None => is_decided = false,
+                }
+                false
+            });
+            batch.filter_alike(&lacks_devices, filter);
+        });
+
+        if !is_decided || data.has_alternatives() {
+            return batch.filter_each(filter);
+        }
+        data.nodes.defer(DeferredAllocations { allocator: Arc::clone(allocator), claims, nodes: passed });
     }
 }
 

@@ -21,6 +21,7 @@ mod scoring;
 mod state;
 #[cfg(test)]
 mod tests;
+mod verdicts;
 
 use std::sync::Arc;
 
@@ -41,6 +42,7 @@ use schedscope_cel::SelectorCache;
 pub use scoring::{AlternativePoints, explain_points};
 
 use allocator::{Features, steps_within};
+use verdicts::VerdictCache;
 
 /// The finalizer that prevents a claim from being deleted while it is in use.
 const FINALIZER: &str = "resource.kubernetes.io/delete-protection";
@@ -59,6 +61,7 @@ pub struct DynamicResources {
     max_steps: u64,
     binding_timeout: Duration,
     selectors: SelectorCache,
+    verdicts: VerdictCache,
 }
 
 impl DynamicResources {
@@ -73,6 +76,7 @@ impl DynamicResources {
             max_steps: steps_within(if has_timeout { args.filter_timeout } else { Duration::ZERO }),
             binding_timeout: args.binding_timeout,
             selectors: selector_cache(gates),
+            verdicts: VerdictCache::default(),
         }
     }
 

@@ -30,8 +30,8 @@ impl ScorePlugin for DynamicResources {
         pod: &PodInfo,
         positions: &[usize],
     ) -> Result<NodeScores, Status> {
-        // The plugin has no PreScore to skip the pods without claims.
-        if read(state).is_ok_and(|data| data.nodes.is_empty()) {
+        // The plugin has no PreScore to skip the pods without alternatives.
+        if read(state).is_ok_and(|data| !data.has_alternatives()) {
             return Ok(NodeScores::Equal(0));
         }
         score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions))

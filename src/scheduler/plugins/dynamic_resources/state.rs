@@ -4,7 +4,7 @@
 //! the state share. That is safe because a result depends only on the state and the snapshot of the cycle.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::allocator::Allocator;
 use super::binding::Binding;
@@ -12,7 +12,8 @@ use crate::framework::{CycleState, Status};
 use crate::plugins::helper::devices::ExtendedResources;
 use schedscope_api::node_selector::ParsedNodeSelector;
 use schedscope_api::objects::{
-    AllocationResult, ContainerExtendedResourceRequest, NodeAllocatableResourceClaimStatus, ResourceClaim,
+    AllocationResult, ContainerExtendedResourceRequest, Node, NodeAllocatableResourceClaimStatus,
+    ResourceClaim,
 };
 use schedscope_api::{Str, Uid};
 
@@ -71,6 +72,11 @@ impl StateData {
         self.claims.iter().filter(|entry| !entry.is_extended).map(|entry| &entry.claim)
     }
 
+    /// Whether a claim has a `firstAvailable` request, which is all that Score reads of an allocation.
+    pub(super) fn has_alternatives(&self) -> bool {
+        self.claims.iter().flat_map(|entry| &entry.claim.spec.devices.requests).any(|it| it.exactly.is_none())
+    }
+
     /// Returns the claim for the pod's extended resources.
     pub(super) fn extended_claim(&self) -> Option<&PodClaim> {
         self.claims.last().filter(|entry| entry.is_extended)
@@ -93,23 +99,55 @@ pub(super) struct NodeAllocation {
     pub statuses: Vec<NodeAllocatableResourceClaimStatus>,
 }
 
-/// The Filter results, by node name.
+/// The Filter results.
 #[derive(Debug, Default)]
-pub(super) struct NodeAllocations(Mutex<BTreeMap<Str, Arc<NodeAllocation>>>);
+pub(super) struct NodeAllocations(Mutex<Results>);
+
+#[derive(Debug, Default)]
+struct Results {
+    by_node: BTreeMap<Str, Arc<NodeAllocation>>,
+    deferred: Option<DeferredAllocations>,
+}
+
+/// Nodes that are known to have devices for the claims. Most cycles read the allocation of only the selected node.
+#[derive(Debug)]
+pub(super) struct DeferredAllocations {
+    pub allocator: Arc<Allocator>,
+    pub claims: Vec<Arc<ResourceClaim>>,
+    pub nodes: Vec<Arc<Node>>,
+}
 
 impl NodeAllocations {
-    pub(super) fn put(&self, node: &Str, allocation: NodeAllocation) {
-        let mut nodes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        nodes.insert(node.clone(), Arc::new(allocation));
+    fn lock(&self) -> MutexGuard<'_, Results> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
+    pub(super) fn put(&self, node: &Str, allocation: NodeAllocation) {
+        self.lock().by_node.insert(node.clone(), Arc::new(allocation));
+    }
+
+    /// Adds nodes whose allocations are computed when they are read. All calls of a cycle have the same claims.
+    pub(super) fn defer(&self, more: DeferredAllocations) {
+        let mut results = self.lock();
+        match &mut results.deferred {
+            Some(deferred) => deferred.nodes.extend(more.nodes),
+            None => results.deferred = Some(more),
+        }
     }
 
     pub(super) fn get(&self, node: &str) -> Option<Arc<NodeAllocation>> {
-        let nodes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        nodes.get(node).cloned()
+        let Results { by_node, deferred } = &mut *self.lock();
+        if let Some(allocation) = by_node.get(node) {
+            return Some(Arc::clone(allocation));
+        }
+
+        let DeferredAllocations { allocator, claims, nodes } = deferred.as_ref()?;
+        let node = nodes.iter().find(|it| **it.name() == *node)?;
+        let results = allocator.allocate(node, claims).ok().flatten()?;
+
+        let allocation = Arc::new(NodeAllocation { results, ..NodeAllocation::default() });
+        by_node.insert(node.name().clone(), Arc::clone(&allocation));
+        Some(allocation)
     }
 }
 

@@ -3,12 +3,13 @@
 use super::*;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{
-    Code, CycleState, HandleRequest, NodeToStatus, PodInfo, PreBindProgress, QueueingHint, WriteVerb,
+    Code, CycleState, FilterBatch, HandleRequest, NodeSet, NodeToStatus, PodInfo, PreBindProgress,
+    QueueingHint, Rejections, WriteVerb,
 };
 use crate::plugins::fixtures::{filter_nodes, fixture, objects, parse, pod_info};
 use crate::plugins::helper::devices::DeviceId;
 use schedscope_api::objects::{DeviceClass, ResourceClaim};
-use schedscope_api::{NamespacedName, Object, Uid};
+use schedscope_api::{NamespacedName, Object, Rng, Uid};
 
 fn plugin(gates: &str) -> DynamicResources {
     let gates = FeatureGates::parse(gates).unwrap();
@@ -453,4 +454,63 @@ fn an_extended_resource_claim_from_an_earlier_attempt_rejects_every_node() {
     );
     let (_, _, nodes) = attempt(&plugin, &fixture, &pod);
     assert_eq!(nodes, vec![Status::unresolvable("cannot schedule extended resource claim"); 2]);
+}
+
+/// Returns a random change to the devices of [`cluster`]: of a slice, a class, or the allocation of a claim.
+fn random_change(rng: &mut Rng, number: usize) -> String {
+    let pool = ["one", "two", "shared"][rng.below(3)];
+    let head = "apiVersion: resource.k8s.io/v1";
+    match rng.below(12) {
+        0 => {
+            let nodes =
+                if pool == "shared" { "allNodes: true".to_owned() } else { format!("nodeName: {pool}") };
+            let devices = ["", "{name: d0}", "{name: d0}, {name: d1}"][rng.below(3)];
+            format!(
+                "{{{head}, kind: ResourceSlice, metadata: {{name: {pool}}}, spec: {{driver: gpu.example.com, {nodes}, \
+                 pool: {{name: {pool}, generation: 1, resourceSliceCount: 1}}, devices: [{devices}]}}}}"
+            )
+        }
+        1 => format!(
+            "{{{head}, kind: DeviceClass, metadata: {{name: gpu}}, spec: {{selectors: [{{cel: {{expression: '{}'}}}}]}}}}",
+            rng.below(4) > 0
+        ),
+        _ => {
+            let device = rng.below(2);
+            let result = format!("{{request: r, driver: gpu.example.com, pool: {pool}, device: d{device}}}");
+            let allocation = format!("allocation: {{devices: {{results: [{result}]}}}}");
+            let status = if rng.below(2) == 0 { &allocation } else { "" };
+            claim(&format!("{pool}-{device}"), status).replace("'1'", &format!("'{number}'"))
+        }
+    }
+}
+
+#[test]
+fn remembered_verdicts_follow_every_change_to_the_devices() {
+    let plugin = plugin("");
+    let claims = claim("single", "") + &claim("pair", "").replace("count: 1", "count: 2");
+    let mut fixture = cluster(&plugin, &claims);
+    let mut rng = Rng::new(1);
+
+    let mut seen = std::collections::BTreeSet::new();
+    for number in 2..600 {
+        objects(&random_change(&mut rng, number)).into_iter().for_each(|object| fixture.put(object));
+        let pod = pod(&[["single", "pair"][rng.below(2)]]);
+
+        // This compares the statuses of both forms of Filter.
+        let (per_node, _, statuses) = attempt(&plugin, &fixture, &pod);
+        seen.insert(statuses.iter().map(Status::is_success).collect::<Vec<_>>());
+
+        let mut batched = CycleState::new();
+        plugin.pre_filter(&fixture.handle(), &mut batched, &pod, &[]);
+        let (mut passed, mut rejections) = (NodeSet::all(2), Rejections::default());
+        let mut batch =
+            FilterBatch::new(plugin.name(), fixture.snapshot.list(), &mut passed, &mut rejections);
+        plugin.filter_nodes(&fixture.handle(), &batched, &pod, &mut batch);
+
+        for node in ["one", "two"] {
+            let results = |state| state::read(state).unwrap().nodes.get(node).map(|it| it.results.clone());
+            assert_eq!(results(&batched), results(&per_node), "change {number}, node {node}");
+        }
+    }
+    assert_eq!(seen.len(), 4, "each node both passes and fails");
 }

@@ -8,11 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use imbl::ordmap::DiffItem;
+
 use crate::framework::saved::{
     RestoreError, Saved, StateReader, StateWriter, Value, save_fields, saved_struct,
 };
 use schedscope_api::objects::{DeviceRequestAllocationResult, ResourceClaim, ResourceSlice};
-use schedscope_api::{Digest, Digestible, Quantity, Str, Uid};
+use schedscope_api::{Digest, Digestible, Quantity, SharedMap, Str, Uid};
 
 /// Consumed amounts by capacity name.
 pub type ConsumedCapacity = BTreeMap<Str, Quantity>;
@@ -107,13 +109,21 @@ impl PoolUse {
 /// The devices allocated to claims.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct AllocatedDevices {
-    pools: BTreeMap<PoolId, PoolUse>,
+    /// Every cycle keeps a copy until its pod is bound, so a change must not copy the other pools.
+    pools: SharedMap<PoolId, Arc<PoolUse>>,
 }
 
 impl AllocatedDevices {
     /// Returns the allocations in a pool, or `None` if there are none.
     pub fn pool(&self, id: &PoolId) -> Option<&PoolUse> {
-        self.pools.get(id)
+        self.pools.get(id).map(AsRef::as_ref)
+    }
+
+    /// Returns the pools whose use differs. If both derive from one clone, this takes time in proportion to the changes.
+    fn changed_pools<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a PoolId> {
+        earlier.pools.diff(&self.pools).map(|item| match item {
+            DiffItem::Add(id, _) | DiffItem::Remove(id, _) | DiffItem::Update { new: (id, _), .. } => id,
+        })
     }
 
     /// Whether no device is allocated.
@@ -125,7 +135,7 @@ impl AllocatedDevices {
     pub fn add(&mut self, claim: &ResourceClaim, shares: bool) {
         for result in allocated(claim) {
             let id = DeviceId::of(result);
-            let pool_use = self.pools.entry(id.pool).or_default();
+            let pool_use = Arc::make_mut(self.pools.entry(id.pool).or_default());
             match &result.share_id {
                 Some(share) if shares => {
                     pool_use.shares.entry(id.device.clone()).or_default().insert(share.clone());
@@ -147,7 +157,7 @@ impl AllocatedDevices {
     pub fn remove(&mut self, claim: &ResourceClaim, shares: bool) {
         for result in allocated(claim) {
             let id = DeviceId::of(result);
-            let Some(pool_use) = self.pools.get_mut(&id.pool) else { continue };
+            let Some(pool_use) = self.pools.get_mut(&id.pool).map(Arc::make_mut) else { continue };
 
             match &result.share_id {
                 Some(share) if shares => {
@@ -227,10 +237,28 @@ impl AllocatedState {
     pub fn pool(&self, id: &PoolId) -> [Option<&PoolUse>; 2] {
         [self.by_claims.pool(id), self.in_flight.pool(id)]
     }
+
+    /// Returns the pools whose use differs from an earlier state. A pool can occur twice.
+    pub(crate) fn changed_pools<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a PoolId> {
+        self.by_claims
+            .changed_pools(&earlier.by_claims)
+            .chain(self.in_flight.changed_pools(&earlier.in_flight))
+    }
 }
 
 saved_struct!(PoolId { driver => Keyword, pool });
-saved_struct!(AllocatedDevices { pools });
+
+impl Saved for AllocatedDevices {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        let pools: Vec<_> = self.pools.iter().map(|(id, used)| (id.clone(), PoolUse::clone(used))).collect();
+        save_fields!(writer; pools: pools)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let pools: Vec<(PoolId, PoolUse)> = reader.field(saved, "pools")?;
+        Ok(Self { pools: pools.into_iter().map(|(id, used)| (id, Arc::new(used))).collect() })
+    }
+}
 
 impl Saved for PoolUse {
     fn save(&self, writer: &mut StateWriter) -> Value {
