@@ -1,6 +1,9 @@
 //! The numbers of each node that Filter and Score compare, stored contiguously by quantity.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use schedscope_api::Str;
 
 use crate::framework::node_info::NodeInfo;
 use crate::framework::node_set::{BLOCK_LEN, NodeSet};
@@ -51,18 +54,32 @@ fn row(node: &NodeInfo) -> [i64; N_COLUMNS] {
     ]
 }
 
+/// A number that every node has for each scalar resource. It is 0 for a resource that the node does not know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ScalarColumn {
+    /// The allocatable amount.
+    Allocatable,
+    /// That amount minus the requested one.
+    Free,
+}
+
 /// The columns of [`BLOCK_LEN`] consecutive nodes: the unit that is copied when a clone changes.
 #[derive(Clone, Debug)]
 struct Page {
     values: [[i64; BLOCK_LEN]; N_COLUMNS],
     /// The lowest and highest value that each column ever had. Often they answer a comparison for the whole page.
     bounds: [(i64, i64); N_COLUMNS],
+    /// The resources of which any of the nodes has had an amount, each with its [`ScalarColumn`]s.
+    scalars: BTreeMap<Str, [[i64; BLOCK_LEN]; 2]>,
 }
 
 impl Page {
     fn new(nodes: &[Arc<NodeInfo>]) -> Self {
-        let mut page =
-            Self { values: [[0; BLOCK_LEN]; N_COLUMNS], bounds: [(i64::MAX, i64::MIN); N_COLUMNS] };
+        let mut page = Self {
+            values: [[0; BLOCK_LEN]; N_COLUMNS],
+            bounds: [(i64::MAX, i64::MIN); N_COLUMNS],
+            scalars: BTreeMap::new(),
+        };
         nodes.iter().enumerate().for_each(|(offset, node)| page.set(offset, node));
         page
     }
@@ -75,6 +92,20 @@ impl Page {
             *lowest = value.min(*lowest);
             *highest = value.max(*highest);
         }
+
+        let allocatable = &node.allocatable().scalar_resources;
+        let requested = &node.requested().scalar_resources;
+        for (name, _) in allocatable.iter().chain(requested).filter(|(_, amount)| **amount != 0) {
+            if !self.scalars.contains_key(name) {
+                self.scalars.insert(name.clone(), [[0; BLOCK_LEN]; 2]);
+            }
+        }
+        for (name, [allocatable_column, free_column]) in &mut self.scalars {
+            let [allocatable, requested] =
+                [allocatable, requested].map(|it| it.get(name).copied().unwrap_or(0));
+            allocatable_column[offset] = allocatable;
+            free_column[offset] = allocatable.saturating_sub(requested);
+        }
     }
 
     /// Returns one bit for each node, which is set if its value is less than `amount`.
@@ -82,12 +113,13 @@ impl Page {
         match self.bounds[column as usize] {
             (lowest, _) if amount <= lowest => 0,
             (_, highest) if highest < amount => u64::MAX,
-            _ => {
-                let values = self.values[column as usize].iter().rev();
-                values.fold(0, |mask, value| mask << 1 | u64::from(*value < amount))
-            }
+            _ => mask_below(&self.values[column as usize], amount),
         }
     }
+}
+
+fn mask_below(values: &[i64; BLOCK_LEN], amount: i64) -> u64 {
+    values.iter().rev().fold(0, |mask, value| mask << 1 | u64::from(*value < amount))
 }
 
 /// The value of each [`NodeColumn`] for every node of a snapshot.
@@ -125,5 +157,19 @@ impl Columns {
     /// Returns those of the nodes whose value is less than `amount`.
     pub fn below(&self, column: NodeColumn, amount: i64, nodes: &NodeSet) -> NodeSet {
         nodes.select_blocks(|block| self.pages.get(block.index).map_or(0, |page| page.below(column, amount)))
+    }
+
+    /// Like [`Self::below`], for a scalar resource.
+    pub fn scalar_below(
+        &self,
+        resource: &str,
+        column: ScalarColumn,
+        amount: i64,
+        nodes: &NodeSet,
+    ) -> NodeSet {
+        nodes.select_blocks(|block| {
+            let columns = self.pages.get(block.index).and_then(|page| page.scalars.get(resource));
+            mask_below(columns.map_or(&[0; BLOCK_LEN], |columns| &columns[column as usize]), amount)
+        })
     }
 }

@@ -13,7 +13,7 @@ mod names;
 mod pod_class;
 mod pods;
 
-pub use columns::{Columns, NodeColumn};
+pub use columns::{Columns, NodeColumn, ScalarColumn};
 pub use groups::{GroupId, NodeGroups};
 pub use images::ImageIndex;
 pub(super) use labels::LabelIndex;

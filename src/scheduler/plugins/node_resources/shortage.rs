@@ -1,7 +1,7 @@
 //! The rule of NodeResourcesFit: which of a pod's requests exceed what is free on a node.
 
 use super::usage::Usage;
-use crate::framework::index::NodeColumn;
+use crate::framework::index::{NodeColumn, ScalarColumn};
 use crate::framework::resource::names;
 use crate::framework::{Handle, NodeInfo, NodeSet, Resource};
 
@@ -103,17 +103,10 @@ pub(super) fn comparison_sets(handle: &Handle<'_>, requests: &Resource, nodes: &
     }
 
     for (name, &requested) in requests.scalar_resources.iter().filter(|(_, requested)| **requested > 0) {
-        let amount = |resource: &Resource| resource.scalar_resources.get(name).copied().unwrap_or(0);
-        let node = |position: usize| &handle.snapshot.list()[position];
-        let allocatable = |position| amount(node(position).allocatable());
-        let short =
-            nodes.select(|at| allocatable(at).saturating_sub(amount(node(at).requested())) < requested);
+        let short = columns.scalar_below(name, ScalarColumn::Free, requested, nodes);
+        let offers_less = |amount| columns.scalar_below(name, ScalarColumn::Allocatable, amount, &short);
         // A resource that the node does not have at all can be delegated to DynamicResources.
-        sets.extend([
-            short.select(|at| allocatable(at) < requested),
-            short.select(|at| allocatable(at) <= 0),
-            short,
-        ]);
+        sets.extend([offers_less(requested), offers_less(1), short]);
     }
 
     sets.retain(|set| !set.is_empty());
