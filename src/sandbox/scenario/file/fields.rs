@@ -49,13 +49,19 @@ pub(super) struct SourceText<'a> {
     pub file: &'a str,
     pub text: &'a str,
     pub errors: RefCell<Vec<ScenarioError>>,
+    /// The offsets of the line feeds. Every step has a line number, and a file can have many thousands.
+    line_ends: Vec<usize>,
 }
 
-impl SourceText<'_> {
+impl<'a> SourceText<'a> {
+    pub fn new(file: &'a str, text: &'a str) -> Self {
+        let line_ends = text.match_indices('\n').map(|(offset, _)| offset).collect();
+        Self { file, text, errors: RefCell::default(), line_ends }
+    }
+
     /// Returns the 1-based line number of a byte offset.
     pub fn line(&self, offset: usize) -> usize {
-        let before = self.text.as_bytes().iter().take(offset);
-        1 + before.filter(|byte| **byte == b'\n').count()
+        1 + self.line_ends.partition_point(|end| *end < offset)
     }
 
     pub fn report(&self, offset: usize, field: &str, reason: impl Display) {

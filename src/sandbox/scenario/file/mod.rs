@@ -74,7 +74,7 @@ const DEFAULT_SETTLE_TIME: Duration = Duration::from_secs(60);
 /// # Errors
 /// Returns all errors found in the file.
 pub fn read(name: &str, text: &str, sources: ExternalSources<'_>) -> Result<ScenarioFile, ScenarioErrors> {
-    let source = SourceText { file: name, text, errors: std::cell::RefCell::default() };
+    let source = SourceText::new(name, text);
     let tree = source.tree();
     let file = tree.as_ref().map(|root| {
         let root = Field { source: &source, node: root, offset: root.offset, path: String::new() };
