@@ -183,6 +183,11 @@ fn secrets_of_word(word: &str) -> Vec<Range<usize>> {
 /// `?key=value` query.
 pub fn mask_urls(text: &str) -> Cow<'_, str> {
     let mut masked = Cow::Borrowed(text);
+    // The scheduler compares two messages in each failed cycle, and hardly any has a URL.
+    if !text.bytes().any(|byte| matches!(byte, b'?' | b'@' | b'\\')) && !text.contains("://") {
+        return masked;
+    }
+
     let mut start = 0;
     for word in text.split(|c: char| c.is_ascii_whitespace() || c == '"') {
         for secret in secrets_of_word(word) {

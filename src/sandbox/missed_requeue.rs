@@ -182,6 +182,8 @@ impl fmt::Display for MissedRequeue {
 /// The state just after a flush.
 #[derive(Clone, Debug)]
 struct Flush {
+    at: Time,
+    /// It can be from an earlier flush, if no object has changed since.
     scheduler: Scheduler,
     changes: VecDeque<WatchEvent>,
 }
@@ -193,6 +195,7 @@ pub struct FlushObserver {
     changes: VecDeque<WatchEvent>,
     n_unschedulable: usize,
     last_flush: Option<Flush>,
+    has_events_since_flush: bool,
     /// The pods that the last flush has moved, unless they have failed again.
     flushed: BTreeMap<Uid, QueuedPodInfo>,
     first_bound: Option<(QueuedPodInfo, Flush)>,
@@ -207,6 +210,7 @@ impl FlushObserver {
 
     /// Takes the state after each step of the run, and the step's watch events.
     pub fn observe(&mut self, scheduler: &Scheduler, events: &[WatchEvent]) {
+        self.has_events_since_flush |= !events.is_empty();
         for event in events.iter().filter(|event| concerns_other_pods(event)) {
             if self.changes.len() == MAX_CHANGES {
                 self.changes.pop_front();
@@ -242,9 +246,17 @@ impl FlushObserver {
             }
         }
 
-        if is_flush {
-            self.last_flush = Some(Flush { scheduler: scheduler.clone(), changes: self.changes.clone() });
+        if !is_flush || self.first_bound.is_some() {
+            return;
         }
+
+        // After a copy, the scheduler copies its logs too, and a pod that never fits is flushed hundreds of times a day.
+        let at = scheduler.now();
+        match &mut self.last_flush {
+            Some(flush) if !self.has_events_since_flush => flush.at = at,
+            flush => *flush = Some(Flush { at, scheduler: scheduler.clone(), changes: self.changes.clone() }),
+        }
+        self.has_events_since_flush = false;
     }
 
     /// Returns the pods that needed a flush, if any did. It undoes the recent changes until the first no longer fits.
@@ -263,7 +275,7 @@ impl FlushObserver {
         Some(MissedRequeue {
             pod: pod.key(),
             n_others: self.n_bound - 1,
-            delay: flush.scheduler.now().saturating_since(entry.timestamp),
+            delay: flush.at.saturating_since(entry.timestamp),
             plugins: entry.unschedulable_plugins.clone(),
             skipped,
         })

@@ -59,7 +59,9 @@ impl Scheduler {
                 if !current.is_assigned()
                     || current.uid() == queued.uid() && deferred_resize::is_waiting(self, &current) =>
             {
-                pod_info = self.shared.pod_info(current);
+                if !Arc::ptr_eq(&current, &pod_info.pod) {
+                    pod_info = self.shared.pod_info(current);
+                }
                 self.return_to_queue(&cycle, Arc::clone(&pod_info), failure);
             }
             // The pod was deleted, or bound by another component.
