@@ -25,6 +25,12 @@ pub type CommandLine<'a> = &'a dyn Fn(ShellCommand) -> Option<String>;
 
 /// Adds the report.
 pub fn write(out: &mut Document, report: &AuditReport, line: CommandLine<'_>) {
+    write_findings(out, report, line);
+    write_rest(out, report, line);
+}
+
+/// Adds the first part of the report, which does not depend on the search for removable nodes.
+pub fn write_findings(out: &mut Document, report: &AuditReport, line: CommandLine<'_>) {
     out.answer(text::summary(report), tone(report.verdict()));
 
     let n_explained = if out.includes(Detail::Full) { usize::MAX } else { MAX_EXPLAINED };
@@ -45,6 +51,10 @@ pub fn write(out: &mut Document, report: &AuditReport, line: CommandLine<'_>) {
     }
 
     out.list("Unmet placement rules:", report.unmet_rules.iter().map(UnmetRule::line));
+}
+
+/// Adds the removable nodes and the notes.
+pub fn write_rest(out: &mut Document, report: &AuditReport, line: CommandLine<'_>) {
     if let Some(plan) = &report.removal {
         write_removal(out, plan, line);
     }

@@ -19,7 +19,7 @@ pub use disruption::{Disruption, DisruptionKind};
 pub use finding::{AuditFinding, Exposure};
 pub use importance::{Importance, Signal};
 pub use pin::Pin;
-pub use query::AuditQuery;
+pub use query::{AuditQuery, RemovalSearch};
 pub use removal::RemovalPlan;
 pub use report::AuditReport;
 pub use runner::Workers;

@@ -20,7 +20,7 @@ use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
 use crate::whatif::{MAX_BACKLOG, Run, Sampling, Verdict, Weakness};
 
-/// Simulates every [`Disruption`] from the same state. Progress is in percent.
+/// Simulates every [`Disruption`] from the same state. Progress is in percent, of the checks and then of the search.
 #[derive(Clone, Debug)]
 pub struct AuditQuery {
     /// The threads. The report does not depend on their number.
@@ -38,20 +38,21 @@ impl AuditQuery {
     pub const fn new(workers: Workers) -> Self {
         Self { workers, is_exhaustive: false, max_candidates: 100, scope: AuditScope::ALL }
     }
-}
 
-impl Analysis for AuditQuery {
-    type Report = AuditReport;
-
-    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<AuditReport, AnalysisError> {
+    /// Runs the checks. Returns the report without its `removal`, and the search for that if the scope has one.
+    ///
+    /// # Errors
+    /// Returns an error if the scope is invalid or the job is canceled.
+    pub fn check(
+        self,
+        base: &Sandbox,
+        job: &JobHandle,
+    ) -> Result<(AuditReport, Option<RemovalSearch>), AnalysisError> {
         let objects = base.api().objects();
         self.scope.validate(objects)?;
 
-        // The search for removable nodes repeats the checks.
-        let has_search = self.scope.namespaces.is_empty() && !objects.nodes.is_empty();
-        let total = DisruptionKind::ALL.len() * objects.nodes.len() * if has_search { 2 } else { 1 };
         let sampling = if self.is_exhaustive { Sampling::All } else { Sampling::Screening };
-        let runner = Runner::new(self.workers, sampling, job, total);
+        let runner = Runner::new(self.workers, sampling, job, total_work(base));
 
         let has_run_first = objects.pods.unassigned().len() > MAX_BACKLOG && base.can_step();
         let mut start = Run::new(scratch_copy(base));
@@ -68,8 +69,14 @@ impl Analysis for AuditQuery {
             }
         }
 
-        let search = || RemovalPlan::search(&start.sandbox, &checks, self.max_candidates, &runner);
-        let removal = has_search.then(search).transpose()?;
+        let has_search = self.scope.namespaces.is_empty() && !objects.nodes.is_empty();
+        let search = has_search.then(|| RemovalSearch {
+            cluster: start.sandbox,
+            checks: checks.clone(),
+            workers: self.workers,
+            sampling,
+            max_candidates: self.max_candidates,
+        });
 
         let acceptance = self.scope.apply(&mut checks);
         let mut report = AuditReport {
@@ -78,15 +85,49 @@ impl Analysis for AuditQuery {
             unmet_rules,
             namespaces: self.scope.namespaces,
             acceptance,
-            removal,
+            removal: None,
             has_run_first,
             warnings,
         };
         if report.verdict() != Verdict::Unknown {
             report.warnings.set_conclusive();
         }
-        Ok(report)
+        Ok((report, search))
     }
+}
+
+impl Analysis for AuditQuery {
+    type Report = AuditReport;
+
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<AuditReport, AnalysisError> {
+        let (report, search) = self.check(base, job)?;
+        Ok(AuditReport { removal: search.map(|search| search.run(job)).transpose()?, ..report })
+    }
+}
+
+/// The search for removable nodes. It repeats the checks, so it takes as long as they did.
+#[derive(Debug)]
+pub struct RemovalSearch {
+    cluster: Sandbox,
+    checks: Vec<Check>,
+    workers: Workers,
+    sampling: Sampling,
+    max_candidates: usize,
+}
+
+impl RemovalSearch {
+    /// Runs the search. Progress is in percent.
+    ///
+    /// # Errors
+    /// Returns an error if the job is canceled.
+    pub fn run(self, job: &JobHandle) -> Result<RemovalPlan, Canceled> {
+        let runner = Runner::new(self.workers, self.sampling, job, total_work(&self.cluster));
+        RemovalPlan::search(&self.cluster, &self.checks, self.max_candidates, &runner)
+    }
+}
+
+fn total_work(cluster: &Sandbox) -> usize {
+    DisruptionKind::ALL.len() * cluster.api().objects().nodes.len()
 }
 
 /// Returns the checks, sorted by disruption, and their merged warnings.

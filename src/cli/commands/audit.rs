@@ -1,21 +1,22 @@
 //! `schedscope audit`: simulates the failure of every node and zone, and the drain of every node.
 
+use std::io::stdout;
 use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use schedscope_analysis::Analysis as _;
-use schedscope_analysis::audit::document::{CommandLine, write};
+use schedscope_analysis::audit::document::{CommandLine, write, write_findings, write_rest};
 use schedscope_analysis::audit::{
     AcceptedFinding, AuditFinding, AuditQuery, AuditReport, AuditScope, Check, Pin, RemovalPlan, text,
 };
+use schedscope_analysis::document::{Detail, Document};
 use schedscope_session::on_all_cores;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
-use crate::cli::flags::OutputFormat;
-use crate::cli::output::progress;
+use crate::cli::flags::{OutputFormat, TextFormat};
 use crate::cli::output::report::{Printer, print_data, problem_document, unmet_rule_document};
+use crate::cli::output::{columns_of, print, progress};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 
@@ -59,11 +60,27 @@ pub(super) fn run(args: &AuditArgs, program: &Program) -> anyhow::Result<u8> {
         max_candidates: args.max_candidates,
         scope,
     };
-    let report = progress::of_job("Auditing", |job| query.run(target.cluster.fork(), job))?;
+    let (mut report, search) = progress::of_job("Auditing", |job| query.check(target.cluster.fork(), job))?;
+    let has_run_first = report.has_run_first;
+    let line = |command| args.target.command_line(command, &target.kubectl, has_run_first);
+    let is_verbose = args.target.input.verbose;
 
-    let line = |command| args.target.command_line(command, &target.kubectl, report.has_run_first);
+    // A reader need not wait for the search. Markdown and data are read as a whole.
+    let is_in_parts = search.is_some() && args.output.text() == Some(TextFormat::Text);
+    if is_in_parts {
+        let findings = Document::build(Detail::from_verbose(is_verbose), |out| {
+            write_findings(out, &report, &line);
+            out.gap();
+        });
+        print(&findings.to_text(columns_of(stdout())))?;
+    }
+    if let Some(search) = search {
+        report.removal = Some(progress::of_job("Searching for removable nodes", |job| search.run(job))?);
+    }
+
+    let write = if is_in_parts { write_rest } else { write };
     match args.output.text() {
-        Some(format) => Printer::new(&report.warnings, &target.provenance, format, args.target.input.verbose)
+        Some(format) => Printer::new(&report.warnings, &target.provenance, format, is_verbose)
             .with_verdict()
             .print(|out| write(out, &report, &line))?,
         None => print_data(args.output, &document(&report, &line), &report.warnings, &target.provenance)?,
