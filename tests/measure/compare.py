@@ -53,17 +53,18 @@ class Table:
         return passed if is_passed else failed
 
 
-def run(command):
-    """Returns the JSON that a command prints, with the process's wall time and peak resident memory."""
+def run(command, exit_codes=(0,)):
+    """Returns the JSON that a command prints, with the process's wall time, CPU time and peak resident memory."""
     start = time.monotonic()
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as child:
         output = child.stdout.read()
         _, status, usage = os.wait4(child.pid, 0)
         child.returncode = os.waitstatus_to_exitcode(status)
-    if child.returncode != 0:
+    if child.returncode not in exit_codes:
         sys.exit(f"{' '.join(map(str, command))}: exit code {child.returncode}")
     peak_bytes = usage.ru_maxrss * (1 if sys.platform == "darwin" else 1024)
-    return {**json.loads(output), "wallSeconds": time.monotonic() - start, "peakMB": peak_bytes / 1e6}
+    times = {"wallSeconds": time.monotonic() - start, "cpuSeconds": usage.ru_utime + usage.ru_stime}
+    return {**json.loads(output), **times, "peakMB": peak_bytes / 1e6}
 
 
 def medians(reports):
@@ -208,6 +209,29 @@ def load(args):
     return against_baseline(args, "mixed", "wallSeconds")
 
 
+def runs(args):
+    """Time `schedscope run` with shared devices, and over 150 days"""
+    table = Table("WORKLOAD", "ATTEMPTS", "CPU-S", "PEAK-MB", *(("BASELINE-S", "BASELINE-MB", "SPEEDUP", "DECISIONS") if args.baseline else ()))
+    programs = [Path(program).with_name("schedscope") for program in (args.program, args.baseline) if program]
+    for workload in args.workloads or ["shared-gpus", "arrivals"]:
+        directory = generate(args, workload)
+        source = ["--scenario", directory / "scenario.json"] if workload == "arrivals" else ["-f", directory]
+
+        def measure(program):
+            # Pods stay Pending, for which the exit code is 1.
+            report = run([program, "run", *source, "-o", "json"], exit_codes=(0, 1))
+            decisions = hash(json.dumps([report.get(key) for key in ("pods", "ended", "attempts")]))
+            return {key: report[key] for key in ("attempts", "cpuSeconds", "peakMB")} | {"decisions": str(decisions)}
+
+        ours, *baselines = map(medians, zip(*([measure(program) for program in programs] for _ in range(args.rounds))))
+        cells = [f"{ours['attempts']:,.0f}", f"{ours['cpuSeconds']:.1f}", f"{ours['peakMB']:.0f}"]
+        for old in baselines:
+            cells += [f"{old['cpuSeconds']:.1f}", f"{old['peakMB']:.0f}", f"{old['cpuSeconds'] / ours['cpuSeconds']:.1f}"]
+            cells.append(table.check(old["decisions"] == ours["decisions"], "equal", "DIFFER"))
+        table.row(workload, *cells)
+    return table
+
+
 def overhead(args):
     """Measure the time that metrics and recording add to each pod on the scheduler's thread"""
     table = Table("WORKLOAD", "FEATURE", "PLAIN-US", "ADDED-US", "PERCENT", "WAITS", "RESULT")
@@ -245,7 +269,7 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     subparsers = parser.add_subparsers(required=True, metavar="BENCHMARK")
     parsers = {}
-    for benchmark in (throughput, density, scale, preemption, load, overhead):
+    for benchmark in (throughput, density, scale, preemption, load, runs, overhead):
         parsers[benchmark] = subparsers.add_parser(benchmark.__name__, parents=[common], help=benchmark.__doc__)
         parsers[benchmark].set_defaults(benchmark=benchmark)
     parsers[throughput].add_argument("--reference", metavar="FILE", help="a build of tests/peer/reference (default: build it)")
@@ -253,7 +277,7 @@ def parse_arguments():
     parsers[scale].add_argument(
         "--sizes", type=lambda text: [int(n) for n in text.split(",")], default=SIZES, metavar="N,N", help="numbers of nodes"
     )
-    for benchmark in (preemption, load):
+    for benchmark in (preemption, load, runs):
         parsers[benchmark].add_argument("--baseline", metavar="FILE", help="another build of schedscope-conformance to compare with")
     return parser.parse_args()
 

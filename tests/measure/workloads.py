@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Generates a workload for `schedscope-conformance bench`: DIR/cluster.json and DIR/pending.json.
 
+The workload `arrivals` is a scenario for `schedscope run` instead: DIR/scenario.json.
+
 docs/reference/performance.md describes the workloads.
 """
 
@@ -9,6 +11,7 @@ import json
 import os
 import random
 
+import gpu_trace
 import production
 
 HOSTNAME = "kubernetes.io/hostname"
@@ -179,7 +182,7 @@ UNIFORM = {
     "preferred-pod-anti-affinity": (5000, 5000, 1000, affinity("podAntiAffinity", "preferred", HOSTNAME)),
 }
 STORAGE_AND_DEVICES = {"volumes": volumes, "local-volumes": local_volumes, "dra": dra}
-NAMES = [*production.SHAPES, "mixed-500", *UNIFORM, *STORAGE_AND_DEVICES]
+NAMES = [*production.SHAPES, "mixed-500", *UNIFORM, *STORAGE_AND_DEVICES, "shared-gpus"]
 
 
 def uniform(n_nodes, n_running, n_pending, n_zones=3, running=PLAIN, pending=PLAIN, objects=()):
@@ -199,6 +202,9 @@ def generate(name, n_nodes, n_pending, seed):
         return uniform(n_nodes, n_running, n_pending or scaled_pending, **arguments)
     if name in STORAGE_AND_DEVICES:
         return STORAGE_AND_DEVICES[name](n_nodes or 1000, n_pending or 500)
+    if name == "shared-gpus":
+        cluster, pending = gpu_trace.shared_gpus(n_nodes or 1200, seed)
+        return cluster, pending[:n_pending]
     if name == "mixed-500":
         return production.generate("mixed", n_nodes or 500, n_pending, seed)
     return production.generate(name, n_nodes or 5000, n_pending, seed)
@@ -218,17 +224,21 @@ def write_list(path, items):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("name", choices=NAMES, metavar="NAME", help=f"one of {', '.join(NAMES)}")
+    parser.add_argument("name", choices=[*NAMES, "arrivals"], metavar="NAME", help=f"one of {', '.join(NAMES)}")
     parser.add_argument("directory", metavar="DIR")
     parser.add_argument("--nodes", type=int, metavar="N", help="number of nodes")
     parser.add_argument("--pending", type=int, metavar="N", help="number of pending pods")
     parser.add_argument("--running", type=int, metavar="N", help="keep only a random sample of N running pods")
     parser.add_argument("--seed", type=int, default=1, metavar="N", help="seed of the production workloads (default: 1)")
     args = parser.parse_args()
+    os.makedirs(args.directory, exist_ok=True)
+    if args.name == "arrivals":
+        with open(os.path.join(args.directory, "scenario.json"), "w", encoding="utf-8") as file:
+            return json.dump(gpu_trace.arrivals(args.nodes or 11, args.seed), file)
+
     cluster, pending = generate(args.name, args.nodes, args.pending, args.seed)
     if args.running is not None:
         cluster = with_running(cluster, args.running, args.seed)
-    os.makedirs(args.directory, exist_ok=True)
     write_list(os.path.join(args.directory, "cluster.json"), cluster)
     write_list(os.path.join(args.directory, "pending.json"), pending)
 
