@@ -178,7 +178,7 @@ impl Kubelets {
 
     fn stop(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName, pod: &Arc<Pod>) {
         let latest = pod.metadata.deletion_timestamp.unwrap_or(cx.now).max(cx.now);
-        let time = stop_time(pod, &cx.settings).min(grace_period(pod));
+        let time = stop_time(pod, cx.settings).min(grace_period(pod));
         let removed_at = latest.min(cx.now + time);
         let run =
             self.runs.entry(key.clone()).or_insert_with(|| PodRun::new(pod, RunState::Stopping, cx.now));
