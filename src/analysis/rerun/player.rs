@@ -206,20 +206,8 @@ impl<'s> Player<'s> {
             Entry::UpdateNode(node, images) => self.update_node(node, images),
             Entry::Remove(kind, key) => self.remove(*kind, key),
             Entry::CreatePod(id) => self.create(NewPod { id: *id, pod: Arc::clone(&recorded[*id].initial) }),
-            Entry::DeletePod(id) => {
-                let replica = recorded[*id].replica;
-                self.deleted.insert(replica);
-                if let Some(uid) = self.replicas.get(&replica).cloned() {
-                    self.delete(&uid, Departure::Deleted, recorded[*id].was_removed_at_once());
-                }
-            }
-            Entry::EvictPod(id) => {
-                let node = recorded[*id].binding.as_ref().map(|binding| &binding.node);
-                let pod = self.replicas.get(&recorded[*id].replica).and_then(|uid| self.running_pod(uid));
-                if let Some(pod) = pod.filter(|pod| Some(&pod.spec.node_name) == node) {
-                    self.delete(pod.uid(), Departure::Evicted, recorded[*id].was_removed_at_once());
-                }
-            }
+            Entry::DeletePod(id) => self.delete_replica(*id),
+            Entry::EvictPod(id) => self.evict_replica(*id),
             Entry::Vacate(node) => self.vacate(node),
             Entry::Listed => {
                 let start = self.script.header.start;
@@ -404,6 +392,27 @@ impl<'s> Player<'s> {
         let key = pod.key();
         if is_immediate || self.change(|api, now| api.delete_pod(&key, now)).is_err() {
             self.change(|api, _| api.remove(Kind::Pod, &key));
+        }
+    }
+
+    fn delete_replica(&mut self, id: PodId) {
+        let recorded = &self.script.pods[id];
+        self.deleted.insert(recorded.replica);
+
+        if let Some(uid) = self.replicas.get(&recorded.replica).cloned() {
+            self.delete(&uid, Departure::Deleted, recorded.was_removed_at_once());
+        }
+    }
+
+    fn evict_replica(&mut self, id: PodId) {
+        let recorded = &self.script.pods[id];
+        let Some(pod) = self.replicas.get(&recorded.replica).and_then(|uid| self.running_pod(uid)) else {
+            return;
+        };
+
+        // On another node, the drain does not affect it.
+        if recorded.binding.as_ref().is_some_and(|binding| binding.node == pod.spec.node_name) {
+            self.delete(pod.uid(), Departure::Evicted, recorded.was_removed_at_once());
         }
     }
 

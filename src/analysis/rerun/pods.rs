@@ -235,7 +235,7 @@ impl RecordedPods {
             return Some(moment);
         }
 
-        // It would have taken as long as its replacement, or as the sandbox was told to run it.
+        // It would have taken as long as its replacement, or as its `run-time` annotation states.
         let last = self.last_replacement(id);
         let run_time = match last.departure {
             Some((moment, Departure::Completed)) => moment.since(last.start()),
