@@ -60,7 +60,8 @@ fn draw(plot: &Plot, curve: &Curve, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         (0_u32..).zip(&curve.points).flat_map(|(x, y)| [x, x + 1].map(|x| (f64::from(x), f64::from(*y))));
     let points: Vec<(f64, f64)> = steps.collect();
 
-    let marker = if cx.glyphs.is_ascii { Marker::Custom('*') } else { Marker::Braille };
+    // Braille would be finer, but many fonts lack it.
+    let marker = if cx.glyphs.is_ascii { Marker::Custom('*') } else { Marker::Dot };
     let dataset = Dataset::default().graph_type(GraphType::Line).marker(marker).data(&points);
 
     let axis = |end: f64, label: &str| {
