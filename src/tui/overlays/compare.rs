@@ -10,7 +10,7 @@ use ratatui::text::Line;
 
 use schedscope_analysis::compare::{Candidate, ComparisonReport};
 use schedscope_api::NamespacedName;
-use schedscope_debugger::comparison::{BranchComparison, Sides};
+use schedscope_debugger::comparison::{BranchComparison, CYCLES_MAX, Sides};
 use schedscope_recording::comparison::{DifferenceCause, PodDifference};
 use schedscope_session::{AnalysisCommand, NavigateCommand, SessionCommand, SessionView};
 
@@ -30,6 +30,8 @@ const REASONS: u16 = 5;
 const MAX_WORKLOADS: usize = 3;
 /// The height below an opened cycle: the frame, the hints and three lines of the explanation.
 const DOCKED_HEIGHT: u16 = 6;
+const NO_TOTALS: &str =
+    "No totals: a side was stopped before it settled. Run the session further, and compare again.";
 
 /// The comparison overlay.
 #[derive(Default)]
@@ -113,19 +115,26 @@ fn pods(comparison: &BranchComparison) -> impl Iterator<Item = ComparedPod<'_>> 
     first.into_iter().chain(others).map(move |difference| ComparedPod { difference, comparison })
 }
 
-fn report(comparison: &BranchComparison) -> ComparisonReport {
+/// Returns `None` if a side was stopped before it settled, because its totals would cover only a part of the time.
+fn report(comparison: &BranchComparison) -> Option<ComparisonReport> {
+    if comparison.beyond.contains(&CYCLES_MAX) {
+        return None;
+    }
+
     let sides = labels(comparison).into_iter().zip(&comparison.results);
     let candidates = sides.map(|(label, run)| Candidate::new(label, Arc::clone(run), Vec::new()));
-    ComparisonReport::new("", candidates.collect())
+    Some(ComparisonReport::new("", candidates.collect()))
 }
 
 /// Returns what the list cannot show about runs over a longer time, because it has only the pods that exist at the end.
 fn headlines(comparison: &BranchComparison) -> Vec<String> {
-    let report = report(comparison);
-    if !report.has_history() {
-        return Vec::new();
+    match report(comparison) {
+        None => vec![NO_TOTALS.to_owned()],
+        Some(report) if report.has_history() => {
+            [report.headlines(), vec!["Pods that have ended count only in the totals.".to_owned()]].concat()
+        }
+        Some(_) => Vec::new(),
     }
-    [report.headlines(), vec!["Pods that have ended count only in the totals.".to_owned()]].concat()
 }
 
 const fn columns(comparison: &BranchComparison) -> [GridColumn; 5] {
@@ -283,7 +292,10 @@ impl Overlay for CompareOverlay {
         let [a, b] = labels(comparison);
 
         Contents::new(title(comparison), |out| {
-            report(comparison).write_totals(out);
+            match report(comparison) {
+                Some(report) => report.write_totals(out),
+                None => out.paragraph(NO_TOTALS),
+            }
 
             out.gap();
             for paragraph in summary(comparison) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_debugger::branches::BranchView;
 use schedscope_debugger::breakpoints::{BreakpointView, DebugCommand, DebugView, WatchView};
-use schedscope_debugger::comparison::{BranchComparison, Sides};
+use schedscope_debugger::comparison::{BranchComparison, CYCLES_MAX, Sides};
 use schedscope_recording::comparison::{
     CycleDecision, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference, RunLog,
 };
@@ -206,6 +206,18 @@ fn comparison_over_time_has_its_totals_and_charts() {
         press(&mut shell, &["j"; 15].join(" "));
         snapshot(format!("compare_charts_{name}"), &screen(&mut shell, size));
     }
+}
+
+#[test]
+fn comparison_with_an_unfinished_side_has_no_totals() {
+    let compared = Arc::new(BranchComparison { beyond: [CYCLES_MAX, 5], ..comparison() });
+    let mut shell = console();
+    shell.on_view(Arc::new(SessionView { comparison: Some((1, compared)), ..view() }));
+    assert!(screen(&mut shell, (80, 24)).contains("No totals: a side was stopped"));
+
+    press(&mut shell, "v");
+    let report = screen(&mut shell, (80, 24));
+    assert!(report.contains("No totals") && !report.contains("PLACED"), "{report}");
 }
 
 #[test]
