@@ -115,6 +115,13 @@ fn concerns_other_pods(event: &WatchEvent) -> bool {
     }
 }
 
+/// Whether an event is about a Pending pod that has or had a nominated node.
+fn concerns_nomination(event: &WatchEvent) -> bool {
+    let is_nominated =
+        |object: &Object| matches!(object, Object::Pod(pod) if !pod.status.nominated_node_name.is_empty());
+    is_nominated(event.object()) || matches!(event, WatchEvent::Modified { old, .. } if is_nominated(old))
+}
+
 /// Pods that only the periodic flush got scheduled. `Display` gives full sentences, which are not sanitized.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MissedRequeue {
@@ -183,7 +190,7 @@ impl fmt::Display for MissedRequeue {
 #[derive(Clone, Debug)]
 struct Flush {
     at: Time,
-    /// It can be from an earlier flush, if no object has changed since.
+    /// It can be from an earlier flush, if nothing that decides where a pod fits has changed since.
     scheduler: Scheduler,
     changes: VecDeque<WatchEvent>,
 }
@@ -195,7 +202,7 @@ pub struct FlushObserver {
     changes: VecDeque<WatchEvent>,
     n_unschedulable: usize,
     last_flush: Option<Flush>,
-    has_events_since_flush: bool,
+    has_changed_since_flush: bool,
     /// The pods that the last flush has moved, unless they have failed again.
     flushed: BTreeMap<Uid, QueuedPodInfo>,
     first_bound: Option<(QueuedPodInfo, Flush)>,
@@ -210,7 +217,8 @@ impl FlushObserver {
 
     /// Takes the state after each step of the run, and the step's watch events.
     pub fn observe(&mut self, scheduler: &Scheduler, events: &[WatchEvent]) {
-        self.has_events_since_flush |= !events.is_empty();
+        self.has_changed_since_flush |=
+            events.iter().any(|it| concerns_other_pods(it) || concerns_nomination(it));
         for event in events.iter().filter(|event| concerns_other_pods(event)) {
             if self.changes.len() == MAX_CHANGES {
                 self.changes.pop_front();
@@ -250,13 +258,18 @@ impl FlushObserver {
             return;
         }
 
-        // After a copy, the scheduler copies its logs too, and a pod that never fits is flushed hundreds of times a day.
+        // A pod that never fits is flushed hundreds of times a day, so the copy is made only if it would differ.
         let at = scheduler.now();
         match &mut self.last_flush {
-            Some(flush) if !self.has_events_since_flush => flush.at = at,
-            flush => *flush = Some(Flush { at, scheduler: scheduler.clone(), changes: self.changes.clone() }),
+            Some(flush) if !self.has_changed_since_flush => flush.at = at,
+            flush => {
+                let mut scheduler = scheduler.clone();
+                // The original would have to copy a shared log before its next entry.
+                scheduler.clear_event_logs();
+                *flush = Some(Flush { at, scheduler, changes: self.changes.clone() });
+            }
         }
-        self.has_events_since_flush = false;
+        self.has_changed_since_flush = false;
     }
 
     /// Returns the pods that needed a flush, if any did. It undoes the recent changes until the first no longer fits.
