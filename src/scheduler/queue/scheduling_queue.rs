@@ -206,7 +206,11 @@ impl SchedulingQueue {
         for hints in &evaluators {
             let Some(info) = self.unschedulable.get(&key).cloned() else { break };
             let strategy = hints.strategy(&info);
-            if self.log.level == MoveLogLevel::Moves && strategy != QueueingStrategy::Skip {
+            if strategy == QueueingStrategy::Skip {
+                continue;
+            }
+
+            if self.log.level == MoveLogLevel::Moves {
                 self.log.extend(hint_evaluation(hints, &info, false));
             }
             let queue = self.requeue(env, Arc::unwrap_or_clone(info), strategy, hints.event());
@@ -493,9 +497,6 @@ impl SchedulingQueue {
         if keys.is_empty() {
             return;
         }
-        for key in &keys {
-            self.unschedulable.mark_flushed(key, tick);
-        }
 
         let event = ClusterEvent::UNSCHEDULABLE_TIMEOUT;
         let hints = HintEvaluator::new(env, event, None, None);
@@ -504,7 +505,14 @@ impl SchedulingQueue {
         let strategies = candidates.map(|(key, info)| (key, info, hints.strategy(info)));
         let moves = moves_for(strategies, &hints, &mut self.log);
 
-        let _none = self.move_pods(env, moves, event);
+        for key in keys.iter().filter(|key| moves.binary_search_by(|it| it.key.cmp(key)).is_err()) {
+            self.unschedulable.mark_flushed(key, tick);
+        }
+        for Move { key, strategy, hint_evaluation } in moves {
+            let Some(info) = self.unschedulable.take_flushed(&key, tick) else { continue };
+            self.log.extend(hint_evaluation);
+            self.requeue(env, info, strategy, event);
+        }
         self.active.add_event_if_any_in_flight(event, None, None);
     }
 
@@ -844,7 +852,9 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo, gates: 
         }
     }
 
-    info.gating_plugin = "".into();
+    if info.is_gated() {
+        info.gating_plugin = "".into();
+    }
 }
 
 /// Returns the cluster events on which a pod that `plugin` gates is reconsidered. An update of the pod itself always

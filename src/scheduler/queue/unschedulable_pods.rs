@@ -2,7 +2,7 @@
 //!
 //! Mirrors `pkg/scheduler/backend/queue/unschedulable_pods.go`.
 
-use std::collections::{BTreeMap, BTreeSet, btree_map};
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use crate::config::{Behavior, FeatureGates};
@@ -19,7 +19,7 @@ struct DigestedPod {
 }
 
 /// The profile and the plugins that rejected a pod. They determine which events can requeue it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug)]
 pub(super) struct Rejectors {
     pub(super) scheduler_name: Str,
     pub(super) unschedulable: BTreeSet<Str>,
@@ -42,7 +42,8 @@ pub(super) struct UnschedulablePods {
     flushes_gated_pods: bool,
     has_flush_timestamps: bool,
     by_key: SharedMap<NamespacedName, DigestedPod>,
-    by_rejectors: BTreeMap<Rejectors, SharedMap<NamespacedName, Arc<QueuedPodInfo>>>,
+    /// Sorted by rejectors. Unlike a map, it can be searched without a copy of a pod's plugin names.
+    by_rejectors: Vec<(Rejectors, SharedMap<NamespacedName, Arc<QueuedPodInfo>>)>,
     /// The pods that the flush can move, oldest first.
     movable_by_age: SharedSet<(Time, NamespacedName)>,
     /// The gated pods that the flush cannot move, oldest first.
@@ -55,7 +56,7 @@ impl UnschedulablePods {
             flushes_gated_pods: gates.has(Behavior::GatedPodFlush),
             has_flush_timestamps: gates.has(Behavior::GatedPodFlushInterval),
             by_key: SharedMap::default(),
-            by_rejectors: BTreeMap::new(),
+            by_rejectors: Vec::new(),
             movable_by_age: SharedSet::default(),
             gated_by_age: SharedSet::default(),
         }
@@ -63,6 +64,13 @@ impl UnschedulablePods {
 
     fn by_age(&mut self, info: &QueuedPodInfo) -> &mut SharedSet<(Time, NamespacedName)> {
         if self.can_be_flushed(info) { &mut self.movable_by_age } else { &mut self.gated_by_age }
+    }
+
+    /// Returns the position of the pod's group in `by_rejectors`, or the position at which to insert it.
+    fn group_of(&self, info: &QueuedPodInfo) -> Result<usize, usize> {
+        let wanted = (&info.pod().spec.scheduler_name, &info.unschedulable_plugins, &info.pending_plugins);
+        self.by_rejectors
+            .binary_search_by(|(it, _)| (&it.scheduler_name, &it.unschedulable, &it.pending).cmp(&wanted))
     }
 
     /// Returns whether the leftover flush can move the pod.
@@ -91,7 +99,7 @@ impl UnschedulablePods {
     pub(super) fn by_rejectors(
         &self,
     ) -> impl Iterator<Item = (&Rejectors, &SharedMap<NamespacedName, Arc<QueuedPodInfo>>)> {
-        self.by_rejectors.iter()
+        self.by_rejectors.iter().map(|(rejectors, pods)| (rejectors, pods))
     }
 
     /// Returns the digests of all pods, sorted by pod name.
@@ -105,26 +113,45 @@ impl UnschedulablePods {
         key: NamespacedName,
         info: Arc<QueuedPodInfo>,
     ) -> Option<Arc<QueuedPodInfo>> {
-        let replaced = self.remove(&key);
+        let entry = DigestedPod { info: Arc::clone(&info), digest: OnceLock::new() };
+        let replaced = self.by_key.insert(key.clone(), entry).map(|it| it.info);
+
+        // After each failed attempt, the update of the pod's condition replaces the pod with one in the same place.
+        if let Some(old) = &replaced
+            && (old.waiting_since(), self.can_be_flushed(old), self.group_of(old))
+                != (info.waiting_since(), self.can_be_flushed(&info), self.group_of(&info))
+        {
+            self.remove_from_indexes(key.clone(), old);
+        }
+
         self.by_age(&info).insert((info.waiting_since(), key.clone()));
-        self.by_rejectors.entry(Rejectors::of(&info)).or_default().insert(key.clone(), Arc::clone(&info));
-        self.by_key.insert(key, DigestedPod { info, digest: OnceLock::new() });
+        let group = self.group_of(&info).unwrap_or_else(|position| {
+            self.by_rejectors.insert(position, (Rejectors::of(&info), SharedMap::default()));
+            position
+        });
+        self.by_rejectors[group].1.insert(key, info);
         replaced
     }
 
     pub(super) fn remove(&mut self, key: &NamespacedName) -> Option<Arc<QueuedPodInfo>> {
+        // A removal copies the path to the key in a shared map, even if the key is absent.
         if !self.has(key) {
             return None;
         }
         let (key, DigestedPod { info, .. }) = self.by_key.remove_with_key(key)?;
-        if let btree_map::Entry::Occupied(mut group) = self.by_rejectors.entry(Rejectors::of(&info)) {
-            group.get_mut().remove(&key);
-            if group.get().is_empty() {
-                group.remove();
+        self.remove_from_indexes(key, &info);
+        Some(info)
+    }
+
+    fn remove_from_indexes(&mut self, key: NamespacedName, info: &QueuedPodInfo) {
+        if let Ok(group) = self.group_of(info) {
+            let (_, pods) = &mut self.by_rejectors[group];
+            pods.remove(&key);
+            if pods.is_empty() {
+                self.by_rejectors.remove(group);
             }
         }
-        self.by_age(&info).remove(&(info.waiting_since(), key));
-        Some(info)
+        self.by_age(info).remove(&(info.waiting_since(), key));
     }
 
     /// Returns the sorted keys of the pods that have waited longer than `limit`.
@@ -138,16 +165,19 @@ impl UnschedulablePods {
         keys
     }
 
-    /// Records that the pod is flushed at `now`.
-    pub(super) fn mark_flushed(&mut self, key: &NamespacedName, now: Time) {
+    /// Removes a pod, and returns it with the record that it is flushed at `now`.
+    pub(super) fn take_flushed(&mut self, key: &NamespacedName, now: Time) -> Option<QueuedPodInfo> {
+        let info = Arc::unwrap_or_clone(self.remove(key)?);
         let flush_timestamp = self.has_flush_timestamps.then_some(now);
-        if self.get(key).is_some_and(|info| !info.was_flushed_from_unschedulable || flush_timestamp.is_some())
-            && let Some(mut info) = self.remove(key)
+        Some(QueuedPodInfo { was_flushed_from_unschedulable: true, flush_timestamp, ..info })
+    }
+
+    /// Records that a pod which stays is flushed at `now`.
+    pub(super) fn mark_flushed(&mut self, key: &NamespacedName, now: Time) {
+        if self.get(key).is_some_and(|info| !info.was_flushed_from_unschedulable || self.has_flush_timestamps)
+            && let Some(info) = self.take_flushed(key, now)
         {
-            let flushed = Arc::make_mut(&mut info);
-            flushed.was_flushed_from_unschedulable = true;
-            flushed.flush_timestamp = flush_timestamp;
-            self.insert(key.clone(), info);
+            self.insert(key.clone(), Arc::new(info));
         }
     }
 
