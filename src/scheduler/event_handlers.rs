@@ -296,7 +296,8 @@ impl Scheduler {
             return;
         }
 
-        let pod_info = self.shared.pod_info(Arc::clone(new));
+        let queued = self.queue.get(new.uid()).map(|(queued, _)| &*queued.pod_info);
+        let pod_info = self.shared.updated_pod_info(Arc::clone(new), queued);
         let since = self.shared.metering().stamp();
         let changes = self.queue.update(&self.shared.queue_env(), Some(old), pod_info);
         self.shared.nominator.apply(&self.shared.objects, changes);
@@ -386,7 +387,9 @@ impl Scheduler {
 
     fn update_assigned_pod_in_cache(&mut self, old: &Arc<Pod>, new: Arc<Pod>) {
         self.put_pod_group_member(&new);
-        let updated = self.cache.update_pod(old, self.shared.pod_info(Arc::clone(&new)));
+        let cached = self.cache.get_pod(old).ok().map(Arc::as_ref);
+        let pod_info = self.shared.updated_pod_info(Arc::clone(&new), cached);
+        let updated = self.cache.update_pod(old, pod_info);
         self.record_cache_error(updated);
         let events = pod_scheduling_properties_change(&new, old, self.gates());
         let old_object = Object::Pod(Arc::clone(old));

@@ -11,6 +11,7 @@ use crate::framework::explain::Explainers;
 use crate::framework::extender::{EXTENDER_NAME, Extender};
 use crate::framework::meter::Metering;
 use crate::framework::pod_group::PodGroupStates;
+use crate::framework::pod_resources::have_same_requests;
 use crate::framework::preemption::PreemptionState;
 use crate::framework::runtime::waiting_pods::WaitingPods;
 use crate::framework::{
@@ -144,6 +145,14 @@ impl SharedState {
     pub fn pod_info(&self, pod: Arc<Pod>) -> Arc<PodInfo> {
         let resources = PodResources::with_options(&pod, self.request_options);
         self.pod_info_with(pod, resources)
+    }
+
+    /// Like [`Self::pod_info`], but reuses the requests of an earlier version of the pod. Few updates change them.
+    pub fn updated_pod_info(&self, pod: Arc<Pod>, earlier: Option<&PodInfo>) -> Arc<PodInfo> {
+        match earlier.filter(|it| have_same_requests(&it.pod, &pod, self.request_options)) {
+            Some(earlier) => self.pod_info_with(pod, earlier.resources.clone()),
+            None => self.pod_info(pod),
+        }
     }
 
     /// Like [`Self::pod_info`], for a pod whose requests are known.

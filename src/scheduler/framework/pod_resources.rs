@@ -144,6 +144,11 @@ pub fn pod_requests(pod: &Pod, options: RequestOptions, defaults: Option<&Resour
     RequestSources::new(pod, options).totals(defaults)
 }
 
+/// Returns whether two pods have the same requests because they state the same amounts, without adding them up.
+pub(crate) fn have_same_requests(a: &Pod, b: &Pod, options: RequestOptions) -> bool {
+    RequestSources::new(a, options) == RequestSources::new(b, options)
+}
+
 /// The parts of a pod's spec from which its request for one resource is computed.
 pub(crate) struct RequestParts<'a> {
     /// The containers that request the resource, in start order.

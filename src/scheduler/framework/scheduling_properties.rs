@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use schedscope_api::objects::{Node, Pod, ResourceList};
 
 use super::events::{ActionType, ClusterEvent, EventResource};
-use super::pod_resources::{RequestOptions, pod_requests};
+use super::pod_resources::{RequestOptions, have_same_requests, pod_requests};
 use crate::config::{Behavior, FeatureGates};
 
 /// Returns the cluster events for a pod update, in upstream's order. An update that changes no scheduling
@@ -25,12 +25,17 @@ pub fn pod_scheduling_properties_change(new: &Pod, old: &Pod, gates: &FeatureGat
     // Pod-level requests count here regardless of their feature gate, and those of devices do not.
     let options =
         RequestOptions { pod_level: true, device_claims: false, ..RequestOptions::from_gates(gates) };
-    let [after, before] = [new, old].map(|pod| pod_requests(pod, options, None));
+    let (is_scaled_down, is_scaled_up) = if have_same_requests(new, old, options) {
+        (false, false)
+    } else {
+        let [after, before] = [new, old].map(|pod| pod_requests(pod, options, None));
+        (is_less(&after, &before), is_less(&before, &after))
+    };
 
     let changes = [
         (new.metadata.labels != old.metadata.labels, ActionType::UPDATE_POD_LABEL),
-        (is_less(&after, &before), ActionType::UPDATE_POD_SCALE_DOWN),
-        (gates.has(Behavior::ScaleUpEvent) && is_less(&before, &after), ActionType::UPDATE_POD_SCALE_UP),
+        (is_scaled_down, ActionType::UPDATE_POD_SCALE_DOWN),
+        (gates.has(Behavior::ScaleUpEvent) && is_scaled_up, ActionType::UPDATE_POD_SCALE_UP),
         (
             new.spec.scheduling_gates.is_empty() && !old.spec.scheduling_gates.is_empty(),
             ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED,
