@@ -91,7 +91,8 @@ impl Scheduler {
         if is_dropped {
             self.drop_in_flight_pod(cycle.queued.uid(), patch);
         }
-        if self.shared.objects.pods.contains_key(&pod.key()) {
+        let is_repeated = self.last_messages.get(pod_info.uid()).is_some_and(|last| **last == *message);
+        if !is_repeated && self.shared.objects.pods.contains_key(&pod.key()) {
             self.last_messages.insert(pod_info.uid().clone(), Str::from(message.as_str()));
         }
         if pod_info.uid() == cycle.queued.uid() {

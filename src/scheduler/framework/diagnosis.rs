@@ -2,6 +2,7 @@
 //!
 //! Mirrors `framework.Diagnosis`, `NodeToStatus` and `FitError` of `pkg/scheduler/framework/types.go`.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 
@@ -181,19 +182,28 @@ impl FitError {
     /// Returns the message of the FailedScheduling event and of the pod condition (`FitError.Error`).
     pub fn message(&self) -> String {
         let diagnosis = &self.diagnosis;
-        let mut text = format!("0/{} nodes are available:", self.num_all_nodes);
-        if diagnosis.pre_filter_msg.is_empty() {
-            let histogram = self.sorted_reasons();
-            if !histogram.is_empty() {
-                text.push_str(&format!(" {}.", histogram.join(", ")));
-            }
+        let causes = if diagnosis.pre_filter_msg.is_empty() {
+            Cow::Owned(self.sorted_reasons().join(", "))
         } else {
-            text.push_str(&format!(" {}.", diagnosis.pre_filter_msg));
-        }
-        if !diagnosis.post_filter_msg.is_empty() {
-            text.push_str(&format!(" {}", diagnosis.post_filter_msg));
-        }
-        text
+            Cow::Borrowed(&diagnosis.pre_filter_msg)
+        };
+        let [before_causes, after_causes] = if causes.is_empty() { ["", ""] } else { [" ", "."] };
+        let separator = if diagnosis.post_filter_msg.is_empty() { "" } else { " " };
+
+        // Each failed attempt builds two of these, and `concat` allocates once.
+        let n_nodes = self.num_all_nodes.to_string();
+        let post_filter = &diagnosis.post_filter_msg;
+        [
+            "0/",
+            &n_nodes,
+            " nodes are available:",
+            before_causes,
+            &causes,
+            after_causes,
+            separator,
+            post_filter,
+        ]
+        .concat()
     }
 
     /// Returns `count reason` for each distinct reason, sorted as strings.
@@ -213,7 +223,7 @@ impl FitError {
         }
 
         let mut lines: Vec<String> =
-            counts.into_iter().map(|(reason, count)| format!("{count} {reason}")).collect();
+            counts.into_iter().map(|(reason, count)| [&count.to_string(), " ", reason].concat()).collect();
         lines.sort_unstable();
         lines
     }

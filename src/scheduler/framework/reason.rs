@@ -152,7 +152,7 @@ impl Reason {
     }
 
     pub(crate) fn insufficient_with_code(code: ReasonCode, resource: &str) -> Self {
-        let message = Cow::Owned(format!("Insufficient {resource}"));
+        let message = Cow::Owned(["Insufficient ", resource].concat());
         Self { message, code: Some(code), resource: Some(resource.into()) }
     }
 

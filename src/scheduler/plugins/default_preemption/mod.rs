@@ -285,7 +285,7 @@ impl PostFilterPlugin for DefaultPreemption {
         if message.is_empty() {
             return (result, status);
         }
-        (result, Status::new(status.code(), format!("preemption: {message}")))
+        (result, Status::new(status.code(), ["preemption: ", &message].concat()))
     }
 }
 
