@@ -520,7 +520,7 @@ impl Debugger {
     pub fn advance_to(&mut self, to: Time, mut should_continue: impl FnMut(&Target) -> bool) -> bool {
         let millis = |duration: Duration| usize::try_from(duration.as_millis()).unwrap_or(usize::MAX);
         let from = self.target().now();
-        while self.target().next_timeout().is_some_and(|(at, _)| at <= to) {
+        while self.target().next_timeout().is_some_and(|at| at <= to) {
             let done = millis(self.target().now() - from);
             let total = millis(to.saturating_since(from));
             if self.history().job().report(done, total).is_err() {

@@ -80,9 +80,14 @@ impl Target {
         self.now() - self.start()
     }
 
-    /// Returns the time and description of the next timer.
-    pub fn next_timeout(&self) -> Option<(Time, Str)> {
-        self.sandbox().map_or_else(|| self.scheduler().next_timeout_reason(), Sandbox::next_timeout)
+    /// Returns the time of the next timer.
+    pub fn next_timeout(&self) -> Option<Time> {
+        self.sandbox().map_or_else(|| self.scheduler().poll_timeout(), Sandbox::next_timeout)
+    }
+
+    /// Like [`Self::next_timeout`], with a description of the timer.
+    pub fn next_timeout_reason(&self) -> Option<(Time, Str)> {
+        self.sandbox().map_or_else(|| self.scheduler().next_timeout_reason(), Sandbox::next_timeout_reason)
     }
 
     /// Returns the watch events of a sandbox's last operation. Empty in a replay.

@@ -231,11 +231,11 @@ fn run_steps(
             if sandbox.is_settled() || is_endless {
                 return true;
             }
-            let Some((at, _)) = sandbox.next_timeout() else { return true };
+            let Some(at) = sandbox.next_timeout() else { return true };
             at
         };
 
-        while sandbox.next_timeout().is_some_and(|(at, _)| at <= to) {
+        while sandbox.next_timeout().is_some_and(|at| at <= to) {
             if !apply(sandbox, RunStep::Timeout) {
                 return false;
             }

@@ -801,17 +801,28 @@ impl Sandbox {
         result
     }
 
-    /// Returns the time and description of the next timer.
-    pub fn next_timeout(&self) -> Option<(Time, Str)> {
-        let scheduler = self.scheduler.next_timeout_reason();
-        let api = self.api.next_timeout().map(|at| (at, Str::from("a terminating pod is removed")));
+    /// Returns the time of the next timer.
+    pub fn next_timeout(&self) -> Option<Time> {
+        let scenario = self.scenario.as_ref().and_then(Scenario::next_timeout).map(|(at, _)| at);
         let controllers = self.controllers.next_timeout();
-        let scenario = self.scenario.as_ref().and_then(Scenario::next_timeout);
-        // On a tie, the scheduler's timer is reported last.
-        [scenario, controllers, api, self.faults.next_timeout(), scheduler]
+        let faults = self.faults.next_timeout().map(|(at, _)| at);
+        [scenario, controllers, self.api.next_timeout(), faults, self.scheduler.poll_timeout()]
             .into_iter()
             .flatten()
-            .min_by_key(|(at, _)| *at)
+            .min()
+    }
+
+    /// Like [`Self::next_timeout`], with a description of the timer.
+    pub fn next_timeout_reason(&self) -> Option<(Time, Str)> {
+        let scenario = self.scenario.as_ref().and_then(Scenario::next_timeout);
+        let scenario = scenario.map(|(at, action)| (at, Str::from(action.to_string())));
+        let controllers = self.controllers.next_timeout_reason();
+        let api = self.api.next_timeout().map(|at| (at, Str::from("a terminating pod is removed")));
+        let faults = self.faults.next_timeout().map(|(at, text)| (at, Str::from(text)));
+
+        // On a tie, the scheduler's timer is reported last.
+        let timers = [scenario, controllers, api, faults, self.scheduler.next_timeout_reason()];
+        timers.into_iter().flatten().min_by_key(|(at, _)| *at)
     }
 
     /// Whether the sandbox is idle, apart from calls that hang and from the periodic flush of pods that fit nowhere.
@@ -829,7 +840,7 @@ impl Sandbox {
     /// Advances time to `to`, stopping at each timer. Calls `at_stop` at every stop and returns early if it
     /// returns false.
     pub fn advance_to(&mut self, to: Time, mut at_stop: impl FnMut(&mut Self) -> bool) {
-        while self.next_timeout().is_some_and(|(at, _)| at <= to) {
+        while self.next_timeout().is_some_and(|at| at <= to) {
             self.advance_to_next_timeout();
             if !at_stop(self) {
                 return;
@@ -840,7 +851,7 @@ impl Sandbox {
 
     /// Advances time to the next timer. Returns false if there is none.
     pub fn advance_to_next_timeout(&mut self) -> bool {
-        let Some((at, _)) = self.next_timeout() else { return false };
+        let Some(at) = self.next_timeout() else { return false };
         // Always advance, even if the timer is not in the future.
         self.now = at.max(self.now + TICK);
         self.fire_timers();
@@ -858,7 +869,7 @@ impl Sandbox {
     /// Advances the clock to `to` in preparation for an input at that time, firing only the timers that are
     /// due earlier.
     pub fn advance_clock_to(&mut self, to: Time) {
-        while self.next_timeout().is_some_and(|(at, _)| at < to) && self.now < to {
+        while self.next_timeout().is_some_and(|at| at < to) && self.now < to {
             self.advance_to_next_timeout();
         }
         self.now = self.now.max(to);
@@ -898,7 +909,7 @@ impl Sandbox {
 
         // A position in a recording is a number of inputs, so without one a rewind could not undo this change.
         // While no timer is due, a timeout decides nothing.
-        let is_timer_due = || self.scheduler.next_timeout_reason().is_some_and(|(at, _)| at <= self.now);
+        let is_timer_due = || self.scheduler.poll_timeout().is_some_and(|at| at <= self.now);
         if self.input_log.is_some() && self.n_inputs == n_inputs && !is_timer_due() {
             self.input(Input::Timeout);
         }

@@ -438,7 +438,7 @@ impl<'a> SimulatedCluster<'a> {
                 self.watches.next(),
                 self.calls.next(),
                 self.api.next_timeout(),
-                self.controllers.next_timeout().map(|(at, _)| at),
+                self.controllers.next_timeout(),
                 self.orphan_deadline,
                 self.core.poll_timeout(),
                 attempt,
@@ -474,7 +474,7 @@ impl<'a> SimulatedCluster<'a> {
             self.api.advance(self.now);
             return Ok(());
         }
-        if self.controllers.next_timeout().is_some_and(|(at, _)| at <= self.now) {
+        if self.controllers.next_timeout().is_some_and(|at| at <= self.now) {
             self.controllers.advance(&mut self.api, self.now);
             return Ok(());
         }

@@ -149,7 +149,7 @@ impl<'s> Player<'s> {
             let now = self.sandbox.now();
             let can_run_cycle = self.throttle.is_recorded_idle && self.sandbox.can_step();
             let cycle = can_run_cycle.then(|| self.throttle.not_before.max(now));
-            let timer = self.sandbox.next_timeout().map(|(at, _)| at);
+            let timer = self.sandbox.next_timeout();
 
             // What else happens at the same time comes first, as it does in a scenario.
             if now < limit && timer.is_some_and(|at| at < limit && cycle.is_none_or(|cycle| at <= cycle)) {

@@ -110,7 +110,7 @@ fn advance(runner: &mut Runner<'_>, span: Duration, is_scheduling: bool) -> Opti
             n_cycles += 1;
         }
 
-        let has_timer = runner.target().next_timeout().is_some_and(|(at, _)| at <= end);
+        let has_timer = runner.target().next_timeout().is_some_and(|at| at <= end);
         runner.apply(if has_timer { Operation::NextTimeout } else { Operation::TimeTo(end) })?;
     }
     Some(())

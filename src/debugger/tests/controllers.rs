@@ -102,7 +102,7 @@ fn play(history: &mut History<Target>, steps: &[Step], mut check: impl FnMut(&Sa
         }
         let seconds = if let Step::Time(seconds) = step { *seconds } else { 1 };
         let end = sandbox_of(history).now() + Duration::from_secs(u64::from(seconds));
-        while sandbox_of(history).next_timeout().is_some_and(|(at, _)| at <= end) {
+        while sandbox_of(history).next_timeout().is_some_and(|at| at <= end) {
             history.apply(Operation::NextTimeout);
             check(sandbox_of(history), replicas);
             run_cycles(history);

@@ -325,8 +325,13 @@ impl Controllers {
         self.manager(api, now).is_ok_and(|(manager, mut cx)| manager.autoscaler.scan(&mut cx, scheduler))
     }
 
+    /// Returns the time of the next timer.
+    pub fn next_timeout(&self) -> Option<Time> {
+        self.state.timers.first().map(|(at, _)| *at)
+    }
+
     /// Returns the time and description of the next timer.
-    pub fn next_timeout(&self) -> Option<(Time, Str)> {
+    pub(crate) fn next_timeout_reason(&self) -> Option<(Time, Str)> {
         self.state.timers.first().map(|(at, timer)| (*at, Str::from(timer.describe())))
     }
 

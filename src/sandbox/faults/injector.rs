@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroU32;
 
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
+use schedscope_api::{Duration, Kind, NamespacedName, Time};
 use schedscope_scheduler::effect::{ApiFailure, Effect, EffectId, EffectKind, RETRY_DELAYS};
 
 use super::spec::{Behavior, CallFault, CallKind, Fault, InjectedError};
@@ -233,10 +233,10 @@ impl Injector {
     }
 
     /// Returns the time and description of the next completion or delivery.
-    pub(crate) fn next_timeout(&self) -> Option<(Time, Str)> {
+    pub(crate) fn next_timeout(&self) -> Option<(Time, &'static str)> {
         let call = self.completion_times().next().map(|at| (at, "a slow API call completes"));
         let event = self.events.front().map(|(at, _)| (*at, "a delayed watch event arrives"));
-        call.into_iter().chain(event).min_by_key(|(at, _)| *at).map(|(at, text)| (at, Str::from(text)))
+        call.into_iter().chain(event).min_by_key(|(at, _)| *at)
     }
 
     /// Returns the time by which everything that is held back and does not hang is released.

@@ -82,6 +82,19 @@ enum Due {
     LifetimeEnds(NamespacedName, Uid),
 }
 
+/// What a scenario does next. `Display` gives a phrase such as `shop/web-0 ends`.
+#[derive(Clone, Copy, Debug, strum::Display)]
+pub(crate) enum NextAction<'a> {
+    #[strum(to_string = "a step of the scenario")]
+    Step,
+    #[strum(to_string = "{0} arrives")]
+    Arrival(&'a Str),
+    #[strum(to_string = "{0} ends")]
+    LifetimeEnds(&'a NamespacedName),
+    #[strum(to_string = "the scenario ends")]
+    End,
+}
+
 impl Scenario {
     /// Starts a plan at `start`, in a cluster that has `objects`.
     pub(crate) fn new(plan: Arc<Plan>, objects: &ObjectStore, start: Time) -> Self {
@@ -131,16 +144,13 @@ impl Scenario {
         self.arrivals.iter().map(|arrivals| (&arrivals.plan.name, arrivals.n()))
     }
 
-    /// Returns the time and description of the next action.
-    pub fn next_timeout(&self) -> Option<(Time, Str)> {
-        let step = self.plan.steps.get(self.next_step);
-        let step = step.map(|step| (self.start + step.at, Str::from("a step of the scenario")));
-        let next_arrivals = self.arrivals.iter().filter_map(|arrivals| {
-            Some((arrivals.next()?, Str::from(format!("{} arrives", arrivals.plan.name))))
-        });
-        let lifetime_ends = self.running.first().map(|(at, pod, _)| (*at, Str::from(format!("{pod} ends"))));
-        let end = self.start + self.plan.lasts;
-        let ends = (!self.is_evaluated).then(|| (end, Str::from("the scenario ends")));
+    /// Returns the next action and its time.
+    pub(crate) fn next_timeout(&self) -> Option<(Time, NextAction<'_>)> {
+        let step = self.plan.steps.get(self.next_step).map(|step| (self.start + step.at, NextAction::Step));
+        let next_arrivals =
+            self.arrivals.iter().filter_map(|it| Some((it.next()?, NextAction::Arrival(&it.plan.name))));
+        let lifetime_ends = self.running.first().map(|(at, pod, _)| (*at, NextAction::LifetimeEnds(pod)));
+        let ends = (!self.is_evaluated).then(|| (self.start + self.plan.lasts, NextAction::End));
         // On a tie, a step is reported first and the end last.
         step.into_iter().chain(next_arrivals).chain(lifetime_ends).chain(ends).min_by_key(|(at, _)| *at)
     }

@@ -160,7 +160,7 @@ impl Rig {
     pub fn wait(&mut self, time: Duration) -> &mut Self {
         let to = self.sandbox.now() + time;
         self.settle();
-        while self.sandbox.next_timeout().is_some_and(|(at, _)| at <= to) {
+        while self.sandbox.next_timeout().is_some_and(|at| at <= to) {
             self.sandbox.advance_to_next_timeout();
             self.settle();
         }

@@ -109,7 +109,7 @@ fn volume_is_provisioned_on_the_selected_node() {
     assert_eq!(node_of(&sandbox, "web"), "", "PreBind waits");
     assert_eq!(controller_events(&sandbox), ["Provisioning data"]);
     assert_eq!(
-        sandbox.next_timeout().map(|(_, reason)| reason.to_string()),
+        sandbox.next_timeout_reason().map(|(_, reason)| reason.to_string()),
         sandbox.scheduler().next_timeout_reason().map(|(_, reason)| reason.to_string()),
         "the scheduler polls once a second"
     );

@@ -139,7 +139,7 @@ pub(super) fn run_until_bound(debugger: &mut Debugger, workload: &WorkloadName) 
             break;
         }
 
-        let has_timer = debugger.target().next_timeout().is_some_and(|(at, _)| at <= deadline);
+        let has_timer = debugger.target().next_timeout().is_some_and(|at| at <= deadline);
         if !debugger.step_unchecked(StepSize::Cycle) {
             if !has_timer {
                 break;

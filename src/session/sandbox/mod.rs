@@ -706,7 +706,7 @@ impl Backend for SandboxBackend {
             run_state: self.run_state(),
             speed: self.speed(),
             elapsed: target.elapsed(),
-            next_timeout: target.next_timeout().map(|(at, timer)| (at - target.now(), timer)),
+            next_timeout: target.next_timeout_reason().map(|(at, timer)| (at - target.now(), timer)),
             position: self.position(),
             is_rewound: self.debugger.is_rewound(),
             can_undo: self.debugger.can_undo(),

@@ -120,7 +120,7 @@ impl Playback {
             StepOutcome::Stopped => self.pause_at_breakpoint(debugger),
             StepOutcome::Idle if debugger.is_at_end_of_recording() => navigation::end_of_recording(debugger),
             StepOutcome::Idle => Reply::NothingToSchedule {
-                next_timer: debugger.target().next_timeout().map(|(_, timer)| timer),
+                next_timer: debugger.target().next_timeout_reason().map(|(_, timer)| timer),
             },
         }
     }
@@ -134,7 +134,7 @@ impl Playback {
         let from = debugger.target().now();
         let to = match (advance, debugger.target().next_timeout()) {
             (Advance::By(by), _) => from + by,
-            (Advance::ToNextTimeout, Some((at, _))) => at,
+            (Advance::ToNextTimeout, Some(at)) => at,
             (Advance::ToNextTimeout, None) => return Reply::NoTimers,
         };
 

@@ -103,7 +103,7 @@ steps:
     let steps = file.plan.steps.clone();
     for step in &steps {
         let at = start + step.at;
-        while manual.next_timeout().is_some_and(|(next, _)| next < at) {
+        while manual.next_timeout().is_some_and(|next| next < at) {
             manual.advance_to_next_timeout();
         }
         manual.advance_time_to(at);

@@ -216,7 +216,7 @@ impl Run {
 
     /// Advances time without running scheduling cycles.
     fn advance_to(&mut self, to: Time) -> Result<(), RunError> {
-        while self.sandbox.next_timeout().is_some_and(|(at, _)| at <= to) {
+        while self.sandbox.next_timeout().is_some_and(|at| at <= to) {
             self.apply(Operation::NextTimeout)?;
         }
         if to > self.sandbox.now() {
@@ -257,7 +257,7 @@ impl Run {
                 loop {
                     while self.attempt()? {}
                     match self.sandbox.next_timeout() {
-                        Some((at, _)) if at <= to => self.apply(Operation::NextTimeout)?,
+                        Some(at) if at <= to => self.apply(Operation::NextTimeout)?,
                         _ => break,
                     };
                 }

@@ -65,7 +65,7 @@ pub fn run_checked(sandbox: &mut Sandbox, time: Duration, mut check: impl FnMut(
     let end = sandbox.now() + time;
     drain(sandbox);
     check(sandbox);
-    while sandbox.next_timeout().is_some_and(|(at, _)| at <= end) {
+    while sandbox.next_timeout().is_some_and(|at| at <= end) {
         sandbox.advance_to_next_timeout();
         check(sandbox);
         drain(sandbox);
