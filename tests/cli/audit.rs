@@ -20,15 +20,19 @@ pub(super) fn report(command: &str, cluster: &str) -> Value {
     serde_json::from_str(&done.stdout).unwrap_or_else(|_| panic!("{done:?}"))
 }
 
-/// Returns two nodes, each with one pod of a controller of this kind, and `rest`.
-fn cluster(kind: &str, rest: &str) -> TestDir {
+/// Returns nodes that each have one pod of a controller of this kind.
+fn nodes_with_replicas(names: &[impl AsRef<str>], kind: &str) -> String {
     let owner = format!(
         ", ownerReferences: [{{apiVersion: apps/v1, kind: {kind}, name: web, uid: u, controller: true}}]"
     );
-    let nodes = ["a", "b"].map(|name| {
-        node(name, "8") + &pod(&format!("web-{name}"), "1", &owner, &format!(", nodeName: {name}"))
-    });
-    TestDir::with(&[("cluster.yaml", &(nodes.concat() + rest))])
+    let with_replica =
+        |name| node(name, "8") + &pod(&format!("web-{name}"), "1", &owner, &format!(", nodeName: {name}"));
+    names.iter().map(AsRef::as_ref).map(with_replica).collect()
+}
+
+/// Returns two nodes, each with one pod of a controller of this kind, and `rest`.
+fn cluster(kind: &str, rest: &str) -> TestDir {
+    TestDir::with(&[("cluster.yaml", &(nodes_with_replicas(&["a", "b"], kind) + rest))])
 }
 
 #[test]
@@ -40,6 +44,22 @@ fn audit_completes_on_a_main_thread_as_small_as_that_of_windows() {
 
     assert!(!unlimited.stdout.is_empty());
     assert_eq!(limited, unlimited);
+}
+
+#[test]
+fn the_verdict_is_printed_before_the_search_for_removable_nodes() {
+    // The search takes several times as long as the checks. It is killed with the process.
+    let names: Vec<String> = (0..150).map(|i| format!("n{i}")).collect();
+    let manifest = nodes_with_replicas(&names, "ReplicaSet");
+    let audit = Command::schedscope()
+        .args(["audit", "--max-candidates=150", "-f", "-"])
+        .input(manifest)
+        .spawn()
+        .unwrap();
+
+    audit.wait_for_line("the verdict", |line| line.starts_with("SAFE: "));
+
+    assert!(!audit.stdout().contains("can be removed"), "{}", audit.stdout());
 }
 
 #[test]

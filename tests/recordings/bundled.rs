@@ -76,9 +76,7 @@ impl Script {
                 }
             }
             match self.backend.target().next_timeout() {
-                Some(at) if at <= until => {
-                    self.backend.command(RunCommand::Advance(Advance::ToNextTimeout))
-                }
+                Some(at) if at <= until => self.backend.command(RunCommand::Advance(Advance::ToNextTimeout)),
                 _ => break,
             };
         }
