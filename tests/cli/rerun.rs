@@ -270,6 +270,33 @@ fn drain_evicts_the_pods_that_the_rerun_has_on_the_node() {
 }
 
 #[test]
+fn rerun_names_the_inputs_that_keep_their_recorded_time() {
+    let web = workload_step("Deployment", "web", "replicas: 4", EXACT_START, &spec(1, "priority: 0"));
+    let budget = "- {at: 1m, apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, \
+                  spec: {maxUnavailable: 4, selector: {matchLabels: {app: web}}}}}\n";
+    let notes_after = |steps: &str| {
+        let scenario = scenario("all", &[4, 6], &format!("{web}{steps}"));
+        let dir = TestDir::with(&[("s.yaml", &scenario), ("pack.yaml", PACKING)]);
+        assert_eq!(dir.run(&["run", "--scenario", "s.yaml", "--record", "a.rec"]).code, 0);
+
+        let done = dir.run(&["compare", "--configs", "pack.yaml", "--rec", "a.rec", "--seeds", "1"]);
+        done.stderr.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+
+    for (steps, expected) in [
+        ("- {at: 5m, do: cordon n0}\n", "1 node cordoned without an eviction"),
+        ("- {at: 5m, do: scale deployment/web 1}\n", "3 pods of workloads deleted at the recorded times"),
+        (&format!("{budget}- {{at: 5m, do: scale deployment/web 5}}\n"), "of PodDisruptionBudgets repeated"),
+    ] {
+        let notes = notes_after(steps);
+        assert!(notes.contains(expected), "{notes}");
+    }
+
+    let notes = notes_after("- {at: 5m, do: drain n0}\n");
+    assert!(!notes.contains("a rerun"), "{notes}");
+}
+
+#[test]
 fn unknown_run_time_that_keeps_a_pod_pending_is_inconclusive() {
     let annotations = "sandbox.schedscope.dev/run-time: 9m-11m";
     let uncertain = |at, name| pod_step(at, name, annotations, &spec(2, "restartPolicy: Never"));

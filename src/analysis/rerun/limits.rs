@@ -34,13 +34,50 @@ pub enum Omission {
     Successor,
 }
 
+/// A kind of input that a rerun repeats at its recorded time, although it may depend on where the pods ran.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FixedInput {
+    /// A node is added or deleted, which an autoscaler might have decided otherwise.
+    NodeChange,
+    /// A node is cordoned, and no pod is evicted from it. The drain of an empty node looks the same.
+    Cordon,
+    /// A pod that has a controller is deleted, perhaps because other pods have become ready or have failed.
+    ReplicaDeletion,
+    /// A PodDisruptionBudget gets a new status, which counts the pods of the recording.
+    BudgetUpdate,
+}
+
+impl FixedInput {
+    fn note(self, count: usize) -> String {
+        let (noun, what, limit) = match self {
+            Self::NodeChange => {
+                ("node", "added or deleted at the recorded times", "a rerun has no autoscaler")
+            }
+            Self::Cordon => {
+                ("node", "cordoned without an eviction", "if that was a drain, a rerun does not repeat it")
+            }
+            Self::ReplicaDeletion => (
+                "pod",
+                "of workloads deleted at the recorded times",
+                "a rollout or a failing Job does not wait for the pods of a rerun",
+            ),
+            Self::BudgetUpdate => (
+                "update",
+                "of PodDisruptionBudgets repeated",
+                "their status does not count the pods of a rerun",
+            ),
+        };
+        format!("{} {what}: {limit}", counted(count, noun))
+    }
+}
+
 /// The respects in which a rerun may differ from what would have happened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RerunLimits {
     /// The number of omitted inputs of each kind.
     pub omitted: BTreeMap<Omission, usize>,
-    /// Number of nodes that were added or deleted during the recording. An autoscaler might have decided otherwise.
-    pub n_node_changes: usize,
+    /// The number of inputs of each kind that keep their recorded time.
+    pub fixed: BTreeMap<FixedInput, usize>,
     /// The pods that may complete, and that run for longer than the recording shows. They never complete in the rerun.
     pub unknown_run_times: Vec<NamespacedName>,
     /// Whether a pod that the recording has bound is Pending at the end of the rerun.
@@ -52,17 +89,14 @@ impl RerunLimits {
         *self.omitted.entry(omission).or_default() += 1;
     }
 
+    pub(super) fn repeat(&mut self, input: FixedInput) {
+        *self.fixed.entry(input).or_default() += 1;
+    }
+
     /// Returns one line for each kind of input that is not repeated as it would have happened.
     pub fn notes(&self) -> Vec<String> {
-        let mut notes: Vec<String> =
-            self.omitted.iter().map(|(kind, n)| format!("left out: {kind} ({n})")).collect();
-        if self.n_node_changes > 0 {
-            notes.push(format!(
-                "{} added or deleted at the recorded times: a rerun has no autoscaler",
-                counted(self.n_node_changes, "node")
-            ));
-        }
-        notes
+        let omitted = self.omitted.iter().map(|(kind, n)| format!("left out: {kind} ({n})"));
+        omitted.chain(self.fixed.iter().map(|(kind, n)| kind.note(*n))).collect()
     }
 
     /// Returns the warning about unknown run times, if there are any. `name` is that of the configuration.

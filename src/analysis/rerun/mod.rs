@@ -35,7 +35,7 @@ use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 use schedscope_scheduler::tasks::TaskMode;
 
 pub use self::error::RerunError;
-pub use self::limits::{Omission, RerunLimits};
+pub use self::limits::{FixedInput, Omission, RerunLimits};
 pub use self::player::FinishedRerun;
 use self::player::Player;
 pub use self::scan::read_script;

@@ -18,7 +18,7 @@ use schedscope_scheduler::input::{Command, Input};
 
 use super::error::RerunError;
 use super::images::{ImageCatalog, ImageChange};
-use super::limits::{Omission, RerunLimits};
+use super::limits::{FixedInput, Omission, RerunLimits};
 use super::moment::Moment;
 use super::pods::{Binder, Binding, Departure, PodId, RecordedPods, median};
 use super::script::{Entry, Script, Step};
@@ -56,6 +56,8 @@ struct Scan {
     limits: RerunLimits,
     /// The objects that the recorded scheduler has written, and whether it created them.
     written: BTreeMap<(Kind, NamespacedName), bool>,
+    /// The nodes that were cordoned during the recording, and that no pod has been evicted from since.
+    cordoned: BTreeSet<Str>,
     /// The times at which a user of a sandbox changed it.
     changes: BTreeSet<Time>,
     pace: Pace,
@@ -82,6 +84,7 @@ impl Scan {
             images: ImageCatalog::default(),
             limits: RerunLimits::default(),
             written: BTreeMap::new(),
+            cordoned: BTreeSet::new(),
             changes: BTreeSet::new(),
             pace: Pace::default(),
         }
@@ -103,8 +106,15 @@ impl Scan {
         let end = self.moment.at;
 
         self.pods.finish(end, &self.changes, header.observed);
+        self.cordoned.iter().for_each(|_| self.limits.repeat(FixedInput::Cordon));
+
         let mut entries = Vec::new();
         for (id, pod) in self.pods.iter() {
+            let is_replica = pod.initial.metadata.controller().is_some() && !pod.initial.is_terminating();
+            if is_replica && pod.has_departed_as(Departure::Deleted) {
+                self.limits.repeat(FixedInput::ReplicaDeletion);
+            }
+
             if !pod.has_predecessor {
                 entries.push((pod.created, Entry::CreatePod(id)));
             }
@@ -260,14 +270,21 @@ impl Scan {
                 self.count_node_change(&object);
                 self.push(Entry::Apply(object));
             }
-            Input::Updated { new, .. } if !self.is_updated_by_rerun(&new) => self.push(Entry::Apply(new)),
+            Input::Updated { new, .. } if !self.is_updated_by_rerun(&new) => {
+                if new.kind() == Kind::PodDisruptionBudget {
+                    self.limits.repeat(FixedInput::BudgetUpdate);
+                }
+                self.push(Entry::Apply(new));
+            }
             Input::Deleted(object) => self.deleted(&object),
             _ => {}
         }
     }
 
     fn count_node_change(&mut self, object: &Object) {
-        self.limits.n_node_changes += usize::from(self.pace.has_started && object.kind() == Kind::Node);
+        if self.pace.has_started && object.kind() == Kind::Node {
+            self.limits.repeat(FixedInput::NodeChange);
+        }
     }
 
     /// Whether the scheduler or the controllers of a rerun create such an object themselves.
@@ -314,11 +331,20 @@ impl Scan {
         self.count_node_change(object);
         self.push(Entry::Remove(object.kind(), object.key()));
         if let Object::Node(node) = object {
-            self.push(Entry::Vacate(node.name().clone()));
+            self.vacate(node.name());
         }
     }
 
+    fn vacate(&mut self, node: &Str) {
+        self.cordoned.remove(node);
+        self.push(Entry::Vacate(node.clone()));
+    }
+
     fn node_updated(&mut self, old: &Node, new: Arc<Node>) {
+        if new.spec.unschedulable && !old.spec.unschedulable {
+            self.cordoned.insert(new.name().clone());
+        }
+
         let images = self.images.on_update(self.moment, old, &new);
 
         let mut before = old.clone();
@@ -387,7 +413,7 @@ impl Scan {
         let departure = if pod.is_preempted() {
             Departure::Preempted
         } else if pod.is_assigned() && self.is_leaving_with_node(pod) {
-            self.push(Entry::Vacate(pod.spec.node_name.clone()));
+            self.vacate(&pod.spec.node_name);
             Departure::Evicted
         } else {
             unless_disrupted
