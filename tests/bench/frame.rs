@@ -327,7 +327,7 @@ const GROUPS: &[Group] = &[
         ],
     },
     Group {
-        shows: "scores for default/",
+        shows: "scores for ",
         cases: &[
             case("map of a cycle, moving", "3 m m", Keys("right j right k")),
             case("map of a cycle, newer views", "3 m m", NewerView),
