@@ -60,8 +60,8 @@ impl Shell {
 
     /// Runs a command line that must succeed, and returns its standard output.
     pub fn succeed(&self, line: &str) -> Result<String> {
-        let Finished { code, stdout, .. } = self.run(line)?;
-        ensure!(code == 0, "`{line}` exits with {code}");
+        let Finished { code, stdout, stderr } = self.run(line)?;
+        ensure!(code == 0, "`{line}` exits with {code}: {stderr}");
         Ok(stdout)
     }
 
