@@ -34,4 +34,6 @@
 - {create: node/c1, labels: {topology.kubernetes.io/zone: c}}
 - run: kubectl scale deploy/spread --replicas 9 -n $NS
 - *restart
+# kubectl refuses a second restart within the same second.
+- run: sleep 1
 - *restart
