@@ -274,6 +274,9 @@ fn rerun_names_the_inputs_that_keep_their_recorded_time() {
     let web = workload_step("Deployment", "web", "replicas: 4", EXACT_START, &spec(1, "priority: 0"));
     let budget = "- {at: 1m, apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, \
                   spec: {maxUnavailable: 4, selector: {matchLabels: {app: web}}}}}\n";
+    let failure = "sandbox.schedscope.dev/run-time: 1m, sandbox.schedscope.dev/outcome: Failed";
+    let failing_job =
+        workload_step("Job", "batch", "backoffLimit: 3", failure, &spec(1, "restartPolicy: Never"));
     let notes_after = |steps: &str| {
         let scenario = scenario("all", &[4, 6], &format!("{web}{steps}"));
         let dir = TestDir::with(&[("s.yaml", &scenario), ("pack.yaml", PACKING)]);
@@ -287,6 +290,7 @@ fn rerun_names_the_inputs_that_keep_their_recorded_time() {
         ("- {at: 5m, do: cordon n0}\n", "1 node cordoned without an eviction"),
         ("- {at: 5m, do: scale deployment/web 1}\n", "3 pods of workloads deleted at the recorded times"),
         (&format!("{budget}- {{at: 5m, do: scale deployment/web 5}}\n"), "of PodDisruptionBudgets repeated"),
+        (&failing_job, "3 pods of Jobs created at the recorded times"),
     ] {
         let notes = notes_after(steps);
         assert!(notes.contains(expected), "{notes}");

@@ -43,6 +43,8 @@ pub enum FixedInput {
     Cordon,
     /// A pod that has a controller is deleted, perhaps because other pods have become ready or have failed.
     ReplicaDeletion,
+    /// A Job creates a pod long after another has ended, as it does after the backoff for a failure.
+    JobRetry,
     /// A PodDisruptionBudget gets a new status, which counts the pods of the recording.
     BudgetUpdate,
 }
@@ -60,6 +62,11 @@ impl FixedInput {
                 "pod",
                 "of workloads deleted at the recorded times",
                 "a rollout or a failing Job does not wait for the pods of a rerun",
+            ),
+            Self::JobRetry => (
+                "pod",
+                "of Jobs created at the recorded times",
+                "a retry does not wait for the failure in a rerun",
             ),
             Self::BudgetUpdate => (
                 "update",
@@ -89,8 +96,10 @@ impl RerunLimits {
         *self.omitted.entry(omission).or_default() += 1;
     }
 
-    pub(super) fn repeat(&mut self, input: FixedInput) {
-        *self.fixed.entry(input).or_default() += 1;
+    pub(super) fn repeat(&mut self, input: FixedInput, count: usize) {
+        if count > 0 {
+            *self.fixed.entry(input).or_default() += count;
+        }
     }
 
     /// Returns one line for each kind of input that is not repeated as it would have happened.

@@ -211,6 +211,22 @@ impl RecordedPods {
         }
     }
 
+    /// Returns the number of pods that a Job created after one of its pods had ended, but too late to count as its next.
+    pub fn n_job_retries(&self) -> usize {
+        let mut first_ends: BTreeMap<(Str, Str), Moment> = BTreeMap::new();
+        let mut n_retries = 0;
+        for pod in self.pods.iter().filter(|pod| is_controlled_by(&pod.initial, "Job")) {
+            let Some(job) = replica_group(&pod.initial) else { continue };
+            let is_late = first_ends.get(&job).is_some_and(|end| *end < pod.created);
+            n_retries += usize::from(is_late && !pod.has_predecessor);
+
+            if let Some((end, Departure::Completed)) = pod.departure {
+                first_ends.entry(job).and_modify(|first| *first = end.min(*first)).or_insert(end);
+            }
+        }
+        n_retries
+    }
+
     /// Returns the last of the pods that have replaced a pod, or the pod itself.
     pub fn last_replacement(&self, mut id: PodId) -> &RecordedPod {
         while let Some(next) = self[id].next

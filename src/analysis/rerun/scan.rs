@@ -106,13 +106,14 @@ impl Scan {
         let end = self.moment.at;
 
         self.pods.finish(end, &self.changes, header.observed);
-        self.cordoned.iter().for_each(|_| self.limits.repeat(FixedInput::Cordon));
+        self.limits.repeat(FixedInput::Cordon, self.cordoned.len());
+        self.limits.repeat(FixedInput::JobRetry, self.pods.n_job_retries());
 
         let mut entries = Vec::new();
         for (id, pod) in self.pods.iter() {
             let is_replica = pod.initial.metadata.controller().is_some() && !pod.initial.is_terminating();
             if is_replica && pod.has_departed_as(Departure::Deleted) {
-                self.limits.repeat(FixedInput::ReplicaDeletion);
+                self.limits.repeat(FixedInput::ReplicaDeletion, 1);
             }
 
             if !pod.has_predecessor {
@@ -272,7 +273,7 @@ impl Scan {
             }
             Input::Updated { new, .. } if !self.is_updated_by_rerun(&new) => {
                 if new.kind() == Kind::PodDisruptionBudget {
-                    self.limits.repeat(FixedInput::BudgetUpdate);
+                    self.limits.repeat(FixedInput::BudgetUpdate, 1);
                 }
                 self.push(Entry::Apply(new));
             }
@@ -283,7 +284,7 @@ impl Scan {
 
     fn count_node_change(&mut self, object: &Object) {
         if self.pace.has_started && object.kind() == Kind::Node {
-            self.limits.repeat(FixedInput::NodeChange);
+            self.limits.repeat(FixedInput::NodeChange, 1);
         }
     }
 
