@@ -5,9 +5,6 @@ use schedscope_sandbox::Sandbox;
 
 use crate::whatif::{budgets_of, services_of};
 
-/// The lowest priority of the built-in classes, that of `system-cluster-critical`.
-const SYSTEM_PRIORITY: i32 = 2_000_000_000;
-
 /// The namespaces and labels of the pods of the cluster's DNS. Not every distribution gives them a priority.
 const DNS_PODS: [(&str, &str, &str); 3] = [
     ("kube-system", "k8s-app", "coredns"),
@@ -63,7 +60,7 @@ impl Importance {
 
         let mut classes = cluster.api().objects().priority_classes.values();
         let default_priority = classes.find(|class| class.global_default).map_or(0, |class| class.value);
-        let is_system = pod.priority() >= SYSTEM_PRIORITY;
+        let is_system = pod.has_critical_priority();
 
         let signals = [
             (Signal::Dns, is_dns),

@@ -18,7 +18,6 @@ use schedscope_sandbox::variation::Variation;
 use super::change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, Objection};
 use super::ownership::{Access, Ownership};
-use super::remedies::SYSTEM_PRIORITY;
 use super::report::{FixResult, RuleResult};
 use super::step::FixStep;
 use crate::analysis::AnalysisError;
@@ -447,7 +446,7 @@ fn downtime(availability: &Availability, turnover: &Turnover) -> Consequence {
         workload: workload.clone(),
         n_pods: ready.before,
         length: if availability.impact() == Impact::Downtime { ready.time_at_lowest() } else { None },
-        is_critical: turnover.stopped.iter().any(|pod| pod.priority() >= SYSTEM_PRIORITY),
+        is_critical: turnover.stopped.iter().any(|pod| pod.has_critical_priority()),
     }
 }
 

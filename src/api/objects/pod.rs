@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::meta::{Condition, LabelSelector, Labels, ObjectMeta, is_zero, str_is_empty};
 use super::nullable;
+use super::policy::PriorityClass;
 use super::security::{Handler, Lifecycle, Named, SecurityContext, is_default};
 use super::volume::Volume;
 use crate::shared::Shareable;
@@ -98,6 +99,11 @@ impl Pod {
     /// Returns `spec.priority`, or 0 if it is unset (`corev1helpers.PodPriority`).
     pub fn priority(&self) -> i32 {
         self.spec.priority.unwrap_or(0)
+    }
+
+    /// Returns whether the pod has at least the priority of `system-cluster-critical`.
+    pub fn has_critical_priority(&self) -> bool {
+        self.priority() >= PriorityClass::CLUSTER_CRITICAL
     }
 
     /// Returns whether the pod is bound to a node.

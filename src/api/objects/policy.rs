@@ -58,6 +58,23 @@ api_types! {
     }
 }
 
+impl PriorityClass {
+    /// The highest value that a user-defined class can have.
+    pub const MAX_USER_DEFINED: i32 = 1_000_000_000;
+    /// The value of `system-cluster-critical`. A pod with at least this priority is a critical pod.
+    pub const CLUSTER_CRITICAL: i32 = 2_000_000_000;
+    /// The value of `system-node-critical`.
+    pub const NODE_CRITICAL: i32 = 2_000_001_000;
+    /// The names and values of the classes that every cluster has.
+    pub const BUILT_IN: [(&str, i32); 2] =
+        [("system-cluster-critical", Self::CLUSTER_CRITICAL), ("system-node-critical", Self::NODE_CRITICAL)];
+
+    /// Returns the value of the built-in class with this name.
+    pub fn built_in_value(name: &str) -> Option<i32> {
+        Self::BUILT_IN.iter().find(|(built_in, _)| *built_in == name).map(|(_, value)| *value)
+    }
+}
+
 /// An integer or a percentage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]

@@ -19,8 +19,6 @@ use schedscope_scheduler::plugins::helper::taints::{tolerates, untolerated};
 use super::manager::images::is_same_image;
 use crate::store::admission::is_best_effort;
 
-/// The priority from which a kubelet admits a pod under pressure, and preempts other pods for it.
-const CRITICAL_PRIORITY: i32 = 2_000_000_000;
 /// The default of the kubelet's `nodeStatusMaxImages`.
 const MAX_LISTED_IMAGES: usize = 50;
 
@@ -157,7 +155,7 @@ pub(super) fn is_created_on_node(pod: &Pod) -> bool {
 }
 
 fn is_critical(pod: &Pod) -> bool {
-    pod.is_static() || pod.priority() >= CRITICAL_PRIORITY
+    pod.is_static() || pod.has_critical_priority()
 }
 
 /// Tolerating the taint of a pressure condition gets a pod past the scheduler, but only for memory past the kubelet.

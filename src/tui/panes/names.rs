@@ -7,7 +7,7 @@ use ratatui::text::{Line, Span};
 use schedscope_analysis::causes::reason_name;
 use schedscope_api::NamespacedName;
 use schedscope_api::Time;
-use schedscope_api::objects::{Labels, Taint};
+use schedscope_api::objects::{Labels, PriorityClass, Taint};
 use schedscope_api::time::format_age;
 use schedscope_scheduler::framework::{Reason, Status};
 use schedscope_scheduler::plugins::registry::in_tree_explainers;
@@ -82,8 +82,8 @@ pub(crate) fn rejection(plugin: &str, status: &Status) -> String {
 /// Formats a priority in at most seven columns. The two system priority classes are shown by name.
 pub fn priority(priority: i32) -> String {
     match priority {
-        2_000_001_000 => String::from("sysnode"),
-        2_000_000_000 => String::from("sysclus"),
+        PriorityClass::NODE_CRITICAL => String::from("sysnode"),
+        PriorityClass::CLUSTER_CRITICAL => String::from("sysclus"),
         -999_999..=9_999_999 => priority.to_string(),
         _ => format!("{}M", priority / 1_000_000),
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use schedscope_api::Str;
-use schedscope_api::objects::{Node, NodeSelectorRequirement};
+use schedscope_api::objects::{Node, NodeSelectorRequirement, PriorityClass};
 
 use super::advice::Advice;
 use super::context::{Context, is_per_node};
@@ -17,12 +17,8 @@ const VIRTUAL_NODE_LABELS: &[(&str, &str)] =
     &[("eks.amazonaws.com/compute-type", "fargate"), ("type", "virtual-kubelet")];
 
 const CLASS_NAME: &str = "daemonset-priority";
-/// The value of the built-in class `system-node-critical`.
-const NODE_CRITICAL_PRIORITY: i32 = 2_000_001_000;
 /// The number of lowest priorities on a node that are tried, besides the highest.
 const MAX_LOW_PRIORITIES: usize = 2;
-/// The highest value that a user-defined PriorityClass may have.
-const MAX_PRIORITY: i32 = 1_000_000_000;
 
 /// Returns the node of a DaemonSet pod.
 fn own_node<'a>(cx: &Context<'a>) -> Option<&'a Node> {
@@ -82,7 +78,8 @@ pub(super) fn raise_priority(cx: &Context<'_>, out: &mut Remedies) {
     let Some(node) = own_node(cx).and_then(|node| cx.node_info(node.name())) else { return };
     let others = node.pods().iter().filter(|info| !is_per_node(&info.pod));
     let priorities = others.map(|info| info.pod.priority().max(cx.pod.priority()));
-    let priorities: BTreeSet<i32> = priorities.filter(|priority| *priority < MAX_PRIORITY).collect();
+    let priorities: BTreeSet<i32> =
+        priorities.filter(|priority| *priority < PriorityClass::MAX_USER_DEFINED).collect();
     for priority in priorities.iter().take(MAX_LOW_PRIORITIES).chain(priorities.last()) {
         if let Some(proposal) = priority_above(cx, *priority) {
             out.add(proposal);
@@ -102,7 +99,7 @@ fn priority_above(cx: &Context<'_>, priority: i32) -> Option<Proposal> {
     let (changes, value) = match suitable.min_by_key(|class| class.value) {
         Some(class) => (vec![set(&class.metadata.name)], class.value),
         None if &*cx.pod.metadata.namespace == "kube-system" => {
-            (vec![set("system-node-critical")], NODE_CRITICAL_PRIORITY)
+            (vec![set("system-node-critical")], PriorityClass::NODE_CRITICAL)
         }
         None if classes().any(|class| &*class.metadata.name == CLASS_NAME) => return None,
         None => {

@@ -28,7 +28,6 @@ mod volumes;
 pub use advice::Advice;
 pub(super) use context::Situation;
 pub(super) use misplaced::for_placement;
-pub(super) use policy::SYSTEM_PRIORITY;
 pub(super) use proposal::{Proposal, Remedies};
 
 use super::change::Risk;

@@ -18,8 +18,6 @@ use crate::whatif::has_host_data;
 
 /// A request is never lowered below its value divided by this, unless its unit is wrong.
 const MAX_REDUCTION: i64 = 4;
-/// The lowest priority of the system's own priority classes.
-pub(crate) const SYSTEM_PRIORITY: i32 = 2_000_000_000;
 
 /// Returns whether a change may be proposed for the pod.
 pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
@@ -181,7 +179,7 @@ pub(super) fn is_movable(cx: &Context<'_>, pod: &Pod) -> bool {
     let mut budgets = cx.objects().pod_disruption_budgets.values();
     is_owned_by(pod, &["ReplicaSet", "StatefulSet", "ReplicationController"])
         && !pod.is_terminating()
-        && pod.priority() < SYSTEM_PRIORITY
+        && !pod.has_critical_priority()
         && !has("cluster-autoscaler.kubernetes.io/safe-to-evict", "false")
         && !has("karpenter.sh/do-not-disrupt", "true")
         && !cx.is_sibling(pod)

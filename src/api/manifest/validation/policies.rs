@@ -7,9 +7,7 @@ use super::report::Report;
 use super::resources::{self, COMPUTE, COUNTED, can_overcommit, quantities};
 use super::rule::Check::{self, ExactlyOne, OneOf, Unique, With};
 use super::rule::{LABEL_KEY, POSITIVE, Table, always, nullable, optional, required, share, whole};
-
-const SYSTEM_CLASSES: [(&str, i64); 2] =
-    [("system-cluster-critical", 2_000_000_000), ("system-node-critical", 2_000_001_000)];
+use crate::objects::PriorityClass;
 
 const SCOPE: Check = OneOf(&[
     "BestEffort",
@@ -57,13 +55,13 @@ pub(super) const RULES: Table = &[
 fn priority(class: Cursor<'_>, report: &mut Report) {
     let name = class.at("metadata.name");
     let value = class.get("value");
-    if SYSTEM_CLASSES.contains(&(name.text(), value.integer())) {
+    if PriorityClass::built_in_value(name.text()).map(i64::from) == Some(value.integer()) {
         return;
     }
 
     if name.text().starts_with("system-") {
         report.forbidden(name, "priority class names with 'system-' prefix are reserved for system use only");
-    } else if value.integer() > 1_000_000_000 {
+    } else if value.integer() > PriorityClass::MAX_USER_DEFINED.into() {
         report.forbidden(value, "maximum allowed value of a user defined priority is 1000000000");
     }
 }

@@ -33,9 +33,6 @@ use crate::cli::{console, directories, exit_code};
 
 /// The namespaces that every cluster has.
 const NAMESPACES: [&str; 4] = ["default", "kube-node-lease", "kube-public", "kube-system"];
-/// The priority classes that every cluster has.
-const PRIORITY_CLASSES: [(&str, i32); 2] =
-    [("system-cluster-critical", 2_000_000_000), ("system-node-critical", 2_000_001_000)];
 
 /// Serves until the console exits or a stop signal arrives, and returns the exit code.
 pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
@@ -179,7 +176,7 @@ fn add_builtin_objects(api: &mut SandboxApi, now: Time) {
 
     let named = |name: Str| ObjectMeta { name, ..ObjectMeta::default() };
     let namespaces = namespaces.into_iter().map(|name| Object::from(Namespace { metadata: named(name) }));
-    let classes = PRIORITY_CLASSES.into_iter().map(|(name, value)| {
+    let classes = PriorityClass::BUILT_IN.into_iter().map(|(name, value)| {
         Object::from(PriorityClass { metadata: named(name.into()), value, ..PriorityClass::default() })
     });
     for object in namespaces.chain(classes) {

@@ -165,14 +165,12 @@ impl<'a> PriorityClasses<'a> {
 
     /// Returns the value and preemption policy of a class.
     fn find(&self, name: &str) -> Option<(i32, Option<String>)> {
-        match name {
-            "system-cluster-critical" => Some((2_000_000_000, None)),
-            "system-node-critical" => Some((2_000_001_000, None)),
-            _ => {
-                let class = self.stored.get(&NamespacedName::cluster(name))?;
-                Some((class.value, class.preemption_policy.clone()))
-            }
+        if let Some(value) = PriorityClass::built_in_value(name) {
+            return Some((value, None));
         }
+
+        let class = self.stored.get(&NamespacedName::cluster(name))?;
+        Some((class.value, class.preemption_policy.clone()))
     }
 
     /// Returns the global default class. If there are several, the lowest value wins.
