@@ -6,6 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use schedscope_api::objects::PodSpec;
+use schedscope_sandbox::store::requests::patch::merge_keys;
 
 /// A list whose elements cannot be addressed, because two have the same merge key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,11 +14,7 @@ pub(super) struct AmbiguousList(pub String);
 
 /// Returns the `patchMergeKey` of a list in a pod spec. Other lists are atomic.
 fn merge_key(list: &str) -> Option<&'static str> {
-    match list {
-        "containers" | "initContainers" | "volumes" | "schedulingGates" => Some("name"),
-        "topologySpreadConstraints" => Some("topologyKey"),
-        _ => None,
-    }
+    merge_keys(list).first().copied()
 }
 
 /// Returns the patch that turns `old` into `new`.

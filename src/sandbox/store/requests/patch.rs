@@ -151,8 +151,9 @@ fn is_unset_field(document: &Value, path: &Pointer) -> bool {
     parent.is_some_and(Value::is_object) && document.pointer(path.as_str()).is_none()
 }
 
-/// Returns the merge keys of a list by its field name. The first key that an element has is used.
-fn merge_keys(list: &str) -> &'static [&'static str] {
+/// Returns the `patchMergeKey` of a list by its field name, or nothing for an atomic list. Lists with one name can have
+/// different keys, so the first key that an element has applies.
+pub fn merge_keys(list: &str) -> &'static [&'static str] {
     match list {
         "containers"
         | "initContainers"
