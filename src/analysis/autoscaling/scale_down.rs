@@ -5,15 +5,16 @@
 use std::fmt;
 
 use schedscope_api::autoscaling::{Autoscaler, Consolidation, Fault, GroupId};
-use schedscope_api::objects::{Node, Pod};
+use schedscope_api::objects::Pod;
 use schedscope_api::reported::{ObjectId, explains_kept_node};
-use schedscope_api::{NamespacedName, Quantity, Str};
+use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::controllers::manager::is_half_requested;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use schedscope_sandbox::store::eviction::covers;
-use schedscope_scheduler::framework::resource::names::{CPU, MEMORY};
+use schedscope_scheduler::framework::RequestOptions;
 
 use super::estimator::{Estimator, PRIORITY_CUTOFF};
-use super::pools::{Pool, amount};
+use super::pools::Pool;
 
 const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
 const SAFE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
@@ -84,7 +85,13 @@ impl ScaleDownBlocker {
             });
 
             found.extend(pods.iter().filter_map(|pod| Self::of_pod(estimator, pod)));
-            if is_half_used(estimator, node) {
+
+            let options = RequestOptions::from_gates(estimator.cluster.scheduler.gates());
+            if is_half_requested(
+                node,
+                estimator.cluster.objects().pods.on_node(node.name()).iter().copied(),
+                options,
+            ) {
                 found.push(Self::Utilization);
             }
         }
@@ -123,15 +130,6 @@ impl ScaleDownBlocker {
 fn prefers_spread(pod: &Pod) -> bool {
     pod.spec.affinity.iter().flat_map(|it| &it.pod_anti_affinity).any(|it| !it.preferred.is_empty())
         || pod.spec.topology_spread_constraints.iter().any(|it| it.when_unsatisfiable == "ScheduleAnyway")
-}
-
-fn is_half_used(estimator: &Estimator<'_>, node: &Node) -> bool {
-    let pods = estimator.cluster.objects().pods.on_node(node.name());
-    let requests: Vec<_> = pods.iter().map(|pod| estimator.requests(pod, &[])).collect();
-    [CPU, MEMORY].into_iter().any(|resource| {
-        let used = requests.iter().fold(Quantity::default(), |sum, it| sum + amount(it, resource));
-        !used.is_zero() && used + used >= amount(&node.status.allocatable, resource)
-    })
 }
 
 impl fmt::Display for ScaleDownBlocker {

@@ -14,10 +14,12 @@ use std::sync::Arc;
 
 use schedscope_api::autoscaling::NodeGroup;
 use schedscope_api::label::HOSTNAME;
-use schedscope_api::objects::{Node, Pod};
+use schedscope_api::objects::{Node, Pod, ResourceList};
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, NamespacedName, Object, Str, Time};
+use schedscope_api::{Duration, NamespacedName, Object, Quantity, Str, Time};
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_requests};
+use schedscope_scheduler::framework::resource::names::{CPU, MEMORY};
 use schedscope_scheduler::input::Input;
 
 use super::disruption;
@@ -43,8 +45,6 @@ const GROUP_LABEL: &str = "sandbox.schedscope.dev/node-group";
 const SCAN_INTERVAL: u64 = 10;
 /// Maximum number of pods considered per scan.
 const MAX_PODS_PER_SCAN: usize = 100;
-/// Utilization, in percent, below which a node may be removed (`--scale-down-utilization-threshold`).
-const UTILIZATION_THRESHOLD: i64 = 50;
 
 /// The autoscaler's node groups and state.
 #[derive(Clone, Debug, Default)]
@@ -206,6 +206,7 @@ impl Autoscaler {
             }
         }
 
+        let options = RequestOptions::from_gates(scheduler.gates());
         let mut unneeded = Vec::new();
         for group in self.groups.values() {
             let nodes: Vec<&Arc<Node>> = self.nodes_of(api, group.name()).collect();
@@ -215,7 +216,7 @@ impl Autoscaler {
             for node in nodes {
                 let pods = by_node.get(node.name()).map_or(&[][..], Vec::as_slice);
                 let is_movable = |pod: &&Arc<Pod>| pod.metadata.controller().is_some();
-                if !pods.iter().all(is_movable) || utilization(node, pods) >= UTILIZATION_THRESHOLD {
+                if !pods.iter().all(is_movable) || is_half_requested(node, pods.iter().copied(), options) {
                     continue;
                 }
 
@@ -404,16 +405,20 @@ fn node_of(group: &NodeGroup, name: &Str) -> Node {
     node
 }
 
-/// Returns the higher of a node's CPU and memory request utilization, in percent.
-fn utilization(node: &Node, pods: &[&Arc<Pod>]) -> i64 {
-    let percent = |resource: &str| {
-        let allocatable = node.status.allocatable.get(resource).map_or(0, |amount| amount.milli_value());
-        let requests = pods.iter().flat_map(|pod| &pod.spec.containers);
-        let amounts = requests.filter_map(|container| container.resources.requests.get(resource));
-        let sum: i64 = amounts.map(|amount| amount.milli_value()).fold(0, i64::saturating_add);
-        if allocatable > 0 { sum.saturating_mul(100) / allocatable } else { 0 }
-    };
-    percent("cpu").max(percent("memory"))
+/// Returns whether `pods` request at least half of a node's CPU or memory. With the default
+/// `--scale-down-utilization-threshold`, cluster-autoscaler keeps such a node.
+pub fn is_half_requested<'a>(
+    node: &Node,
+    pods: impl IntoIterator<Item = &'a Arc<Pod>>,
+    options: RequestOptions,
+) -> bool {
+    let requests: Vec<_> = pods.into_iter().map(|pod| pod_requests(pod, options, None)).collect();
+
+    [CPU, MEMORY].into_iter().any(|resource| {
+        let amount = |list: &ResourceList| list.get(resource).copied().unwrap_or_default();
+        let requested = requests.iter().fold(Quantity::default(), |sum, list| sum + amount(list));
+        !requested.is_zero() && requested + requested >= amount(&node.status.allocatable)
+    })
 }
 
 fn add_node(trial: &mut TrialScheduler, node: Node, workloads: &WorkloadStore) {

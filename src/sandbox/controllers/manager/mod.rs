@@ -27,7 +27,7 @@ use super::event_log::ControllerEvent;
 use crate::edit::EditOutcome;
 use crate::store::{Applied, SandboxApi};
 use autoscaler::Autoscaler;
-pub use autoscaler::NodeGroupRow;
+pub use autoscaler::{NodeGroupRow, is_half_requested};
 use disruption::DisruptionController;
 use kubelets::Kubelets;
 use node_lifecycle::NodeLifecycleController;

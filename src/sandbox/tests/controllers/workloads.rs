@@ -653,6 +653,22 @@ fn autoscaler_adds_nodes_for_pending_pods_and_removes_idle_ones() {
     assert_eq!(ready(&sandbox, "nginx"), 1);
 }
 
+/// The documentation, "Resource sharing within containers": a pod's request includes those of its sidecars.
+#[test]
+fn the_autoscaler_keeps_a_node_that_a_sidecar_fills_by_half() {
+    let sidecar = "      initContainers:\n      - {name: proxy, image: proxy, restartPolicy: Always, resources: {requests: {cpu: '2'}}}\n      containers:";
+    let with_sidecar = deployment(1, "nginx:1", "").replace("      containers:", sidecar);
+    let mut sandbox = with_all_controllers(&(GROUP.to_owned() + &with_sidecar));
+    run_for(&mut sandbox, 60 * SECOND);
+    assert_eq!(ready(&sandbox, "nginx"), 1);
+
+    // The pod would fit on this node too.
+    apply(&mut sandbox, &nodes(1)).unwrap();
+    run_for(&mut sandbox, 900 * SECOND);
+
+    assert_eq!(sandbox.api().objects().nodes.len(), 2);
+}
+
 #[test]
 fn the_autoscaler_adds_no_node_that_would_not_help() {
     let selective = deployment(2, "nginx:1", "")
