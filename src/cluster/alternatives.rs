@@ -7,11 +7,9 @@
 use std::collections::VecDeque;
 
 use schedscope_api::{Duration, Time};
-pub use schedscope_reconstruction::ProfileChoice;
-use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
-use schedscope_scheduler::config::{Release, SchedulerConfig};
-use schedscope_scheduler::framework::Framework;
-use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
+pub use schedscope_reconstruction::{Alternative, ProfileChoice};
+use schedscope_reconstruction::{ProfileTrial, Tally};
+use schedscope_scheduler::config::Release;
 
 use crate::agreement::Share;
 
@@ -20,63 +18,19 @@ const N_RECENT: usize = 200;
 /// Number of differences among those that starts a trial.
 const MIN_DIFFERENCES: usize = 3;
 /// Minimum number of bindings for a result.
-const MIN_SAMPLE: u64 = 30;
+const MIN_SAMPLE: usize = 30;
 /// Number of bindings after which a trial ends.
-const MAX_SAMPLE: u64 = 200;
+const MAX_SAMPLE: usize = 200;
 /// Number of bindings between two trials.
 const TRIAL_INTERVAL: usize = 200;
 /// Minimum number of additional bindings that an alternative must match.
-const MIN_LEAD: u64 = 6;
+const MIN_LEAD: usize = 6;
 /// Alternatives whose misses differ by at most this number match equally well.
-const NOISE: u64 = 2;
+const NOISE: usize = 2;
 /// The time that a trial waits per evaluated node, which is several times what the evaluation takes.
 const WAIT_PER_NODE: Duration = Duration::from_micros(4);
 /// The unused time that a trial may spend at once, on a burst of bindings.
 const MAX_BURST: Duration = Duration::from_secs(2);
-
-/// Settings that the cluster's scheduler may have instead of the current ones.
-#[derive(Clone, Debug)]
-pub struct Alternative {
-    /// The release, if it is not the current one.
-    release: Option<Release>,
-    /// The profile, if it is not the current one.
-    choice: Option<ProfileChoice>,
-    profiles: Vec<Framework>,
-}
-
-impl Alternative {
-    /// Returns every combination of a release and a preset that can be built, those with one change first.
-    /// `other_releases` has the `current` configuration for each other release, most plausible first.
-    pub fn all(
-        current: &SchedulerConfig,
-        other_releases: &[SchedulerConfig],
-        registry: &Registry,
-    ) -> Vec<Self> {
-        let others = other_releases.iter().map(|config| (Some(config.gates.release()), config));
-
-        let mut all = Vec::new();
-        for (release, config) in [(None, current)].into_iter().chain(others) {
-            let variants =
-                ProfileChoice::variants(config, registry).into_iter().map(|(choice, it)| (Some(choice), it));
-            for (choice, config) in [(None, config.clone())].into_iter().chain(variants) {
-                if let Ok(profiles) = build_profiles(&config.profiles, registry, &config.gates) {
-                    all.push(Self { release, choice, profiles: profiles.into_values().collect() });
-                }
-            }
-        }
-
-        // A profile without scoring can select any feasible node, so a match would prove nothing.
-        let has_scoring =
-            |it: &Self| it.profile(DEFAULT_SCHEDULER_NAME).is_none_or(Framework::has_score_plugins);
-        all.retain(|it| (it.release.is_some() || it.choice.is_some()) && has_scoring(it));
-        all.sort_by_key(|it| it.release.is_some() && it.choice.is_some());
-        all
-    }
-
-    pub(crate) fn profile(&self, scheduler_name: &str) -> Option<&Framework> {
-        self.profiles.iter().find(|profile| &*profile.profile_name == scheduler_name)
-    }
-}
 
 /// Settings that match the cluster's decisions clearly better than the current ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -128,32 +82,13 @@ impl BestMatch {
     }
 }
 
-/// The comparison of the alternatives on one sample of bindings.
-#[derive(Debug)]
-struct Trial {
-    n_sampled: u64,
-    /// Number of bindings that the current settings do not match.
-    current_misses: u64,
-    /// The alternatives that are still in the trial.
-    candidates: Vec<Candidate>,
-}
-
-/// An alternative in a [`Trial`].
-#[derive(Debug)]
-struct Candidate {
-    /// The index in [`MatchFinder::alternatives`].
-    index: usize,
-    /// Number of sampled bindings that it does not match.
-    misses: u64,
-}
-
 /// Runs trials while there are differences.
 #[derive(Debug, Default)]
 pub(crate) struct MatchFinder {
     alternatives: Vec<Alternative>,
     /// Whether each recent binding was a difference.
     recent: VecDeque<bool>,
-    trial: Option<Trial>,
+    trial: Option<ProfileTrial>,
     /// The result of the last finished trial.
     previous: Option<BestMatch>,
     /// Number of bindings until the next trial may start.
@@ -188,9 +123,7 @@ impl MatchFinder {
                 self.previous = None;
             } else if n_differences >= MIN_DIFFERENCES && self.n_to_skip == 0 && !self.alternatives.is_empty()
             {
-                let candidates =
-                    (0..self.alternatives.len()).map(|index| Candidate { index, misses: 0 }).collect();
-                self.trial = Some(Trial { n_sampled: 0, current_misses: 0, candidates });
+                self.trial = Some(ProfileTrial::new(self.alternatives.clone()));
             }
             return;
         };
@@ -199,22 +132,15 @@ impl MatchFinder {
             return;
         }
 
-        let alternatives: Vec<_> =
-            trial.candidates.iter().filter_map(|candidate| self.alternatives.get(candidate.index)).collect();
+        let alternatives: Vec<_> = trial.candidates().map(|(alternative, _)| alternative).collect();
         let (matches, cost) = test(&alternatives);
         let wait = WAIT_PER_NODE.saturating_mul(u32::try_from(cost).unwrap_or(u32::MAX));
         self.busy_until = self.busy_until.max(now).saturating_add(wait);
 
-        trial.n_sampled += 1;
-        let candidate_misses = trial.candidates.iter_mut().map(|candidate| &mut candidate.misses);
-        let counters = std::iter::once(&mut trial.current_misses).chain(candidate_misses);
-        for (misses, is_match) in counters.zip(matches) {
-            *misses += u64::from(!is_match);
-        }
-        let max_misses = NOISE + 1 + trial.n_sampled / 10;
-        trial.candidates.retain(|candidate| candidate.misses <= max_misses);
+        trial.add(matches);
+        trial.eliminate(NOISE + 1 + trial.n_tested() / 10);
 
-        if trial.n_sampled == MAX_SAMPLE || trial.candidates.is_empty() {
+        if trial.n_tested() == MAX_SAMPLE || trial.candidates().next().is_none() {
             self.previous = self.result();
             self.trial = None;
             self.n_to_skip = TRIAL_INTERVAL;
@@ -227,30 +153,28 @@ impl MatchFinder {
     }
 
     fn result(&self) -> Option<BestMatch> {
-        let Trial { n_sampled, current_misses, candidates } = self.trial.as_ref()?;
-        if *n_sampled < MIN_SAMPLE {
+        let trial = self.trial.as_ref()?;
+        if trial.n_tested() < MIN_SAMPLE {
             return None;
         }
-        let fewest = candidates.iter().map(|candidate| candidate.misses).min()?;
+        let fewest_missed = trial.candidates().map(|(_, tally)| tally.n_missed()).min()?;
 
-        // An alternative must match 90% of the sample, and explain two thirds of the differences.
-        let is_convincing = |misses: u64| {
-            misses * 10 <= *n_sampled && misses * 3 <= *current_misses && misses + MIN_LEAD <= *current_misses
-        };
-        let best: Vec<_> = candidates
-            .iter()
-            .filter(|candidate| candidate.misses <= fewest + NOISE && is_convincing(candidate.misses))
-            .filter_map(|candidate| Some((self.alternatives.get(candidate.index)?, candidate.misses)))
+        // Besides its lead, an alternative must match 90% of the sample.
+        let is_convincing =
+            |tally: &Tally| tally.is_clear_lead(MIN_LEAD) && tally.n_missed() * 10 <= tally.n_tested;
+        let best: Vec<_> = trial
+            .candidates()
+            .filter(|(_, tally)| tally.n_missed() <= fewest_missed + NOISE && is_convincing(tally))
             .collect();
 
-        let (first, misses) = best.first()?;
+        let (first, tally) = best.first()?;
         let equals = best.iter().filter(|(other, _)| first.release.is_some() && other.choice == first.choice);
-        let share = |misses| Share { count: n_sampled - misses, total: *n_sampled };
+        let share = |count: usize| Share { count: count as u64, total: tally.n_tested as u64 };
         Some(BestMatch {
             releases: equals.filter_map(|(other, _)| other.release).collect(),
             profile: first.choice,
-            matched: share(*misses),
-            current: share(*current_misses),
+            matched: share(tally.n_reproduced),
+            current: share(tally.n_as_assumed),
         })
     }
 }

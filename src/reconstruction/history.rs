@@ -20,7 +20,7 @@ use crate::node_event::NodeEvent;
 use crate::outages::{OutageReports, Outages};
 use crate::period::Period;
 use crate::pod_event::{PodEvent, PodEventKind};
-use crate::profiles::{ProfileMatch, ProfileTrial};
+use crate::profile_match::{ProfileMatch, ProfileSearch};
 use crate::reconstruction::{MissingInput, Reconstruction};
 
 /// How long after its start an outage is first reported at the latest, unless the process is suspended.
@@ -494,19 +494,19 @@ impl<'a> ClusterHistory<'a> {
 
     fn match_profile(&mut self, at: Time) -> Result<Option<ProfileMatch>, LogError> {
         let Some(period) = self.period_around(at)? else { return Ok(None) };
-        let Some(mut trial) = period.scheduler().and_then(ProfileTrial::new) else { return Ok(None) };
-        period.test_profiles(&mut trial, at);
+        let Some(mut search) = period.scheduler().and_then(ProfileSearch::new) else { return Ok(None) };
+        period.test_profiles(&mut search, at);
 
         // A quiet cluster has few bindings in one segment.
         let own = self.loaded.as_ref().map_or(0..=0, |(range, _)| range.clone());
         let mut others: Vec<usize> = (0..self.segments.len()).filter(|index| !own.contains(index)).collect();
         others.sort_by_key(|index| index.abs_diff(*own.start()));
         for index in others.into_iter().take(MAX_TRIAL_SEGMENTS) {
-            if trial.has_differences() && trial.needs_more() {
-                self.load(index..=index)?.test_profiles(&mut trial, at);
+            if search.has_differences() && search.needs_more() {
+                self.load(index..=index)?.test_profiles(&mut search, at);
             }
         }
-        Ok(trial.finish())
+        Ok(search.finish())
     }
 
     fn load(&mut self, range: RangeInclusive<usize>) -> Result<&mut Period, LogError> {

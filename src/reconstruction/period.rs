@@ -16,7 +16,7 @@ use crate::attribution::{
 use crate::outages::Outages;
 use crate::pod_event::{PodEvent, PodEventKind};
 use crate::preemption::Evictions;
-use crate::profiles::{MAX_TESTED, ProfileTrial};
+use crate::profile_match::{MAX_TESTED, ProfileSearch};
 use crate::reconstruction::{MissingInput, Observed, Reconstruction};
 use crate::states::Window;
 use crate::timeline::{Attempt, Delivery, EventTimeline};
@@ -124,7 +124,7 @@ impl Period {
     }
 
     /// Tests profiles on the bindings whose nodes default-scheduler has scored, those nearest to a time first.
-    pub fn test_profiles(&mut self, trial: &mut ProfileTrial, at: Time) {
+    pub fn test_profiles(&mut self, search: &mut ProfileSearch, at: Time) {
         let mut bindings: Vec<usize> =
             (0..self.entries.len()).filter(|position| self.entries[*position].is_scored_binding()).collect();
         bindings.sort_by_key(|position| {
@@ -136,14 +136,14 @@ impl Period {
             self.state_before(self.entries[*first].number);
         }
         for position in bindings {
-            if !trial.needs_more() {
+            if !search.needs_more() {
                 break;
             }
-            self.test_binding(trial, position);
+            self.test_binding(search, position);
         }
     }
 
-    fn test_binding(&mut self, trial: &mut ProfileTrial, position: usize) -> Option<()> {
+    fn test_binding(&mut self, search: &mut ProfileSearch, position: usize) -> Option<()> {
         let latest = self.state_before(self.entries[position].number)?;
         let Entry { number, event, attempt } = &self.entries[position];
         let attempt = attempt.as_ref()?;
@@ -156,7 +156,7 @@ impl Period {
             .into_iter()
             .map(|state| window.scheduler_in(state, &latest, event.at))
             .collect();
-        trial.add(|profile| {
+        search.add(|profile| {
             states.iter().any(|state| DecisionVerdict::new(state, profile, &pod, &decision).is_possible())
         });
         Some(())

@@ -1,19 +1,12 @@
-//! Finds the profile that matches the bindings of a scheduler whose configuration is not visible, as in a managed cluster.
+//! The settings that a scheduler whose configuration is not visible may have, as in a managed cluster, and a trial of them
+//! on its bindings. A live session and a history run the same trial, on samples of different sizes.
 
 use std::fmt;
 
-use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::v1::{DEFAULT_SCHEDULER_NAME, KubeSchedulerProfile};
-use schedscope_scheduler::config::{Preset, SchedulerConfig};
+use schedscope_scheduler::config::{Preset, Release, SchedulerConfig};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
-
-/// Minimum number of additional bindings that a profile must reproduce to replace the recorded one.
-const MIN_LEAD: usize = 3;
-/// Number of bindings that confirm the recorded profile if it reproduces them all.
-const MIN_TESTED: usize = 5;
-/// Number of bindings that are tested otherwise.
-pub(crate) const MAX_TESTED: usize = 24;
 
 /// A profile that default-scheduler may have. `Display` gives a phrase such as `MostAllocated scoring`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +20,7 @@ pub enum ProfileChoice {
 impl ProfileChoice {
     /// Returns `config` with each distinct other profile for default-scheduler, most plausible first. One without scoring
     /// is omitted: it can select any feasible node, so a match would prove nothing.
-    pub fn variants(config: &SchedulerConfig, registry: &Registry) -> Vec<(Self, SchedulerConfig)> {
+    fn variants(config: &SchedulerConfig, registry: &Registry) -> Vec<(Self, SchedulerConfig)> {
         let mut presets = Preset::ALL.to_vec();
         presets.retain(|preset| *preset != Preset::OpenShiftNoScoring);
         // Of the presets that pack pods, this one changes nothing but the strategy.
@@ -72,94 +65,125 @@ impl fmt::Display for ProfileChoice {
     }
 }
 
-/// A profile that reproduces more of the bindings around a decision than the recorded one.
+/// Settings that the cluster's scheduler may have instead of the assumed ones.
 #[derive(Clone, Debug)]
-pub struct ProfileMatch {
-    /// The profile.
-    pub choice: ProfileChoice,
-    /// The recorded configuration with that profile, as JSON.
-    pub configuration: String,
-    /// Number of bindings that were tested.
-    pub n_tested: usize,
-    /// How many of them it reproduces.
-    pub n_reproduced: usize,
-    /// How many of them the recorded profile reproduces.
-    pub n_as_recorded: usize,
+pub struct Alternative {
+    /// The release, if it is not the assumed one.
+    pub release: Option<Release>,
+    /// The profile, if it is not the assumed one.
+    pub choice: Option<ProfileChoice>,
+    pub(crate) config: SchedulerConfig,
+    profiles: Vec<Framework>,
 }
 
-impl ProfileMatch {
-    /// Returns whether it replaces the recorded profile. It must explain two thirds of what that does not.
-    pub const fn is_convincing(&self) -> bool {
-        let lead = self.n_reproduced.saturating_sub(self.n_as_recorded);
-        lead >= MIN_LEAD && lead * 3 >= self.n_tested.saturating_sub(self.n_as_recorded) * 2
+impl Alternative {
+    /// Returns every combination of a release and a preset that can be built, those with one change first.
+    /// `other_releases` has the `assumed` configuration for each other release, most plausible first.
+    pub fn all(
+        assumed: &SchedulerConfig,
+        other_releases: &[SchedulerConfig],
+        registry: &Registry,
+    ) -> Vec<Self> {
+        let others = other_releases.iter().map(|config| (Some(config.gates.release()), config));
+
+        let mut all = Vec::new();
+        for (release, config) in [(None, assumed)].into_iter().chain(others) {
+            let variants =
+                ProfileChoice::variants(config, registry).into_iter().map(|(choice, it)| (Some(choice), it));
+            for (choice, config) in [(None, config.clone())].into_iter().chain(variants) {
+                if let Ok(profiles) = build_profiles(&config.profiles, registry, &config.gates) {
+                    all.push(Self { release, choice, config, profiles: profiles.into_values().collect() });
+                }
+            }
+        }
+
+        // A profile without scoring can select any feasible node, so a match would prove nothing.
+        let has_scoring =
+            |it: &Self| it.profile(DEFAULT_SCHEDULER_NAME).is_none_or(Framework::has_score_plugins);
+        all.retain(|it| (it.release.is_some() || it.choice.is_some()) && has_scoring(it));
+        all.sort_by_key(|it| it.release.is_some() && it.choice.is_some());
+        all
+    }
+
+    /// Returns the profile for the pods with this `schedulerName`.
+    pub fn profile(&self, scheduler_name: &str) -> Option<&Framework> {
+        self.profiles.iter().find(|profile| &*profile.profile_name == scheduler_name)
     }
 }
 
-/// Counts the bindings that the recorded profile and each alternative reproduce.
-pub(crate) struct ProfileTrial {
-    recorded: Framework,
-    alternatives: Vec<Alternative>,
-    n_tested: usize,
-    n_as_recorded: usize,
+/// How many bindings of a sample an alternative reproduces, next to the assumed settings.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Tally {
+    /// Number of bindings in the sample.
+    pub n_tested: usize,
+    /// How many of them the alternative reproduces.
+    pub n_reproduced: usize,
+    /// How many of them the assumed settings reproduce.
+    pub n_as_assumed: usize,
 }
 
-struct Alternative {
-    choice: ProfileChoice,
-    config: SchedulerConfig,
-    profile: Framework,
-    n_reproduced: usize,
+impl Tally {
+    /// Returns the number of bindings that the alternative does not reproduce.
+    pub const fn n_missed(self) -> usize {
+        self.n_tested - self.n_reproduced
+    }
+
+    /// Returns whether the alternative reproduces at least `min_lead` more bindings than the assumed settings, and its
+    /// lead is two thirds of what those miss. A larger sample needs a larger lead, since more bindings match by chance.
+    pub const fn is_clear_lead(self, min_lead: usize) -> bool {
+        let lead = self.n_reproduced.saturating_sub(self.n_as_assumed);
+        lead >= min_lead && lead * 3 >= (self.n_tested - self.n_as_assumed) * 2
+    }
+}
+
+/// Tests the assumed settings and their alternatives on one sample of bindings.
+#[derive(Debug)]
+pub struct ProfileTrial {
+    /// Each alternative with the number of bindings that it reproduces.
+    candidates: Vec<(Alternative, usize)>,
+    n_tested: usize,
+    n_as_assumed: usize,
 }
 
 impl ProfileTrial {
-    /// Returns `None` if the scheduler has no default profile, or has extenders, whose scores are unknown.
-    pub fn new(scheduler: &Scheduler) -> Option<Self> {
-        if scheduler.has_extenders() {
-            return None;
-        }
-
-        let recorded =
-            scheduler.profiles().find(|profile| *profile.profile_name == *DEFAULT_SCHEDULER_NAME)?;
-        let config =
-            scheduler.read_configuration(&scheduler.configuration().to_document().to_string()).ok()?;
-
-        let mut alternatives = Vec::new();
-        for (choice, config) in ProfileChoice::variants(&config, scheduler.registry()) {
-            let profiles = build_profiles(&config.profiles, scheduler.registry(), &config.gates).ok()?;
-            let profile = profiles.get(DEFAULT_SCHEDULER_NAME)?.clone();
-            alternatives.push(Alternative { choice, config, profile, n_reproduced: 0 });
-        }
-        Some(Self { recorded: recorded.clone(), alternatives, n_tested: 0, n_as_recorded: 0 })
+    /// Starts a trial with an empty sample.
+    pub fn new(alternatives: Vec<Alternative>) -> Self {
+        let candidates = alternatives.into_iter().map(|alternative| (alternative, 0)).collect();
+        Self { candidates, n_tested: 0, n_as_assumed: 0 }
     }
 
-    /// Returns whether more bindings are worth testing.
-    pub const fn needs_more(&self) -> bool {
-        self.n_tested < if self.has_differences() { MAX_TESTED } else { MIN_TESTED }
+    /// Returns the size of the sample.
+    pub const fn n_tested(&self) -> usize {
+        self.n_tested
     }
 
+    /// Returns whether the assumed settings miss a binding.
     pub const fn has_differences(&self) -> bool {
-        self.n_as_recorded < self.n_tested
+        self.n_as_assumed < self.n_tested
     }
 
-    /// Adds one binding. `reproduces` returns whether a profile can make it.
-    pub fn add(&mut self, reproduces: impl Fn(&Framework) -> bool) {
+    /// Returns the alternatives that are still in the trial, in their original order.
+    pub fn candidates(&self) -> impl Iterator<Item = (&Alternative, Tally)> {
+        let Self { n_tested, n_as_assumed, .. } = *self;
+        self.candidates.iter().map(move |(alternative, n_reproduced)| {
+            (alternative, Tally { n_tested, n_reproduced: *n_reproduced, n_as_assumed })
+        })
+    }
+
+    /// Adds a binding. `are_reproduced` has the result of the assumed settings, and then that of each candidate.
+    pub fn add(&mut self, are_reproduced: impl IntoIterator<Item = bool>) {
         self.n_tested += 1;
-        self.n_as_recorded += usize::from(reproduces(&self.recorded));
-        for alternative in &mut self.alternatives {
-            alternative.n_reproduced += usize::from(reproduces(&alternative.profile));
+
+        let counts = self.candidates.iter_mut().map(|(_, n_reproduced)| n_reproduced);
+        for (count, is_reproduced) in
+            std::iter::once(&mut self.n_as_assumed).chain(counts).zip(are_reproduced)
+        {
+            *count += usize::from(is_reproduced);
         }
     }
 
-    /// Returns the first of the best alternatives, if it is better than the recorded profile.
-    pub fn finish(self) -> Option<ProfileMatch> {
-        let Self { alternatives, n_tested, n_as_recorded, .. } = self;
-        let best = alternatives.into_iter().rev().max_by_key(|alternative| alternative.n_reproduced)?;
-
-        (best.n_reproduced > n_as_recorded).then(|| ProfileMatch {
-            choice: best.choice,
-            configuration: best.config.document.to_document().to_string(),
-            n_tested,
-            n_reproduced: best.n_reproduced,
-            n_as_recorded,
-        })
+    /// Removes the candidates that have missed more than `max_missed` bindings.
+    pub fn eliminate(&mut self, max_missed: usize) {
+        self.candidates.retain(|(_, n_reproduced)| self.n_tested - n_reproduced <= max_missed);
     }
 }

@@ -4,7 +4,7 @@ use schedscope_api::Time;
 use schedscope_api::finished_pod::{KubeletEviction, PodEnd};
 use schedscope_reconstruction::{
     Certainty, DecisionVerdict, PodEvent, PodEventKind, ProfileChoice, ProfileMatch, Reconstruction,
-    SampleExtent,
+    SampleExtent, Tally,
 };
 
 use crate::explain::counted;
@@ -110,7 +110,7 @@ fn sampled_message(verdict: &DecisionVerdict) -> String {
 
 /// Words how much better a profile matches than the recorded one.
 pub(super) fn profile_remark(best: &ProfileMatch) -> String {
-    let ProfileMatch { choice, n_tested, n_reproduced, n_as_recorded, .. } = best;
+    let ProfileMatch { choice, tally: Tally { n_tested, n_reproduced, n_as_assumed }, .. } = best;
     let flag = match choice {
         ProfileChoice::Preset(preset) => format!(" (--preset {preset})"),
         ProfileChoice::Default => String::new(),
@@ -118,7 +118,7 @@ pub(super) fn profile_remark(best: &ProfileMatch) -> String {
     let start = if best.is_convincing() { "It is explained with" } else { "The scheduler may have" };
 
     format!(
-        "{start} {choice}{flag}, which reproduces {n_reproduced} of {}. The recorded configuration reproduces {n_as_recorded}.",
+        "{start} {choice}{flag}, which reproduces {n_reproduced} of {}. The recorded configuration reproduces {n_as_assumed}.",
         counted(*n_tested, "nearby binding")
     )
 }
