@@ -1,8 +1,8 @@
 //! Decodes Kubernetes protobuf request bodies into the equivalent JSON.
 //!
 //! client-go's typed clients, including kube-scheduler and `kubectl create`, send protobuf by default. Field
-//! numbers come from `protobuf.schema`, which is generated from the `generated.proto` files of Kubernetes
-//! v1.36. Responses are always JSON, which these clients also accept. Empty strings are dropped, and so are
+//! numbers come from `protobuf.schema`, which `tests/peer/protobuf_schema.py` generates for the supported
+//! releases. Responses are always JSON, which these clients also accept. Empty strings are dropped, and so are
 //! zeros and `false` in the fields that Go always encodes but omits from JSON, which the client must not come to own.
 //! `prost` could decode the wire format too, but would need a type and a JSON serializer for each of the
 //! hundreds of messages. A table and one generic decoder are less code.
@@ -33,8 +33,8 @@ enum Type {
     Time,
     /// A timestamp with microsecond precision.
     MicroTime,
-    /// A nested message, by its index in the schema.
-    Message(usize),
+    /// A nested message, by its name in the schema.
+    Message(&'static str),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -59,8 +59,8 @@ struct Field {
 
 #[derive(Debug, Default)]
 struct Schema {
-    kinds: BTreeMap<(&'static str, &'static str), usize>,
-    messages: Vec<Vec<Field>>,
+    kinds: BTreeMap<(&'static str, &'static str), &'static str>,
+    messages: BTreeMap<&'static str, Vec<Field>>,
 }
 
 static SCHEMA: LazyLock<Schema> = LazyLock::new(|| Schema::parse(include_str!("protobuf.schema")));
@@ -73,18 +73,18 @@ impl Schema {
                 let mut tokens = kind.split(' ');
                 if let Some(version) = tokens.next()
                     && let Some(kind) = tokens.next()
-                    && let Some(Ok(message)) = tokens.next().map(str::parse)
+                    && let Some(message) = tokens.next()
                 {
                     schema.kinds.insert((version, kind), message);
                 }
-            } else if let Some((_, fields)) = line.split_once(':') {
-                schema.messages.push(fields.split(',').filter_map(parse_field).collect());
+            } else if let Some((name, fields)) = line.split_once(':') {
+                schema.messages.insert(name, fields.split(',').filter_map(parse_field).collect());
             }
         }
         schema
     }
 
-    fn message_of(&self, api_version: &str, kind: &str) -> Option<usize> {
+    fn message_of(&self, api_version: &str, kind: &str) -> Option<&'static str> {
         let find = |version| self.kinds.iter().find(|(key, _)| **key == (version, kind));
         find("*").or_else(|| find(api_version)).map(|(_, message)| *message)
     }
@@ -114,7 +114,7 @@ fn parse_field(text: &'static str) -> Option<Field> {
         "o" => Type::IntOrString,
         "t" => Type::Time,
         "u" => Type::MicroTime,
-        message => Type::Message(message.parse().ok()?),
+        message => Type::Message(message),
     };
     Some(Field { number, name, cardinality, type_ })
 }
@@ -186,7 +186,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, StatusError> {
     }
 
     let schema = &*SCHEMA;
-    let Some(number) = schema.message_of(&api_version, &kind) else {
+    let Some(name) = schema.message_of(&api_version, &kind) else {
         let message = format!(
             "protobuf is not supported for {kind} in {api_version}: configure the client to send \
              application/json"
@@ -197,7 +197,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, StatusError> {
     let mut value = Map::new();
     value.insert("apiVersion".to_owned(), api_version.into());
     value.insert("kind".to_owned(), kind.into());
-    message(schema, number, raw.unwrap_or_default(), 0, &mut value).ok_or_else(malformed)?;
+    message(schema, name, raw.unwrap_or_default(), 0, &mut value).ok_or_else(malformed)?;
     Ok(Value::Object(value))
 }
 
@@ -268,7 +268,7 @@ impl<'a> Iterator for Entries<'a> {
 /// Decodes a message and adds its fields to `into`.
 fn message(
     schema: &Schema,
-    number: usize,
+    name: &str,
     bytes: &[u8],
     depth: usize,
     into: &mut Map<String, Value>,
@@ -277,15 +277,15 @@ fn message(
         return None;
     }
 
-    let fields = schema.messages.get(number)?;
+    let fields = schema.messages.get(name)?;
     for entry in Entries(bytes) {
         let (number, wire) = entry?;
         let Some(field) = fields.iter().find(|field| field.number == number) else { continue };
 
         match (field.cardinality, field.type_, wire) {
             (Cardinality::NonZero, _, Wire::Number(0)) => {}
-            (Cardinality::Inline, Type::Message(number), Wire::Bytes(bytes)) => {
-                message(schema, number, bytes, depth + 1, into)?;
+            (Cardinality::Inline, Type::Message(name), Wire::Bytes(bytes)) => {
+                message(schema, name, bytes, depth + 1, into)?;
             }
             (Cardinality::Map, type_, Wire::Bytes(bytes)) => {
                 let (key, entry_value) = map_entry(schema, type_, bytes, depth)?;
@@ -335,9 +335,9 @@ fn value(schema: &Schema, type_: Type, wire: Wire<'_>, depth: usize) -> Option<O
         (Type::IntOrString, Wire::Bytes(bytes)) => Some(int_or_string(bytes)?),
         (Type::Time, Wire::Bytes(bytes)) => time(bytes)?.map(|at| at.to_rfc3339().into()),
         (Type::MicroTime, Wire::Bytes(bytes)) => time(bytes)?.map(|at| at.to_rfc3339_micros().into()),
-        (Type::Message(number), Wire::Bytes(bytes)) => {
+        (Type::Message(name), Wire::Bytes(bytes)) => {
             let mut value = Map::new();
-            message(schema, number, bytes, depth + 1, &mut value)?;
+            message(schema, name, bytes, depth + 1, &mut value)?;
             Some(Value::Object(value))
         }
         _ => return None,
@@ -424,9 +424,9 @@ mod tests {
             let resource = id.get();
             assert!(schema.message_of(&resource.api_version(), resource.kind).is_some(), "{}", resource.kind);
         }
-        for field in schema.messages.iter().flatten() {
-            if let Type::Message(number) = field.type_ {
-                assert!(schema.messages.get(number).is_some(), "{}", field.name);
+        for field in schema.messages.values().flatten() {
+            if let Type::Message(name) = field.type_ {
+                assert!(schema.messages.contains_key(name), "{}", field.name);
             }
         }
     }
@@ -450,6 +450,18 @@ mod tests {
                     "livenessProbe": {"httpGet": {"path": "/", "port": "http"}},
                 }],
             })
+        );
+    }
+
+    /// The API reference: `opaque` is a field of each item of `spec.devices.config`.
+    #[test]
+    fn decodes_the_configuration_of_a_claim_inline() {
+        let config = field(3, &field(2, &field(1, &field(1, b"gpu.example.com"))));
+        let claim =
+            decode(&envelope("resource.k8s.io/v1", "ResourceClaim", &field(2, &field(1, &config)))).unwrap();
+        assert_eq!(
+            claim["spec"],
+            json!({"devices": {"config": [{"opaque": {"driver": "gpu.example.com"}}]}})
         );
     }
 

@@ -18,6 +18,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "hunt"))
 
 import hunt
+import protobuf_schema
 import regenerate
 from case import DECIDE, RUN
 from compare import RACY_RELEASES, Difference, Rules
@@ -308,6 +309,7 @@ def main():
     oracle = oracle_of(release)
     if release not in stored_releases():
         store_answers(previous, release)
+    protobuf_schema.write(release)
 
     print(f"From v{previous} to v{release}\n")
     print_gates(gate_states(previous), gate_states(release))
