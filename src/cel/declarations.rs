@@ -1,7 +1,8 @@
 //! The functions that a selector may call, with their signatures.
 //!
 //! These are the declarations of cel-go's standard library and of the libraries in the CEL environment of
-//! Kubernetes 1.36, in the same order. The order decides when several overloads match.
+//! Kubernetes 1.36, which `tests/peer/cel` writes to `declarations.txt`. The order of a function's overloads decides
+//! when several match.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

@@ -1,4 +1,5 @@
-//! Compares selectors with the recorded results of `k8s.io/dynamic-resource-allocation/cel` v0.36.3.
+//! Compares selectors with the recorded results of `k8s.io/dynamic-resource-allocation/cel` v0.36.3, which
+//! `tests/peer/cel` writes.
 
 mod devices;
 mod libraries;
