@@ -1,6 +1,7 @@
 //! Source checks that the compiler does not enforce: module layering, file headers and forbidden words.
 
 mod build;
+mod plugin_api;
 mod structure;
 
 use std::collections::{BTreeMap, BTreeSet};
