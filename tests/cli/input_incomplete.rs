@@ -1,6 +1,8 @@
 //! Tests the warnings about incomplete input and the cluster's own verdict in every command and format.
 
+use schedscope_analysis::warnings::WarningCode;
 use serde_json::{Value, json};
+use strum::VariantNames as _;
 
 use super::{FITS, NODE, TestDir};
 use crate::support::process::{Command, program};
@@ -92,9 +94,10 @@ fn disagreement_with_the_cluster_comes_first_and_is_inconclusive() {
 #[test]
 fn explain_json_with_warnings_matches_the_published_schema() {
     let schema: Value = serde_json::from_str(include_str!("../../docs/explain.schema.json")).unwrap();
-    let codes = &schema["properties"]["warnings"]["items"]["properties"]["code"]["enum"];
-    assert_eq!(*codes, json!(schedscope_analysis::warnings::CODES));
-    for code in schedscope_analysis::warnings::CODES {
+    let variants = schema["$defs"]["WarningCode"]["oneOf"].as_array().unwrap();
+    let codes: Vec<_> = variants.iter().map(|variant| &variant["const"]).collect();
+    assert_eq!(codes, WarningCode::VARIANTS);
+    for code in WarningCode::VARIANTS {
         assert!(include_str!("../../docs/reference/input.md").contains(&format!("| `{code}` |")), "{code}");
     }
     let (_, report) = document(&TestDir::with(&[("dump.yaml", ONE_NAMESPACE)]), &["explain", WEB]);

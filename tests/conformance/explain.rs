@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use schedscope_analysis::explain::report::FilterVerdict;
+use serde_json::{Value, json};
 
 use schedscope_analysis::causes::ClusterState;
 use schedscope_analysis::document::{Detail, Document};
@@ -73,6 +74,17 @@ pub fn case(files: &Files) -> Case {
 fn validator() -> jsonschema::Validator {
     let text = include_str!("../../docs/explain.schema.json");
     jsonschema::validator_for(&serde_json::from_str(text).unwrap()).unwrap()
+}
+
+/// Returns an explanation as JSON, with the keys that the command line adds to every report.
+fn as_printed(explanation: &Explanation) -> Value {
+    let mut json = serde_json::to_value(explanation).unwrap();
+    json["source"] = json!({"kind": "files", "name": "cluster.yaml"});
+    json["kubernetes"] = json!({"version": "v1.36", "source": "default", "release": "v1.36.3"});
+    json["schedulerConfiguration"] = json!({"kind": "default"});
+    json["inconclusive"] = false.into();
+    json["warnings"] = json!([]);
+    json
 }
 
 fn status_of(rejection: &RejectionReport) -> PluginStatus {
@@ -165,7 +177,8 @@ fn differences(explanation: &Explanation, golden: &Decision) -> Vec<String> {
     }
     for node in &explanation.nodes {
         let verdict = golden.verdict.get(&node.node);
-        let ours = node.refused_by.as_ref().filter(|_| node.verdict == "refused").map(status_of);
+        let ours =
+            node.refused_by.as_ref().filter(|_| node.verdict == FilterVerdict::Rejected).map(status_of);
         if golden.pre_filter.is_empty()
             && (golden.outcome == "unschedulable" || golden.outcome == "fits" && ours.is_some())
         {
@@ -313,7 +326,7 @@ fn check_explanations(cases: BTreeMap<String, Files>) {
             }
             wrong.extend(found.into_iter().map(|line| format!("{name} {}: {line}", golden.pod)));
             if n_pods % 7 == 0 {
-                let json = serde_json::to_value(&explanation).unwrap();
+                let json = as_printed(&explanation);
                 if let Err(error) = validator.validate(&json) {
                     wrong.push(format!(
                         "{name} {}: schema: {error} at {}",
@@ -339,7 +352,7 @@ fn check_explanations(cases: BTreeMap<String, Files>) {
 fn the_published_schema_lists_every_reason_code() {
     let text = include_str!("../../docs/explain.schema.json");
     let schema: Value = serde_json::from_str(text).unwrap();
-    let listed: Vec<&str> = schema["$defs"]["reasonCode"]["enum"]
+    let listed: Vec<&str> = schema["$defs"]["ReasonCode"]["enum"]
         .as_array()
         .unwrap()
         .iter()

@@ -381,12 +381,18 @@ impl Display for PoolAnswer {
     }
 }
 
-/// A [`PoolAnswer`] as text. Field names are the keys of its JSON form.
+/// Whether an autoscaled pool adds a node, as text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PoolReport {
+    /// `karpenter` or `cluster-autoscaler`.
     autoscaler: &'static str,
+    /// The pool. Empty for the pools that the input does not name.
+    #[cfg_attr(test, schemars(with = "String"))]
     name: Str,
+    /// `is-coming`, `can-come`, `unknown` or `cannot-come`.
     answer: &'static str,
+    /// The code of the reason.
     reason: &'static str,
     /// The answer in one line, which may be shared.
     pub(crate) message: String,

@@ -73,7 +73,7 @@ pub use rejections::{NodeRejections, PluginActivity, node_rejections, plugin_act
 pub use result_explanation::ResultExplanation;
 pub(crate) use rules::request_text;
 pub use rules::{Rule, rules};
-pub use score_origins::{OriginReport, score_origins};
+pub use score_origins::{OriginKind, OriginReport, score_origins};
 pub use score_results::no_scores;
 pub use text::first_and_more;
 pub use text::{counted, listed};

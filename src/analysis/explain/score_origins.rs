@@ -5,11 +5,12 @@ use schedscope_scheduler::framework::{ScoreOrigin, ScoreTerm};
 use schedscope_scheduler::trace::CycleTrace;
 use serde::Serialize;
 
-/// A rule behind a score, with its origin. Field names are the keys of its JSON form.
+/// A rule behind a score, with its origin.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct OriginReport {
-    /// `pod`, `other-workload`, `default` or `profile`.
-    pub kind: &'static str,
+    /// Where the rule is written.
+    pub kind: OriginKind,
     /// The origin alone, for a column.
     #[serde(skip)]
     pub(crate) label: String,
@@ -17,16 +18,35 @@ pub struct OriginReport {
     pub description: String,
 }
 
+/// Where the rule behind a score is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum OriginKind {
+    /// In the pod's own spec.
+    Pod,
+    /// In the spec of another pod.
+    OtherWorkload,
+    /// In kube-scheduler's defaults.
+    Default,
+    /// In the scheduler configuration.
+    Profile,
+}
+
 impl From<&ScoreTerm> for OriginReport {
     fn from(ScoreTerm { origin, rule }: &ScoreTerm) -> Self {
         let (kind, label, description) = match origin {
-            ScoreOrigin::Pod(_) => ("pod", "this pod".to_owned(), format!("the pod's {rule}")),
-            ScoreOrigin::Default => ("default", "default".to_owned(), format!("the default {rule}")),
-            ScoreOrigin::Profile => ("profile", "profile".to_owned(), format!("the profile's {rule}")),
+            ScoreOrigin::Pod(_) => (OriginKind::Pod, "this pod".to_owned(), format!("the pod's {rule}")),
+            ScoreOrigin::Default => {
+                (OriginKind::Default, "default".to_owned(), format!("the default {rule}"))
+            }
+            ScoreOrigin::Profile => {
+                (OriginKind::Profile, "profile".to_owned(), format!("the profile's {rule}"))
+            }
             ScoreOrigin::OtherPod(pod) => {
                 let owner = apparent_owner(pod);
                 (
-                    "other-workload",
+                    OriginKind::OtherWorkload,
                     owner.to_string(),
                     format!("the {rule} of {owner} in {}", owner.key.namespace),
                 )

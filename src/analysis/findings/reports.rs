@@ -26,8 +26,9 @@ const MAX_OWNERS: usize = 8;
 /// Maximum number of rejected nodes that are visited.
 const MAX_NODES: usize = 8;
 
-/// A statement of one of the cluster's components. Field names are the keys of its JSON form.
+/// A statement of one of the cluster's components.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterReport {
     /// The kind and name of the object that it is about.
@@ -38,8 +39,9 @@ pub struct ClusterReport {
     pub reason: String,
     /// The message, if the input has it. It is untrusted, and can contain credentials.
     pub message: String,
-    /// When an Event last occurred, or a condition last changed.
+    /// When an Event last occurred, or a condition last changed, in RFC 3339 format.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub at: Option<Time>,
     /// The time from `at` to the capture of the input.
     #[serde(skip)]

@@ -6,9 +6,11 @@
 pub mod document;
 mod fault;
 mod identity;
+mod json;
 mod query;
 mod report;
 mod together;
 
+pub use json::PendingDocument;
 pub use query::{PendingQuery, age_in_snapshot};
 pub use report::{Displacement, PendingGroup, PendingPod, PendingReason, PendingReport, Turnover};

@@ -24,7 +24,7 @@ pub(crate) use experiment::Factor;
 pub(crate) use goal::{Aim, Defect, Goal};
 pub(crate) use query::Placement;
 pub(crate) use replicas::nodes_of;
-pub use report::{PlacementReport, StepReport};
+pub use report::{PlacementReport, StepEvent, StepReport};
 pub(crate) use report::{rule_name, violation};
 pub(crate) use search::Attribution;
 pub use unmet::UnmetRule;

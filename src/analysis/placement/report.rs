@@ -27,8 +27,9 @@ use crate::past::Past;
 /// Maximum number of nodes, factors or rules in a sentence.
 const MAX_NAMED: usize = 3;
 
-/// Where the pods of a workload run, and why. Field names are the keys of its JSON form.
+/// Where the pods of a workload run, and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PlacementReport {
     /// The controller of which the pods are replicas. An operator's resource may own several of those.
     #[serde(skip)]
@@ -36,11 +37,12 @@ pub struct PlacementReport {
     /// The answer in one sentence.
     pub headline: String,
     /// The pods, over the topology of the rule that the answer is about.
+    #[cfg_attr(test, schemars(with = "crate::json::schemas::Distribution"))]
     pub distribution: Distribution,
-    /// The code of the reason why a rule is not met, or `None` if all are.
+    /// The code of the reason why a rule is not met. Absent if all are.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<&'static str>,
-    /// The cause as a sentence, or an empty string.
+    /// The cause as a sentence, if there is one.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub reason: String,
     /// Whether the input shows the cause, and does not only agree with it.
@@ -56,11 +58,12 @@ pub struct PlacementReport {
     pub evidence: Vec<String>,
 }
 
-/// A binding or a deletion. Field names are the keys of its JSON form.
+/// A binding or a deletion.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct StepReport {
-    /// `bound`, `preempted` or `deleted`.
-    pub kind: &'static str,
+    /// What happened to the pod.
+    pub kind: StepEvent,
     /// The namespace and name of the pod.
     pub pod: String,
     /// Its node.
@@ -74,13 +77,26 @@ pub struct StepReport {
     pub cycle_of: Option<NamespacedName>,
 }
 
+/// What happened to the pod of a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum StepEvent {
+    /// It was bound to the node.
+    Bound,
+    /// It was preempted.
+    Preempted,
+    /// It was deleted.
+    Deleted,
+}
+
 impl StepReport {
     fn new(step: &Step, goal: &Goal) -> Self {
         let PodEvent { pod, at, .. } = &step.event;
         let (kind, verb) = match (&step.kind, &step.event.kind) {
-            (StepKind::Binding { .. }, _) => ("bound", "was bound to"),
-            (_, PodEventKind::Preempted) => ("preempted", "was preempted on"),
-            _ => ("deleted", "left"),
+            (StepKind::Binding { .. }, _) => (StepEvent::Bound, "was bound to"),
+            (_, PodEventKind::Preempted) => (StepEvent::Preempted, "was preempted on"),
+            _ => (StepEvent::Deleted, "left"),
         };
 
         let name = &pod.metadata.name;

@@ -74,7 +74,7 @@ fn assert_causes(objects: &[String], expected: &[&str]) {
 #[test]
 fn schema_and_documentation_list_exactly_the_codes() {
     let schema: Value = serde_json::from_str(include_str!("../../../docs/explain.schema.json")).unwrap();
-    assert_eq!(schema["$defs"]["causeCode"]["enum"], serde_json::json!(Cause::codes()));
+    assert_eq!(schema["$defs"]["CauseCode"]["enum"], serde_json::json!(Cause::codes()));
     let page = include_str!("../../../docs/reference/explain.md");
     let section = page.split("\n## ").find(|section| section.starts_with("Causes")).unwrap();
     let documented = section.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());

@@ -66,7 +66,7 @@ fn is_unknown(warnings: &Warnings) -> bool {
 }
 
 fn found(warnings: &Warnings) -> Vec<(Severity, &'static str, Vec<&str>)> {
-    warnings.iter().map(|warning| (warning.severity, warning.code(), warning.kinds())).collect()
+    warnings.iter().map(|warning| (warning.severity, warning.code().into(), warning.kinds())).collect()
 }
 
 #[test]

@@ -2,12 +2,14 @@
 
 use schedscope_api::inventory::{IgnoredInput, InputPart};
 
-pub(super) const fn code(part: InputPart) -> &'static str {
+use super::code::WarningCode;
+
+pub(super) const fn code(part: InputPart) -> WarningCode {
     match part {
-        InputPart::InitialList | InputPart::RecordingEnd => "recording-truncated",
-        InputPart::Step => "step-failed",
-        InputPart::RunTimes { .. } => "run-time-unknown",
-        InputPart::Setting | InputPart::Manifest => "input-ignored",
+        InputPart::InitialList | InputPart::RecordingEnd => WarningCode::RecordingTruncated,
+        InputPart::Step => WarningCode::StepFailed,
+        InputPart::RunTimes { .. } => WarningCode::RunTimeUnknown,
+        InputPart::Setting | InputPart::Manifest => WarningCode::InputIgnored,
     }
 }
 

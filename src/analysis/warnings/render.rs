@@ -1,7 +1,4 @@
-//! Words warnings and the cluster's verdicts, for a document and as JSON.
-
-use schedscope_api::Time;
-use serde::Serialize;
+//! Words warnings and the cluster's verdicts for a document.
 
 use super::assumption::Assumption;
 use super::list::Warnings;
@@ -124,85 +121,5 @@ fn write_messages(out: &mut Document, warnings: &Warnings, is_shown: fn(VerdictA
     }
     if n_more > 0 {
         out.paragraph(format!("The JSON output has the messages for {}.", counted(n_more, "more pod")));
-    }
-}
-
-/// The keys that every JSON report has in addition to its own.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct WarningsDocument<'a> {
-    inconclusive: bool,
-    warnings: Vec<WarningDocument<'a>>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    cluster_verdicts: Vec<VerdictDocument<'a>>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    assumptions: Vec<AssumptionDocument>,
-}
-
-#[derive(Debug, Serialize)]
-struct AssumptionDocument {
-    code: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    object: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct WarningDocument<'a> {
-    code: &'static str,
-    severity: &'static str,
-    kinds: Vec<&'a str>,
-    pods: Vec<String>,
-    message: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    remedy: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct VerdictDocument<'a> {
-    pod: String,
-    message: &'a str,
-    agreement: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    time: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    age_seconds: Option<u64>,
-}
-
-/// Returns the JSON form of warnings.
-pub fn json(warnings: &Warnings) -> WarningsDocument<'_> {
-    let verdicts = warnings.verdicts().iter().map(|verdict| VerdictDocument {
-        pod: verdict.pod.to_string(),
-        message: &verdict.recorded.message,
-        agreement: match verdict.agreement {
-            VerdictAgreement::Agrees => "agrees",
-            VerdictAgreement::NotCompared => "not-compared",
-            VerdictAgreement::Disagrees(_) => "disagrees",
-        },
-        time: verdict.recorded.at.map(Time::to_rfc3339),
-        age_seconds: verdict.recorded.age.map(|age| age.as_secs()),
-    });
-
-    let documents = warnings.iter().map(|warning| WarningDocument {
-        code: warning.code(),
-        severity: match warning.severity {
-            Severity::Inconclusive => "inconclusive",
-            Severity::Warning => "warning",
-            Severity::Note | Severity::Detail => "note",
-        },
-        kinds: warning.kinds(),
-        pods: warning.pods.iter().map(ToString::to_string).collect(),
-        message: warning.message(),
-        remedy: warning.remedy(),
-    });
-
-    WarningsDocument {
-        inconclusive: warnings.is_inconclusive(),
-        warnings: documents.collect(),
-        cluster_verdicts: verdicts.collect(),
-        assumptions: warnings
-            .assumptions()
-            .map(|it| AssumptionDocument { code: it.code(), object: it.object() })
-            .collect(),
     }
 }

@@ -7,6 +7,7 @@ use schedscope_api::admission_policies::ADMISSION_KINDS;
 use schedscope_api::inventory::{Coverage, Inventory};
 
 use super::assumption::Assumption;
+use super::code::WarningCode;
 use crate::explain::listed;
 
 /// A group of kinds that no scheduler watches completely.
@@ -118,11 +119,11 @@ impl Unread {
         self.kinds.iter().any(|kind| kind.group == group)
     }
 
-    pub(super) const fn code(&self) -> &'static str {
+    pub(super) const fn code(&self) -> WarningCode {
         match self.reason {
-            UnreadReason::NotRead => "kind-not-read",
-            UnreadReason::Forbidden => "kind-forbidden",
-            UnreadReason::Unavailable => "kind-unavailable",
+            UnreadReason::NotRead => WarningCode::KindNotRead,
+            UnreadReason::Forbidden => WarningCode::KindForbidden,
+            UnreadReason::Unavailable => WarningCode::KindUnavailable,
         }
     }
 

@@ -5,6 +5,7 @@ use schedscope_api::inventory::{Approximation, IgnoredInput, InputPart, UnusedSe
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 use schedscope_scheduler::config::{Behavior, NotEvaluated, Release};
 
+use super::code::WarningCode;
 use super::doubt::Doubt;
 use super::features::Feature;
 use super::gaps::GapEvidence;
@@ -17,36 +18,6 @@ use crate::explain::{counted, listed};
 
 /// Maximum number of names in a sentence.
 const N_NAMES: usize = 3;
-
-/// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 26] = [
-    "verdict-disagrees",
-    "watch-outage",
-    "kind-missing",
-    "kind-forbidden",
-    "kind-unavailable",
-    "kind-not-read",
-    "namespaces-missing",
-    "objects-skipped",
-    "object-invalid",
-    "input-ignored",
-    "step-failed",
-    "run-time-unknown",
-    "recording-truncated",
-    "kind-absent",
-    "files-unreadable",
-    "scheduler-not-evaluated",
-    "not-simulated",
-    "plugins-omitted",
-    "extenders-omitted",
-    "extender-rejects",
-    "profile-approximate",
-    "owners-inferred",
-    "version-unsupported",
-    "setting-unused",
-    "scheduler-untrusted",
-    "assumption-doubted",
-];
 
 /// How much a warning matters for an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -180,37 +151,39 @@ pub struct Warning {
 }
 
 impl Warning {
-    /// Returns the stable code, which is one of [`CODES`].
-    pub const fn code(&self) -> &'static str {
+    /// Returns the stable code.
+    pub const fn code(&self) -> WarningCode {
         match &self.subject {
-            WarningSubject::Disagreement(..) => "verdict-disagrees",
-            WarningSubject::Outage(_) => "watch-outage",
-            WarningSubject::Invalid(_) => "object-invalid",
+            WarningSubject::Disagreement(..) => WarningCode::VerdictDisagrees,
+            WarningSubject::Outage(_) => WarningCode::WatchOutage,
+            WarningSubject::Invalid(_) => WarningCode::ObjectInvalid,
             WarningSubject::Ignored(ignored) => ignored::code(ignored.part),
-            WarningSubject::Doubt(_) => "assumption-doubted",
+            WarningSubject::Doubt(_) => WarningCode::AssumptionDoubted,
             WarningSubject::Unread(unread) => unread.code(),
-            WarningSubject::Missing(_, GapEvidence::Forbidden) => "kind-forbidden",
-            WarningSubject::Missing(_, GapEvidence::Unavailable) => "kind-unavailable",
+            WarningSubject::Missing(_, GapEvidence::Forbidden) => WarningCode::KindForbidden,
+            WarningSubject::Missing(_, GapEvidence::Unavailable) => WarningCode::KindUnavailable,
             WarningSubject::Missing(_, GapEvidence::Namespaces { .. } | GapEvidence::FewNamespaces(_)) => {
-                "namespaces-missing"
+                WarningCode::NamespacesMissing
             }
-            WarningSubject::Missing(_, GapEvidence::Skipped { .. }) => "objects-skipped",
-            WarningSubject::Missing(..) => "kind-missing",
-            WarningSubject::UnreadableFiles(_) => "files-unreadable",
-            WarningSubject::NotEvaluated(_) => "scheduler-not-evaluated",
+            WarningSubject::Missing(_, GapEvidence::Skipped { .. }) => WarningCode::ObjectsSkipped,
+            WarningSubject::Missing(..) => WarningCode::KindMissing,
+            WarningSubject::UnreadableFiles(_) => WarningCode::FilesUnreadable,
+            WarningSubject::NotEvaluated(_) => WarningCode::SchedulerNotEvaluated,
             WarningSubject::NotSimulated(_)
             | WarningSubject::UnappliedFiles(_)
             | WarningSubject::UnknownValue(_)
-            | WarningSubject::UnsimulatedFeature(_) => "not-simulated",
-            WarningSubject::OmittedPlugins(_) => "plugins-omitted",
-            WarningSubject::OmittedExtenders(_) => "extenders-omitted",
-            WarningSubject::ExtenderRejects(_) => "extender-rejects",
-            WarningSubject::Approximate(..) => "profile-approximate",
-            WarningSubject::Absent(_) => "kind-absent",
-            WarningSubject::InferredOwners(_) => "owners-inferred",
-            WarningSubject::UnknownPatch(..) | WarningSubject::UnsupportedVersion(_) => "version-unsupported",
-            WarningSubject::UnusedSetting(_) => "setting-unused",
-            WarningSubject::UntrustedSchedulers(_) => "scheduler-untrusted",
+            | WarningSubject::UnsimulatedFeature(_) => WarningCode::NotSimulated,
+            WarningSubject::OmittedPlugins(_) => WarningCode::PluginsOmitted,
+            WarningSubject::OmittedExtenders(_) => WarningCode::ExtendersOmitted,
+            WarningSubject::ExtenderRejects(_) => WarningCode::ExtenderRejects,
+            WarningSubject::Approximate(..) => WarningCode::ProfileApproximate,
+            WarningSubject::Absent(_) => WarningCode::KindAbsent,
+            WarningSubject::InferredOwners(_) => WarningCode::OwnersInferred,
+            WarningSubject::UnknownPatch(..) | WarningSubject::UnsupportedVersion(_) => {
+                WarningCode::VersionUnsupported
+            }
+            WarningSubject::UnusedSetting(_) => WarningCode::SettingUnused,
+            WarningSubject::UntrustedSchedulers(_) => WarningCode::SchedulerUntrusted,
         }
     }
 

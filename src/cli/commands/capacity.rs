@@ -3,6 +3,7 @@
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::capacity::{CapacityQuery, CapacityReport};
+use schedscope_analysis::provenance::Provenance;
 use schedscope_analysis::subject::{Question, SubjectError};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_tui::commands::parse_duration;
@@ -10,7 +11,6 @@ use serde::Serialize;
 
 use crate::cli::exit_code;
 use crate::cli::flags::{OutputFormat, SubjectArgs};
-use crate::cli::output::provenance::Provenance;
 use crate::cli::output::rejections::policy_document;
 use crate::cli::output::report::{Printer, print_data, print_not_evaluated};
 use crate::cli::program::Program;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use clap::Args;
+use schedscope_analysis::provenance::{ClusterSource, Provenance};
 use schedscope_api::label::NameFormat;
 use schedscope_api::text::clean;
 use schedscope_cluster::absence::GiveWay;
@@ -31,7 +32,6 @@ use crate::cli::live_session::config::{LiveConfig, LiveSchedulers, at_start};
 use crate::cli::live_session::headless::{Ending, HeadlessSession, Reporter};
 use crate::cli::live_session::{Cluster, SessionPlan, runtime};
 use crate::cli::output::data_text;
-use crate::cli::output::provenance::{ClusterSource, Provenance};
 use crate::cli::output::queued_output::{Output, queue_streams};
 use crate::cli::program::Program;
 use crate::cli::sources::connection;

@@ -3,29 +3,24 @@
 use anyhow::{Context as _, bail};
 use clap::{Args, ValueEnum as _};
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::autoscaling::PoolReport;
 use schedscope_analysis::document::Tone;
 use schedscope_analysis::pending::document::{workload_table, write_faults, write_workloads};
-use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReason, PendingReport};
+use schedscope_analysis::pending::{PendingDocument, PendingGroup, PendingQuery, PendingReport};
+use schedscope_analysis::provenance::Provenance;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
-use schedscope_api::{Duration, Selector, Str, Time};
+use schedscope_api::{Selector, Str, Time};
 use schedscope_cluster::list::ClusterPoller;
 use schedscope_cluster::login::Login;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
-use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::{OutputFormat, TextFormat};
-use crate::cli::output::provenance::Provenance;
 use crate::cli::output::report::{self, Printer};
 use crate::cli::output::{data_text, end_report, print, print_notice, try_print, visible};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{self, AnalysisArgs, AnalysisTarget, OFFLINE_SOURCES};
 use crate::cli::sources::{connection, dump, setup};
-
-/// The version of the JSON format, as described in docs/pending.schema.json.
-const SCHEMA: &str = "schedscope.dev/pending/v1";
 
 /// Arguments of `schedscope pending`.
 #[derive(Clone, Debug, Args)]
@@ -173,7 +168,7 @@ fn render(
     kubectl: &ConnectionFlags,
 ) -> anyhow::Result<String> {
     let is_verbose = args.target.input.verbose;
-    let document = || report::json_document(&document(report), &report.warnings, provenance);
+    let document = || report::json_document(&PendingDocument::from(report), &report.warnings, provenance);
     match args.output {
         OutputFormat::Json | OutputFormat::Yaml | OutputFormat::Csv => {
             return data_text(args.output, &document()?);
@@ -233,31 +228,4 @@ fn next_command(
 
     let command = ShellCommand::new("schedscope").arg("explain").arg(&format!("{kind}/{name}"));
     args.command_line(command.namespace(&workload.key.namespace), kubectl, false)
-}
-
-fn document(report: &PendingReport) -> Value {
-    let seconds = |age: Option<Duration>| age.map(|age| age.as_secs());
-    let cause = |reason: &PendingReason| json!({"code": reason.code(), "message": reason.to_string()});
-    let groups = report.groups.iter().map(|group| {
-        let pods = group.pods.iter().map(|pod| {
-            json!({
-                "name": &*pod.key.name,
-                "node": pod.node.as_deref(),
-                "ageSeconds": seconds(pod.age),
-                "cause": cause(&pod.reason),
-            })
-        });
-        json!({
-            "namespace": &*group.workload.key.namespace,
-            "workload": {"kind": &*group.workload.kind, "name": &*group.workload.key.name},
-            "count": group.count,
-            "total": group.total,
-            "ageSeconds": seconds(group.age),
-            "cause": cause(&group.reason),
-            "pools": group.pools.iter().map(PoolReport::from).collect::<Vec<_>>(),
-            "pods": pods.collect::<Vec<_>>(),
-        })
-    });
-
-    json!({"schema": SCHEMA, "time": report.time.map(Time::to_rfc3339), "groups": groups.collect::<Vec<_>>()})
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use schedscope_analysis::explain::counted;
+use schedscope_analysis::provenance::Provenance;
 use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
 use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
@@ -17,7 +18,6 @@ use serde::Serialize;
 
 use crate::cli::configuration::recorded_release;
 use crate::cli::flags::{ConsoleArgs, GateArgs, OutputFormat};
-use crate::cli::output::provenance::Provenance;
 use crate::cli::output::{data_text, print, print_notice, visible};
 use crate::cli::program::Program;
 use crate::cli::sources::recorded_state::RecordedPosition;

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::anyhow;
+use schedscope_analysis::provenance::ConfigurationSource;
 use schedscope_api::inventory::{Inventory, UnusedSetting};
 use schedscope_api::manifest::Source;
 use schedscope_api::{ClusterVersion, SelectedVersion, VersionSource};
@@ -15,7 +16,6 @@ use crate::cli::configuration::config_file::{self, ConfigError};
 use crate::cli::configuration::embedded_config::confine_tls_files;
 use crate::cli::configuration::profiles::{ConfigSelection, ProfileArgs, import};
 use crate::cli::flags::GateArgs;
-use crate::cli::output::provenance::ConfigurationSource;
 use crate::cli::program::Program;
 
 /// The text of a configuration, and how it is to be read.

@@ -1,12 +1,12 @@
 //! Applies `--config` and `--preset` to an observed recording, whose own configuration is only the observer's guess.
 
+use schedscope_analysis::provenance::ConfigurationSource;
 use schedscope_api::inventory::Inventory;
 use schedscope_recording::Header;
 
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::configuration::profiles::ClusterSchedulers;
 use crate::cli::flags::{GateArgs, InputArgs};
-use crate::cli::output::provenance::ConfigurationSource;
 use crate::cli::program::Program;
 
 /// The configuration that the command line selects for the scheduler of a recorded cluster.

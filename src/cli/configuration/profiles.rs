@@ -10,6 +10,7 @@ use std::io::BufRead;
 use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
+use schedscope_analysis::provenance::ConfigurationSource;
 use schedscope_api::control_plane::{OPENSHIFT_NAMESPACE, OWN_NAME};
 use schedscope_api::inventory::{Approximation, IgnoredInput, InputPart, Inventory};
 use schedscope_api::manifest::{FoundConfiguration, Loaded, Source};
@@ -22,7 +23,6 @@ use schedscope_scheduler::config::{
     SchedulerConfig, UnknownPlugins,
 };
 
-use crate::cli::output::provenance::ConfigurationSource;
 use crate::cli::output::{print_input_warnings, print_notice};
 use crate::cli::program::Program;
 

@@ -2,7 +2,6 @@
 
 pub(crate) mod comparison;
 pub(crate) mod progress;
-pub(crate) mod provenance;
 pub(crate) mod queued_output;
 pub(crate) mod rejections;
 pub(crate) mod report;

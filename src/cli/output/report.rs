@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use schedscope_analysis::audit;
 use schedscope_analysis::document::{Detail, Document, Paragraph, Rank, Tone};
+use schedscope_analysis::json::JsonReport;
 use schedscope_analysis::placement::UnmetRule;
-use schedscope_analysis::warnings::{self, Answer, StatedOutcome, Warnings, WarningsDocument};
+use schedscope_analysis::provenance::{ClusterSource, ConfigurationSource, Provenance};
+use schedscope_analysis::warnings::{self, Answer, StatedOutcome, Warnings};
 use schedscope_analysis::whatif::{Certainty, Harm, Problem, Weakness};
 use schedscope_api::SelectedVersion;
 use schedscope_api::inventory::Inventory;
@@ -17,7 +19,6 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::{OutputFormat, TextFormat};
-use crate::cli::output::provenance::{ClusterSource, ConfigurationSource, Provenance};
 use crate::cli::output::{
     columns_of, data_text, n_rows_after_report, print, print_after_report, print_input_warnings,
 };
@@ -192,19 +193,9 @@ pub(crate) fn json_document(
     warnings: &Warnings,
     provenance: &Provenance,
 ) -> anyhow::Result<Value> {
-    #[derive(Serialize)]
-    struct Json<'a> {
-        #[serde(flatten)]
-        report: Value,
-        #[serde(flatten)]
-        provenance: &'a Provenance,
-        #[serde(flatten)]
-        warnings: WarningsDocument<'a>,
-    }
-
     let warnings = &for_source(warnings, provenance);
     let report = serde_json::to_value(report)?;
-    Ok(serde_json::to_value(Json { report, provenance, warnings: warnings::json(warnings) })?)
+    Ok(serde_json::to_value(JsonReport { report, provenance, warnings: warnings.into() })?)
 }
 
 /// Prints the answer for a pod whose scheduler has no profile, and returns the exit code.

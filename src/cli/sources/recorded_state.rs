@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, anyhow, bail};
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::explain::report::HistoryError;
+use schedscope_analysis::provenance::Provenance;
 use schedscope_api::Time;
 use schedscope_api::fact::{HEARTBEAT_TIMEOUT, Outage};
 use schedscope_cluster::clock::now;
@@ -22,7 +23,6 @@ use schedscope_scheduler::input::{Command, Input};
 
 use crate::cli::configuration::observed_config::ObservedConfig;
 use crate::cli::output::print_notice;
-use crate::cli::output::provenance::Provenance;
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
 

@@ -5,13 +5,12 @@ use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use schedscope_analysis::provenance::Provenance;
 use schedscope_cluster::clock::now;
 use schedscope_debugger::recorded::bundled::{self, Bundled};
 use schedscope_recording::{Header, ReadError, RecordingIndex, RecordingReader};
 use schedscope_scheduler::config::Release;
 use schedscope_session::flight::history_paths;
-
-use crate::cli::output::provenance::Provenance;
 
 const NEEDS_A_FILE: &str = "it is a directory, and this command requires a file. Create one with: schedscope recording \
                             save --from DIR -o history.rec.zst";

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use schedscope_analysis::provenance::ClusterSource;
 use schedscope_analysis::whatif::recorded::recorded_arrivals;
 use schedscope_api::summary::counted;
 use schedscope_api::text::clean;
@@ -18,7 +19,6 @@ use serde_json::{Value, json};
 
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::flags::{InputArgs, RecordArgs};
-use crate::cli::output::provenance::ClusterSource;
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
 use crate::cli::sources::setup::{self, Prepare, RunMode, START, SandboxInputs, Setup};

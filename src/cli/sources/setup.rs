@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
+use schedscope_analysis::provenance::{ClusterSource, Provenance};
 use schedscope_analysis::warnings::RecordedVerdict;
 use schedscope_api::dump::SchedulerPod;
 use schedscope_api::inventory::{Coverage, IgnoredInput, InputPart, Inventory};
@@ -33,7 +34,6 @@ use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::configuration::profiles::{ClusterSchedulers, ProfileArgs, ResolvedConfig};
 use crate::cli::flags::controllers::{take_input, workload_notes};
 use crate::cli::flags::{InputArgs, RecordArgs};
-use crate::cli::output::provenance::{ClusterSource, Provenance};
 use crate::cli::output::{print_after_report, print_notice, print_summary_of_report, progress, rejections};
 use crate::cli::program::Program;
 use crate::cli::sources::dump;

@@ -12,9 +12,10 @@ use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 use schedscope_scheduler::view::View;
 
+use super::codes::{AttemptOutcome, FilterVerdict, PodStatus, PreemptionOutcome, QueuePlace};
 use super::comparison::{choice, compare_with_node};
 use super::model::{
-    AttemptReport, CandidateReport, Explanation, NodeReport, OneChangeReport, PodStatus, PreFilterReport,
+    AttemptReport, CandidateReport, Explanation, NodeReport, OneChangeReport, PreFilterReport,
     PreemptionObstacle, PreemptionReport, QueueReport, ReasonCount, RejectionReport, RejectorReport, SCHEMA,
     Shortfall, VictimReport,
 };
@@ -234,12 +235,12 @@ fn final_period(sentence: &str) -> &'static str {
 
 fn queue(view: &View, location: &PodLocation<'_>) -> Option<QueueReport> {
     let name = match location {
-        PodLocation::Active(..) => "activeQ",
-        PodLocation::Backoff(_) => "backoffQ",
-        PodLocation::Unschedulable(_) => "unschedulablePods",
-        PodLocation::InCycle(_) | PodLocation::InGroup(_) => "in-flight",
-        PodLocation::Waiting(_) => "waiting-at-permit",
-        PodLocation::Binding(_) => "binding",
+        PodLocation::Active(..) => QueuePlace::ActiveQ,
+        PodLocation::Backoff(_) => QueuePlace::BackoffQ,
+        PodLocation::Unschedulable(_) => QueuePlace::UnschedulablePods,
+        PodLocation::InCycle(_) | PodLocation::InGroup(_) => QueuePlace::InFlight,
+        PodLocation::Waiting(_) => QueuePlace::WaitingAtPermit,
+        PodLocation::Binding(_) => QueuePlace::Binding,
         PodLocation::Assigned(..) => return None,
     };
 
@@ -274,10 +275,10 @@ fn queue(view: &View, location: &PodLocation<'_>) -> Option<QueueReport> {
 
 fn attempt(evaluation: &PodEvaluation) -> AttemptReport {
     let (outcome, message) = match &evaluation.trace.outcome {
-        CycleOutcome::Unschedulable { message, .. } => ("unschedulable", message.clone()),
-        CycleOutcome::Error { message } => ("error", message.clone()),
-        CycleOutcome::Skipped { reason } => ("error", reason.clone()),
-        _ => ("fits", String::new()),
+        CycleOutcome::Unschedulable { message, .. } => (AttemptOutcome::Unschedulable, message.clone()),
+        CycleOutcome::Error { message } => (AttemptOutcome::Error, message.clone()),
+        CycleOutcome::Skipped { reason } => (AttemptOutcome::Error, reason.clone()),
+        _ => (AttemptOutcome::Fits, String::new()),
     };
     let feasible = evaluation.trace.filter.as_ref().map_or(0, |filter| filter.n_feasible());
     AttemptReport { outcome, message, nodes: evaluation.trace.nodes().len(), feasible }
@@ -372,15 +373,20 @@ fn nodes(evaluation: &PodEvaluation) -> Vec<NodeReport> {
     let reports = evaluation.nodes.iter().enumerate().map(|(i, node)| {
         let verdict = trace.filter.as_ref().and_then(|filter| filter.verdicts.get(i));
         let (verdict, refused_by) = match verdict {
-            Some(NodeVerdict::Feasible) => ("feasible", None),
+            Some(NodeVerdict::Feasible) => (FilterVerdict::Feasible, None),
             Some(NodeVerdict::Rejected(status)) => {
                 let first = node.rejections.iter().find(|rejection| rejection.plugin == status.plugin());
                 let is_for_nominated = first.is_some_and(|first| first.is_for_nominated);
-                ("refused", Some(RejectionReport::new(status.plugin(), status, is_for_nominated)))
+                (
+                    FilterVerdict::Rejected,
+                    Some(RejectionReport::new(status.plugin(), status, is_for_nominated)),
+                )
             }
-            Some(NodeVerdict::Excluded) => ("excluded", by_pre_filter.clone()),
-            None if trace.filter.is_none() && by_pre_filter.is_some() => ("refused", by_pre_filter.clone()),
-            Some(NodeVerdict::NotEvaluated) | None => ("not-evaluated", None),
+            Some(NodeVerdict::Excluded) => (FilterVerdict::Excluded, by_pre_filter.clone()),
+            None if trace.filter.is_none() && by_pre_filter.is_some() => {
+                (FilterVerdict::Rejected, by_pre_filter.clone())
+            }
+            Some(NodeVerdict::NotEvaluated) | None => (FilterVerdict::NotEvaluated, None),
         };
         NodeReport {
             node: node.node.to_string(),
@@ -409,7 +415,7 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
         let sentence =
             "Preemption is disabled in this profile (DefaultPreemption is not a PostFilter plugin)."
                 .to_owned();
-        return Some(empty("not-in-profile", sentence, String::new()));
+        return Some(empty(PreemptionOutcome::NotInProfile, sentence, String::new()));
     }
 
     let post_filter = trace.post_filter.as_ref();
@@ -420,12 +426,16 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
         let sentence = "Preemption did not run: an earlier PostFilter plugin ended the cycle.".to_owned();
         let message =
             post_filter.iter().flat_map(|post_filter| &post_filter.verdicts).map(|v| v.status.message());
-        return Some(empty("not-eligible", sentence, message.collect::<Vec<_>>().join(" ")));
+        return Some(empty(PreemptionOutcome::NotEligible, sentence, message.collect::<Vec<_>>().join(" ")));
     };
 
     let message = verdict.status.message();
     let Some(evidence) = post_filter.and_then(|post_filter| post_filter.evidence.as_ref()) else {
-        let outcome = if verdict.status.is_error() { "failed" } else { "not-eligible" };
+        let outcome = if verdict.status.is_error() {
+            PreemptionOutcome::Failed
+        } else {
+            PreemptionOutcome::NotEligible
+        };
         return Some(empty(outcome, format!("Preemption does not help: {message}"), message));
     };
 
@@ -446,7 +456,11 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
     no_help.sort_by(|a, b| b.nodes.cmp(&a.nodes).then_with(|| a.reason.cmp(&b.reason)));
 
     Some(PreemptionReport {
-        outcome: if evidence.selected.is_some() { "would-preempt" } else { "no-candidates" },
+        outcome: if evidence.selected.is_some() {
+            PreemptionOutcome::WouldPreempt
+        } else {
+            PreemptionOutcome::NoCandidates
+        },
         sentence: sentence_case(&preemption(evidence)),
         message,
         node: evidence.selected.as_ref().map(ToString::to_string),

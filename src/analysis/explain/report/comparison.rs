@@ -9,6 +9,7 @@ use schedscope_scheduler::plugins::has_unlisted_image;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace, SelectionReason};
 
 use super::choice_reasons::reasons;
+use super::codes::{ChosenBy, NodeStanding};
 use super::model::{ChoiceReport, NodeComparisonReport, PluginScorePair, Points, Ranked, RejectionReport};
 use crate::explain::plugin_result::explain_evaluated;
 use crate::explain::{
@@ -53,12 +54,12 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
     Some(ChoiceReport {
         node: chosen.host.to_string(),
         by: match chosen.reason {
-            SelectionReason::OnlyFeasible => "only-feasible",
-            SelectionReason::Nominated => "nominated",
-            SelectionReason::BatchHint => "batch-hint",
-            SelectionReason::HighestTotal => "highest-total",
-            SelectionReason::Tie => "tie",
-            SelectionReason::Operator => "operator",
+            SelectionReason::OnlyFeasible => ChosenBy::OnlyFeasible,
+            SelectionReason::Nominated => ChosenBy::Nominated,
+            SelectionReason::BatchHint => ChosenBy::BatchHint,
+            SelectionReason::HighestTotal => ChosenBy::HighestTotal,
+            SelectionReason::Tie => ChosenBy::Tie,
+            SelectionReason::Operator => ChosenBy::Operator,
         },
         sentence: format!("{sentence}."),
         reasons: reasons(trace, decisive),
@@ -130,25 +131,32 @@ fn total_of(trace: &CycleTrace, node: &str) -> Option<i64> {
 }
 
 /// Compares a feasible node with the one that the pod is on. Returns the verdict on `other`, and a sentence.
-fn standing(trace: &CycleTrace, real: &str, other: &str) -> (&'static str, String) {
+fn standing(trace: &CycleTrace, real: &str, other: &str) -> (NodeStanding, String) {
     if real == other {
-        return ("chosen", format!("The pod is on {real}"));
+        return (NodeStanding::Chosen, format!("The pod is on {real}"));
     }
     if let Some(NodeOutcome::Rejected { plugin, reasons, .. }) = node_outcome(trace, real) {
         return (
-            "ahead",
+            NodeStanding::Ahead,
             format!("{other} fits, and {plugin} would reject the pod's node, {real}: {}", reasons.join(", ")),
         );
     }
     let Some((of_real, of_other)) = total_of(trace, real).zip(total_of(trace, other)) else {
-        return ("not-scored", format!("{other} fits, and the pod's node, {real}, would not be scored"));
+        return (
+            NodeStanding::NotScored,
+            format!("{other} fits, and the pod's node, {real}, would not be scored"),
+        );
     };
 
     let margin = counted(usize::try_from(of_real.abs_diff(of_other)).unwrap_or(usize::MAX), "point");
     match of_other.cmp(&of_real) {
-        Ordering::Less => ("behind", format!("The pod's node, {real}, would lead {other} by {margin}")),
-        Ordering::Equal => ("tie", format!("{other} would tie with the pod's node, {real}")),
-        Ordering::Greater => ("ahead", format!("{other} would lead the pod's node, {real}, by {margin}")),
+        Ordering::Less => {
+            (NodeStanding::Behind, format!("The pod's node, {real}, would lead {other} by {margin}"))
+        }
+        Ordering::Equal => (NodeStanding::Tie, format!("{other} would tie with the pod's node, {real}")),
+        Ordering::Greater => {
+            (NodeStanding::Ahead, format!("{other} would lead the pod's node, {real}, by {margin}"))
+        }
     }
 }
 
@@ -184,12 +192,12 @@ pub(super) fn compare_with_node(
     let outcome = node_outcome(trace, &node.node);
     let is_feasible = node.rejections.is_empty();
     let mut verdict = match &outcome {
-        _ if !is_feasible => "refused",
-        Some(NodeOutcome::Chosen) => "chosen",
-        Some(NodeOutcome::Tie { .. }) => "tie",
-        Some(NodeOutcome::Behind(_)) => "behind",
-        Some(NodeOutcome::Rejected { .. }) => "refused",
-        Some(NodeOutcome::NotConsidered(_)) | None => "not-scored",
+        _ if !is_feasible => NodeStanding::Rejected,
+        Some(NodeOutcome::Chosen) => NodeStanding::Chosen,
+        Some(NodeOutcome::Tie { .. }) => NodeStanding::Tie,
+        Some(NodeOutcome::Behind(_)) => NodeStanding::Behind,
+        Some(NodeOutcome::Rejected { .. }) => NodeStanding::Rejected,
+        Some(NodeOutcome::NotConsidered(_)) | None => NodeStanding::NotScored,
     };
 
     // For an infeasible node, the rejections and their reasons are listed separately.

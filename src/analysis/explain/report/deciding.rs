@@ -12,6 +12,7 @@ use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::CycleTrace;
 
 use super::choice_reasons::rejections;
+use super::codes::ChosenBy;
 use super::comparison::choice;
 use super::history::recent_preemptions;
 use super::model::ChoiceReport;
@@ -130,7 +131,7 @@ fn change(trace: &CycleTrace, choice: &ChoiceReport) -> String {
     if trace.real_node().is_some_and(|real| **real != *choice.node) {
         return format!("Nothing moves a running pod. A replacement would get {}.", choice.node);
     }
-    if choice.by == "nominated" {
+    if choice.by == ChosenBy::Nominated {
         return "It got the node on which it had preempted. With room on any node, it would not preempt."
             .to_owned();
     }

@@ -6,7 +6,8 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
 use super::build::explain_with_trace;
-use super::model::{DecisionReport, Explanation, PodStatus};
+use super::codes::{DecisionOutcome, PodStatus};
+use super::model::{DecisionReport, Explanation};
 use super::summary::{Summary, sentence};
 use crate::analysis::AnalysisError;
 use crate::causes::{ClusterState, as_clause};
@@ -50,28 +51,32 @@ pub(super) fn explain_decision(
             // Extenders, Reserve and Permit reject pods that pass every filter.
             let cause = summary.cause.as_ref().map_or(message, |cause| &cause.message);
             (
-                "unschedulable",
+                DecisionOutcome::Unschedulable,
                 PodStatus::Pending,
                 format!("Pod {key} was rejected {when}: {}", as_clause(cause)),
             )
         }
-        (CycleOutcome::Error { message }, _) => {
-            ("error", PodStatus::Error, format!("Scheduling pod {key} failed {when}: {message}"))
-        }
+        (CycleOutcome::Error { message }, _) => (
+            DecisionOutcome::Error,
+            PodStatus::Error,
+            format!("Scheduling pod {key} failed {when}: {message}"),
+        ),
         (CycleOutcome::Waiting { node }, _) if !is_bound => {
             let headline = format!("Pod {key} was assigned to {node} {when}, and waited at Permit");
-            ("waiting-at-permit", PodStatus::WaitingAtPermit, headline)
+            (DecisionOutcome::WaitingAtPermit, PodStatus::WaitingAtPermit, headline)
         }
         (_, Some(node)) if is_bound => {
             // A cycle that is stepped, or waits at Permit, binds long after its start.
             let at = bound_at.unwrap_or(trace.started).to_rfc3339();
             let when = format!("in cycle {} at {at}", trace.number);
-            ("bound", PodStatus::Placed, format!("Pod {key} was bound to {node} {when}"))
+            (DecisionOutcome::Bound, PodStatus::Placed, format!("Pod {key} was bound to {node} {when}"))
         }
         (_, Some(node)) => {
-            ("assigned", PodStatus::Placed, format!("Pod {key} was assigned to {node} {when}"))
+            (DecisionOutcome::Assigned, PodStatus::Placed, format!("Pod {key} was assigned to {node} {when}"))
         }
-        (_, None) => ("unschedulable", PodStatus::Pending, format!("Pod {key} was not placed {when}")),
+        (_, None) => {
+            (DecisionOutcome::Unschedulable, PodStatus::Pending, format!("Pod {key} was not placed {when}"))
+        }
     };
 
     let has_selected = matches!(status, PodStatus::Placed | PodStatus::WaitingAtPermit);

@@ -7,6 +7,7 @@ use schedscope_api::Time;
 use schedscope_api::autoscaling::Autoscaler;
 use schedscope_scheduler::trace::CycleTrace;
 
+use super::codes::EventKind;
 use super::comparison::choice;
 use super::model::{
     ChoiceReport, EventReport, Explanation, NodeComparisonReport, PluginScorePair, Points, PreemptionReport,
@@ -247,8 +248,8 @@ fn write_events(out: &mut Document, explanation: &Explanation, max_events: usize
     // A long list keeps the evictions, then the decisions and deletions, and of each the latest.
     let limit = if out.includes(Detail::Full) { events.len() } else { max_events.min(events.len()) };
     let importance = |event: &EventReport| match event.kind {
-        "preempted" | "disrupted" | "evicted" | "node" => 2,
-        "created" | "listed" | "terminating" => 0,
+        EventKind::Preempted | EventKind::Disrupted | EventKind::Evicted | EventKind::Node => 2,
+        EventKind::Created | EventKind::Listed | EventKind::Terminating => 0,
         _ => 1,
     };
     let mut shown: Vec<(usize, &EventReport)> = events.iter().enumerate().collect();
@@ -256,7 +257,7 @@ fn write_events(out: &mut Document, explanation: &Explanation, max_events: usize
 
     let mut omitted: BTreeMap<&str, usize> = BTreeMap::new();
     for (_, event) in shown.drain(limit..) {
-        *omitted.entry(event.kind).or_default() += 1;
+        *omitted.entry(event.kind.into()).or_default() += 1;
     }
     shown.sort_by_key(|(position, _)| *position);
 

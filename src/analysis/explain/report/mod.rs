@@ -7,6 +7,7 @@
 
 mod build;
 mod choice_reasons;
+mod codes;
 mod comparison;
 mod deciding;
 mod decision;
@@ -17,6 +18,7 @@ mod query;
 mod summary;
 
 pub use build::explain;
+pub use codes::*;
 pub(crate) use deciding::add_decision;
 pub use decision::RecordedCycle;
 pub use document::{

@@ -1,63 +1,21 @@
-//! The data model of the explanation report. Field names are the keys of its JSON form.
+//! The data model of the explanation report. Its fields and their comments are those of `docs/explain.schema.json`.
 
 use schedscope_scheduler::framework::{ReasonCode, Status};
 use serde::Serialize;
 
+use super::codes::{
+    AttemptOutcome, CertaintyLevel, ChosenBy, DecisionOutcome, EventKind, FilterVerdict, NodeStanding,
+    PodStatus, PreemptionOutcome, QueuePlace,
+};
 use super::summary::Summary;
 use crate::explain::OriginReport;
 
 /// The version of the JSON schema.
 pub const SCHEMA: &str = "schedscope.dev/explain/v1";
 
-/// The scheduling status of a pod.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum PodStatus {
-    /// The pod is on a node or is being bound to one.
-    Placed,
-    /// A scheduling cycle would find a node for the pod now.
-    WouldBePlaced,
-    /// No node is feasible.
-    Pending,
-    /// A PreEnqueue plugin gates the pod.
-    Gated,
-    /// The pod is reserved on a node and waiting at Permit.
-    WaitingAtPermit,
-    /// The pod's `schedulerName` matches no profile.
-    #[default]
-    Ignored,
-    /// A scheduling cycle for the pod fails with an error.
-    Error,
-    /// The pod was preempted, or its kubelet has evicted it.
-    Evicted,
-    /// The pod was deleted or has finished.
-    Deleted,
-}
-
-impl PodStatus {
-    /// Returns whether the pod has a node or will get one without intervention.
-    pub const fn is_placed(self) -> bool {
-        matches!(self, Self::Placed | Self::WouldBePlaced)
-    }
-
-    /// Returns the status as display text.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Placed => "placed",
-            Self::WouldBePlaced => "would be placed",
-            Self::Pending => "pending",
-            Self::Gated => "gated",
-            Self::WaitingAtPermit => "waiting at Permit",
-            Self::Ignored => "not evaluated",
-            Self::Error => "in error",
-            Self::Evicted => "evicted",
-            Self::Deleted => "deleted",
-        }
-    }
-}
-
 /// A decision in a recording: a recorded scheduling cycle, or a reconstructed one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct DecisionReport {
     /// The number of a recorded cycle.
@@ -68,8 +26,8 @@ pub struct DecisionReport {
     /// The pod's attempt count, including this attempt, for a recorded cycle.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempt: Option<u32>,
-    /// `bound`, `assigned`, `waitingAtPermit`, `unschedulable` or `error`.
-    pub outcome: &'static str,
+    /// The result.
+    pub outcome: DecisionOutcome,
     /// The selected node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
@@ -86,9 +44,10 @@ pub struct DecisionReport {
 
 /// How sure it is that a reconstruction shows the reasons for a decision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CertaintyReport {
-    /// `reproduced`, `tied`, `sampled` or `notReproduced`.
-    pub level: &'static str,
+    /// The level.
+    pub level: CertaintyLevel,
     /// The number of tied nodes, or the size of the sample.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nodes: Option<usize>,
@@ -98,6 +57,7 @@ pub struct CertaintyReport {
 
 /// The preemption that evicted a pod.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct EvictionReport {
     /// When the pod was marked as a victim, in RFC 3339 format.
     pub time: String,
@@ -114,6 +74,7 @@ pub struct EvictionReport {
 
 /// Something that happened to a pod in a recording.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct EventReport {
     /// When it happened, in RFC 3339 format.
@@ -123,17 +84,19 @@ pub struct EventReport {
     pub gap_start: Option<String>,
     /// Namespace and name. Empty for a change of a node.
     pub pod: String,
-    /// One of the kinds in the schema, such as `bound` or `preempted`.
-    pub kind: &'static str,
+    /// The kind of event.
+    pub kind: EventKind,
     /// What happened.
     pub message: String,
 }
 
-/// The complete report for a pod.
+/// Why a pod is Pending, or why it is on its node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct Explanation {
     /// The schema version.
+    #[cfg_attr(test, schemars(extend("const" = SCHEMA)))]
     pub schema: &'static str,
     /// Namespace and name.
     pub pod: String,
@@ -169,7 +132,7 @@ pub struct Explanation {
     /// The pod's state in the scheduling queue, if it is queued.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub queue: Option<QueueReport>,
-    /// The result that a scheduling cycle would have now, or `None` if no profile matches.
+    /// The result that a scheduling cycle would have now. Absent if no profile matches.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempt: Option<AttemptReport>,
     /// Rejection reasons, counted as in the FailedScheduling event: only the first rejecting plugin per node.
@@ -186,7 +149,7 @@ pub struct Explanation {
     /// The evaluation of the pod against the queried node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub against: Option<NodeComparisonReport>,
-    /// The victims of preemption, or why it does not help. `None` if preemption is not needed.
+    /// The victims of preemption, or why it does not help. Absent if preemption is not needed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preemption: Option<PreemptionReport>,
     /// A one-sentence summary of the pod's gang, if it has one.
@@ -207,10 +170,11 @@ impl Explanation {
 
 /// The state of a pod in the scheduling queue.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct QueueReport {
-    /// `activeQ`, `backoffQ`, `unschedulablePods`, `inFlight`, `waitingAtPermit` or `binding`.
-    pub place: &'static str,
+    /// The queue or the cycle that holds the pod.
+    pub place: QueuePlace,
     /// Attempts so far.
     pub attempts: u32,
     /// Time spent in that state, in seconds.
@@ -235,9 +199,10 @@ pub struct QueueReport {
 
 /// The result that a scheduling cycle would have.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct AttemptReport {
-    /// `fits`, `unschedulable` or `error`.
-    pub outcome: &'static str,
+    /// Whether a node is feasible.
+    pub outcome: AttemptOutcome,
     /// The message of the FailedScheduling event or of the error. Empty if the pod fits.
     pub message: String,
     /// Total number of nodes.
@@ -248,15 +213,18 @@ pub struct AttemptReport {
 
 /// A rejection reason and the number of nodes that it applies to.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct ReasonCount {
-    /// A [`ReasonCode`].
+    /// The code of the reason.
+    #[cfg_attr(test, schemars(with = "crate::json::schemas::ReasonCode"))]
     pub code: &'static str,
     /// The plugin. Empty for an extender or if the status names no plugin.
     pub plugin: String,
     /// The reason message.
     pub reason: String,
     /// Number of nodes rejected for this reason.
+    #[cfg_attr(test, schemars(range(min = 1)))]
     pub nodes: usize,
     /// Whether preemption may help on these nodes (the status was Unschedulable).
     pub preemption_may_help: bool,
@@ -266,14 +234,17 @@ pub struct ReasonCount {
 
 /// The result of a PreFilter plugin.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct PreFilterReport {
     /// The plugin.
     pub plugin: &'static str,
     /// The status code, as spelled upstream.
+    #[cfg_attr(test, schemars(with = "crate::json::schemas::StatusCode"))]
     pub code: &'static str,
-    /// A [`ReasonCode`], or `None` if the plugin only restricts the node set.
+    /// The code of the reason. Absent if the plugin only restricts the node set.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(with = "Option<crate::json::schemas::ReasonCode>"))]
     pub reason_code: Option<&'static str>,
     /// The status message.
     pub message: String,
@@ -283,10 +254,12 @@ pub struct PreFilterReport {
 
 /// Rejection counts for one plugin.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RejectorReport {
     /// The plugin.
     pub plugin: &'static str,
     /// Number of nodes that the plugin rejects.
+    #[cfg_attr(test, schemars(range(min = 1)))]
     pub nodes: usize,
     /// Number of those nodes that no other plugin rejects.
     pub alone: usize,
@@ -296,12 +269,14 @@ pub struct RejectorReport {
 
 /// A node that is one change away from feasible.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct OneChangeReport {
     /// The node.
     pub node: String,
     /// The plugin.
     pub plugin: &'static str,
-    /// The [`ReasonCode`] of the plugin's first reason.
+    /// The code of the plugin's first reason.
+    #[cfg_attr(test, schemars(with = "crate::json::schemas::ReasonCode"))]
     pub code: &'static str,
     /// A short description of the obstacle.
     pub what: String,
@@ -313,6 +288,7 @@ pub struct OneChangeReport {
 
 /// A resource that is insufficient on a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Shortfall {
     /// The resource; `pods` is the number of pods.
     pub resource: String,
@@ -323,17 +299,19 @@ pub struct Shortfall {
     /// The node's allocatable amount.
     pub allocatable: i64,
     /// The request minus the free amount.
+    #[cfg_attr(test, schemars(range(min = 1)))]
     pub short: i64,
 }
 
 /// Why a node was chosen.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct ChoiceReport {
     /// The node.
     pub node: String,
-    /// `onlyFeasible`, `nominated`, `batchHint`, `highestTotal` or `tie`.
-    pub by: &'static str,
+    /// How the node was selected.
+    pub by: ChosenBy,
     /// The reason as a sentence.
     pub sentence: String,
     /// The rule behind the decisive score, and what the filters have left, as sentences.
@@ -346,13 +324,13 @@ pub struct ChoiceReport {
     /// The best node below the highest total.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub runner_up: Option<String>,
-    /// The plugin that contributes most to the lead over `compared_with`.
+    /// The plugin that contributes most to the lead over the second node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decisive: Option<&'static str>,
     /// The second node of `points`: the pod's real node if that is not chosen, or else the runner-up or a tied node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compared_with: Option<String>,
-    /// The scores of the chosen node and of `compared_with`, by plugin.
+    /// The scores of the chosen node and of the second node, by plugin.
     pub points: Vec<PluginScorePair>,
     /// The best nodes by their totals, the chosen one first.
     pub ranking: Vec<Ranked>,
@@ -360,6 +338,7 @@ pub struct ChoiceReport {
 
 /// A node and its total score.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Ranked {
     /// The node.
     pub node: String,
@@ -369,6 +348,7 @@ pub struct Ranked {
 
 /// The scores of two nodes from one Score plugin.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PluginScorePair {
     /// The plugin, or an extender.
     pub plugin: String,
@@ -386,6 +366,7 @@ pub struct PluginScorePair {
 
 /// The score of a node by a plugin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Points {
     /// The value returned by Score.
     pub raw: i64,
@@ -397,12 +378,13 @@ pub struct Points {
 
 /// The evaluation of a pod against one node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct NodeComparisonReport {
     /// The node.
     pub node: String,
-    /// `chosen`, `tie`, `behind`, `refused` or `not-scored`, or `ahead` of the node that the pod is on.
-    pub verdict: &'static str,
+    /// The result for the node.
+    pub verdict: NodeStanding,
     /// A one-sentence summary.
     pub headline: String,
     /// Supporting details.
@@ -425,13 +407,16 @@ pub struct NodeComparisonReport {
 
 /// A plugin's rejection of a node.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct RejectionReport {
     /// The plugin.
     pub plugin: String,
     /// The status code, as spelled upstream.
+    #[cfg_attr(test, schemars(with = "crate::json::schemas::StatusCode"))]
     pub status: &'static str,
-    /// A [`ReasonCode`] for each reason.
+    /// The code of each reason.
+    #[cfg_attr(test, schemars(with = "Vec<crate::json::schemas::ReasonCode>"))]
     pub codes: Vec<&'static str>,
     /// The reason messages.
     pub reasons: Vec<String>,
@@ -464,16 +449,17 @@ impl RejectionReport {
 
 /// The result for one node.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct NodeReport {
     /// The node's name.
     pub node: String,
-    /// `feasible`, `refused`, `excluded` (by PreFilter) or `notEvaluated`.
-    pub verdict: &'static str,
+    /// The result of Filter.
+    pub verdict: FilterVerdict,
     /// The node's total score, if it was scored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<i64>,
-    /// The first rejection, which is the one that a scheduling cycle reports. `None` if the node is not
+    /// The first rejection, which is the one that a scheduling cycle reports. Absent if the node is not
     /// rejected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refused_by: Option<RejectionReport>,
@@ -483,10 +469,11 @@ pub struct NodeReport {
 
 /// The result of preemption.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct PreemptionReport {
-    /// `would-preempt`, `noCandidates`, `notEligible`, `notInProfile` or `failed`.
-    pub outcome: &'static str,
+    /// Whether preemption helps.
+    pub outcome: PreemptionOutcome,
     /// A one-sentence summary.
     pub sentence: String,
     /// What the plugin adds to the FailedScheduling message.
@@ -500,6 +487,7 @@ pub struct PreemptionReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reprieve_order: Option<String>,
     /// Number of victims that violate a PodDisruptionBudget.
+    #[cfg_attr(test, schemars(range(min = 0)))]
     pub budget_violations: i64,
     /// The criterion that selected the node among several candidates.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -512,6 +500,7 @@ pub struct PreemptionReport {
 
 /// A pod that would be evicted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct VictimReport {
     /// Namespace and name.
     pub pod: String,
@@ -521,6 +510,7 @@ pub struct VictimReport {
 
 /// A node where preemption would help.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct CandidateReport {
     /// The node.
@@ -528,14 +518,17 @@ pub struct CandidateReport {
     /// Number of pods that would be evicted.
     pub victims: usize,
     /// Number of victims that violate a PodDisruptionBudget.
+    #[cfg_attr(test, schemars(range(min = 0)))]
     pub budget_violations: i64,
 }
 
 /// A reason why preemption does not help.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PreemptionObstacle {
     /// The reason.
     pub reason: String,
     /// Number of nodes to which the reason applies.
+    #[cfg_attr(test, schemars(range(min = 1)))]
     pub nodes: usize,
 }

@@ -7,10 +7,11 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::job::JobHandle;
 
 use super::build::{EXTENDERS_NOTE, explain};
+use super::codes::PodStatus;
 use super::deciding::add_decision;
 use super::document::{write_explanation, write_history};
 use super::history::{HistoryError, HistoryQuery, HistoryReport, NotRebuilt, explain_from_events};
-use super::model::{Explanation, PodStatus, SCHEMA};
+use super::model::{Explanation, SCHEMA};
 use super::summary::Summary;
 use crate::analysis::{Analysis as _, AnalysisError};
 use crate::causes::{ClusterState, MissingPods, diagnose, missing_pods};

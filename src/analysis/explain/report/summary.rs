@@ -24,8 +24,9 @@ const MAX_OTHER_PODS: usize = 5;
 /// Maximum number of pods that are named for taking a pod's room.
 const MAX_RIVALS: usize = 3;
 
-/// A [`Diagnosis`] as text. Field names are the keys of its JSON form.
+/// The root cause and the funnel of a pod, as text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct Summary {
     /// The answer in one sentence.
@@ -75,8 +76,9 @@ pub struct Summary {
     pub expects_node: bool,
 }
 
-/// What decided the node of a bound pod. Field names are the keys of its JSON form.
+/// What decided the node of a bound pod.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct DecidingReport {
     /// Whether it is the real decision, and not a dry run on the present state.
@@ -89,8 +91,10 @@ pub struct DecidingReport {
 
 /// A cause with its code.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CauseReport {
-    /// One of [`Cause::codes`].
+    /// The code of the cause.
+    #[cfg_attr(test, schemars(with = "crate::json::schemas::CauseCode"))]
     pub code: &'static str,
     /// The cause in one sentence.
     pub message: String,
@@ -108,6 +112,7 @@ impl From<&Cause> for CauseReport {
 
 /// The nodes that are ruled out for one reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct FunnelReport {
     /// The reason.
@@ -115,6 +120,7 @@ pub struct FunnelReport {
     /// The plugin that rejects the nodes.
     pub plugin: &'static str,
     /// The number of nodes.
+    #[cfg_attr(test, schemars(range(min = 1)))]
     pub nodes: usize,
     /// The first few of them.
     pub examples: Vec<String>,

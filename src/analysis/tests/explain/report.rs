@@ -3,6 +3,7 @@
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::causes::ClusterState;
 use schedscope_analysis::document::{Detail, Document};
+use schedscope_analysis::explain::report::{NodeStanding, PreemptionOutcome, QueuePlace};
 use schedscope_analysis::explain::report::{PodStatus, explain, write_explanation};
 use schedscope_api::Str;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
@@ -39,7 +40,7 @@ fn pending_pod_report_lists_reasons_and_nodes_one_change_away() {
     );
     let short = &explanation.one_change_away[1].shortfalls[0];
     assert_eq!((short.requested, short.free, short.allocatable, short.short), (3000, 2000, 2000, 1000));
-    assert_eq!(explanation.queue.as_ref().unwrap().place, "unschedulablePods");
+    assert_eq!(explanation.queue.as_ref().unwrap().place, QueuePlace::UnschedulablePods);
     let text = Document::build(Detail::Full, |out| write_explanation(out, &explanation)).to_text(None);
     let cause =
         "Pod default/web is Pending: Insufficient cpu: requests 3, the largest eligible node has 2.\n";
@@ -58,7 +59,7 @@ fn bound_pod_is_explained_as_if_unassigned() {
     assert_eq!(explanation.assigned_to.as_deref(), Some("a"));
     assert!(explanation.notes[0].contains("as if it were pending now"), "{:?}", explanation.notes);
     let against = explanation.against.unwrap();
-    assert_eq!(against.verdict, "behind");
+    assert_eq!(against.verdict, NodeStanding::Behind);
     assert_eq!(against.compared_with.as_deref(), Some("a"));
     let sum: i64 = against.points.iter().map(|pair| pair.difference).sum();
     let [best, total] = against.totals.unwrap();
@@ -87,7 +88,7 @@ fn preemption_report_lists_victims() {
     let sandbox = sandbox(&manifest);
     let explanation = explain(ClusterState::of(&sandbox), &key("high"), None).unwrap();
     let preemption = explanation.preemption.unwrap();
-    assert_eq!(preemption.outcome, "would-preempt");
+    assert_eq!(preemption.outcome, PreemptionOutcome::WouldPreempt);
     assert_eq!(preemption.node.as_deref(), Some("a"));
     assert_eq!(preemption.victims[0].pod, "default/low");
     // Explaining does not evict the victim.

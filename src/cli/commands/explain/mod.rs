@@ -12,6 +12,7 @@ use schedscope_analysis::explain::report::{
     ExplainQuery, ExplainReport, HistoryQuery, HistoryReport, N_EVENTS, PresentReport, write_explanation,
     write_history, write_summary,
 };
+use schedscope_analysis::provenance::Provenance;
 use schedscope_analysis::subject::{Question, Subject, SubjectName};
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
@@ -24,7 +25,6 @@ use schedscope_tui::commands::parse_duration;
 use crate::cli::exit_code;
 use crate::cli::flags::{OutputFormat, SubjectArgs};
 use crate::cli::output::print_notice;
-use crate::cli::output::provenance::Provenance;
 use crate::cli::output::report::{self, Printer};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, with_past};

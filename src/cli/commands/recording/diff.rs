@@ -85,7 +85,8 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
             let mut document = document(&comparison, releases);
             document["totals"] = report.candidates.iter().map(|it| candidate_document(&report, it)).collect();
             document["recordings"] = json!({"a": a, "b": b});
-            document["warnings"] = serde_json::to_value(warnings::json(&warnings))?["warnings"].take();
+            document["warnings"] =
+                serde_json::to_value(warnings::WarningsDocument::from(&warnings))?["warnings"].take();
             data_text(args.output, &document)?
         }
     };

@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::Context as _;
 use schedscope_analysis::document::{Detail, Document, Tone};
 use schedscope_analysis::explain::listed;
+use schedscope_analysis::provenance::{Provenance, VersionDocument};
 use schedscope_analysis::whatif::version::{
     DecisionChange, PodRole, ReleaseDecision, VersionFinding, VersionQuery, VersionReport, VersionVerdict,
 };
@@ -17,7 +18,6 @@ use serde_json::{Value, json};
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::flags::OutputFormat;
-use crate::cli::output::provenance::{Provenance, VersionDocument};
 use crate::cli::output::report::{Printer, print_data};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};

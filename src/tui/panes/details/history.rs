@@ -3,6 +3,7 @@
 use schedscope_analysis::document::Document;
 use schedscope_analysis::explain::report::{ExplainReport, write_history};
 use schedscope_analysis::placement::PlacementReport;
+use schedscope_analysis::placement::StepEvent;
 use schedscope_analysis::warnings;
 use schedscope_api::NamespacedName;
 use schedscope_session::{Explained, HistorySubject};
@@ -118,7 +119,7 @@ fn write_keys(page: &mut Page, placement: &PlacementReport, explained: &Explaine
     if let (Some(step), Some(pod)) = (&placement.step, &explained.pod)
         && step.cycle_of.as_ref() == Some(pod)
     {
-        let what = if step.kind == "bound" { "that binding" } else { "the last binding before it" };
+        let what = if step.kind == StepEvent::Bound { "that binding" } else { "the last binding before it" };
         page.text(format!("{} steps {what}, of {}.", cx.key(Action::StepPhase), pod.name), Role::Muted);
     }
     page.text(format!("{} searches for fixes.", cx.key(Action::Fix)), Role::Muted);

@@ -8,36 +8,45 @@ use schedscope_reconstruction::{
 };
 
 use crate::explain::counted;
+use crate::explain::report::codes::{CertaintyLevel, EventKind};
 use crate::explain::report::model::{CertaintyReport, EventReport};
 
 pub(super) fn event_report(event: &PodEvent) -> EventReport {
     let node = &event.pod.spec.node_name;
     let on_node = if node.is_empty() { String::new() } else { format!(" on {node}") };
     let (kind, message) = match &event.kind {
-        PodEventKind::Created => ("created", format!("Created{on_node}")),
-        PodEventKind::Listed => ("listed", format!("First seen{on_node}")),
-        PodEventKind::Bound => ("bound", format!("Bound to {node}")),
+        PodEventKind::Created => (EventKind::Created, format!("Created{on_node}")),
+        PodEventKind::Listed => (EventKind::Listed, format!("First seen{on_node}")),
+        PodEventKind::Bound => (EventKind::Bound, format!("Bound to {node}")),
         PodEventKind::Rejected { message, nominated } => {
             let counts = message.split(". ").next().unwrap_or_default().trim_end_matches('.');
             match nominated {
-                Some(node) => ("nominated", format!("Nominated to {node}: {counts}")),
-                None => ("rejected", format!("Rejected: {counts}")),
+                Some(node) => (EventKind::Nominated, format!("Nominated to {node}: {counts}")),
+                None => (EventKind::Rejected, format!("Rejected: {counts}")),
             }
         }
-        PodEventKind::SchedulerError(message) => ("scheduler-error", format!("Scheduler error: {message}")),
+        PodEventKind::SchedulerError(message) => {
+            (EventKind::SchedulerError, format!("Scheduler error: {message}"))
+        }
         PodEventKind::Finished(status) => match &status.end {
-            PodEnd::Succeeded => ("succeeded", "Succeeded".to_owned()),
-            PodEnd::Rejected(rejection) => ("failed", format!("Rejected by the kubelet: {rejection}")),
-            PodEnd::Evicted(KubeletEviction::Unknown) => ("evicted", "Evicted by the kubelet".to_owned()),
-            PodEnd::Evicted(eviction) => ("evicted", format!("Evicted by the kubelet: {eviction}")),
-            PodEnd::Failed(failure) => ("failed", failure.to_string()),
+            PodEnd::Succeeded => (EventKind::Succeeded, "Succeeded".to_owned()),
+            PodEnd::Rejected(rejection) => {
+                (EventKind::Failed, format!("Rejected by the kubelet: {rejection}"))
+            }
+            PodEnd::Evicted(KubeletEviction::Unknown) => {
+                (EventKind::Evicted, "Evicted by the kubelet".to_owned())
+            }
+            PodEnd::Evicted(eviction) => (EventKind::Evicted, format!("Evicted by the kubelet: {eviction}")),
+            PodEnd::Failed(failure) => (EventKind::Failed, failure.to_string()),
         },
-        PodEventKind::ResizeDeferred => ("resize-deferred", format!("Resize deferred{on_node}")),
-        PodEventKind::Preempted => ("preempted", format!("Preempted{on_node}")),
-        PodEventKind::Disrupted(reason) => ("disrupted", format!("Disrupted{on_node}: {reason}")),
-        PodEventKind::Terminating => ("terminating", "Terminating".to_owned()),
-        PodEventKind::Deleted if has_finished(event) => ("deleted", "Finished or deleted".to_owned()),
-        PodEventKind::Deleted => ("deleted", "Deleted".to_owned()),
+        PodEventKind::ResizeDeferred => (EventKind::ResizeDeferred, format!("Resize deferred{on_node}")),
+        PodEventKind::Preempted => (EventKind::Preempted, format!("Preempted{on_node}")),
+        PodEventKind::Disrupted(reason) => (EventKind::Disrupted, format!("Disrupted{on_node}: {reason}")),
+        PodEventKind::Terminating => (EventKind::Terminating, "Terminating".to_owned()),
+        PodEventKind::Deleted if has_finished(event) => {
+            (EventKind::Deleted, "Finished or deleted".to_owned())
+        }
+        PodEventKind::Deleted => (EventKind::Deleted, "Deleted".to_owned()),
     };
 
     EventReport { pod: event.pod.key().to_string(), ..timed_report(kind, message, event.gap_start, event.at) }
@@ -45,7 +54,7 @@ pub(super) fn event_report(event: &PodEvent) -> EventReport {
 
 /// Returns the report of an event without a pod.
 pub(super) fn timed_report(
-    kind: &'static str,
+    kind: EventKind,
     message: String,
     gap_start: Option<Time>,
     at: Time,
@@ -82,12 +91,14 @@ pub(super) fn certainty_report(reconstruction: &Reconstruction) -> CertaintyRepo
     const STATE: &str = "on a state that the scheduler can have seen";
     let verdict = &reconstruction.verdict;
     let (level, nodes, message) = match reconstruction.certainty() {
-        Certainty::Reproduced => ("reproduced", None, format!("reproduced {STATE}")),
-        tied @ Certainty::Tied(n) => ("tied", Some(n), format!("reproduced as {tied} {STATE}")),
-        Certainty::Sampled(size) => ("sampled", Some(size), sampled_message(verdict)),
-        Certainty::NotReproduced => {
-            ("not-reproduced", None, format!("not reproduced. On the most likely state, {verdict}"))
-        }
+        Certainty::Reproduced => (CertaintyLevel::Reproduced, None, format!("reproduced {STATE}")),
+        tied @ Certainty::Tied(n) => (CertaintyLevel::Tied, Some(n), format!("reproduced as {tied} {STATE}")),
+        Certainty::Sampled(size) => (CertaintyLevel::Sampled, Some(size), sampled_message(verdict)),
+        Certainty::NotReproduced => (
+            CertaintyLevel::NotReproduced,
+            None,
+            format!("not reproduced. On the most likely state, {verdict}"),
+        ),
     };
     CertaintyReport { level, nodes, message }
 }

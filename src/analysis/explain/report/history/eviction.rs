@@ -7,6 +7,7 @@ use schedscope_scheduler::trace::CycleOutcome;
 
 use super::events::{certainty_report, when};
 use crate::explain::preemption_victims::reprieve_order;
+use crate::explain::report::codes::CertaintyLevel;
 use crate::explain::report::model::{CertaintyReport, EvictionReport};
 use crate::explain::report::summary::sentence;
 use crate::explain::{counted, listed};
@@ -110,7 +111,11 @@ fn without_dry_run(preemptor: &Preemptor) -> CertaintyReport {
         }
         _ => "All were nominated to the node then, and the input has no Event that names one".to_owned(),
     };
-    CertaintyReport { level: "not-reproduced", nodes: None, message: format!("not reproduced. {reason}") }
+    CertaintyReport {
+        level: CertaintyLevel::NotReproduced,
+        nodes: None,
+        message: format!("not reproduced. {reason}"),
+    }
 }
 
 fn reasons(event: &PodEvent, preemption: &Reconstruction) -> Vec<String> {

@@ -13,7 +13,8 @@ use super::query::{HistoryError, HistoryQuery, HistoryReport};
 use super::rebuilt::{NotRebuilt, rebuild};
 use crate::causes::{ClusterState, diagnose};
 use crate::explain::report::build::empty_report;
-use crate::explain::report::model::{Explanation, PodStatus};
+use crate::explain::report::codes::PodStatus;
+use crate::explain::report::model::Explanation;
 use crate::explain::report::summary::Summary;
 
 /// Reports on the last pod with the query's name, which is bound, finished or deleted in the input of `cluster`.

@@ -9,8 +9,9 @@ use super::eviction::preemptor_clause;
 use super::finished::is_eviction_by_kubelet;
 use super::query::{HistoryError, HistoryReport, ends_before, outage_remark, selector};
 use crate::explain::counted;
+use crate::explain::report::codes::{EventKind, PodStatus};
 use crate::explain::report::document::N_EVENTS;
-use crate::explain::report::model::{EventReport, Explanation, PodStatus, SCHEMA};
+use crate::explain::report::model::{EventReport, Explanation, SCHEMA};
 use crate::explain::report::summary::Summary;
 use crate::warnings::cluster_warnings;
 
@@ -111,39 +112,39 @@ impl<'p> Listing<'p> {
 /// Counts the pods by what happened to them.
 fn totals(events: &[EventReport], may_have_finished: bool) -> String {
     let kinds = [
-        "created",
-        "bound",
-        "rejected",
-        "scheduler-error",
-        "nominated",
-        "resize-deferred",
-        "preempted",
-        "disrupted",
-        "evicted",
-        "succeeded",
-        "failed",
-        "deleted",
+        (EventKind::Created, "created"),
+        (EventKind::Bound, "bound"),
+        (EventKind::Rejected, "rejected"),
+        (EventKind::SchedulerError, "with a scheduler error"),
+        (EventKind::Nominated, "nominated"),
+        (EventKind::ResizeDeferred, "with a deferred resize"),
+        (EventKind::Preempted, "preempted"),
+        (EventKind::Disrupted, "disrupted"),
+        (EventKind::Evicted, "evicted"),
+        (EventKind::Succeeded, "succeeded"),
+        (EventKind::Failed, "failed"),
+        (EventKind::Deleted, if may_have_finished { "finished or deleted" } else { "deleted" }),
     ];
     let mut parts: Vec<String> = Vec::new();
-    for kind in kinds {
+    for (kind, label) in kinds {
         // A pod can be rejected many times, and a name can be deleted many times.
         let mut pods: Vec<&str> =
             events.iter().filter(|it| it.kind == kind).map(|it| it.pod.as_str()).collect();
-        if matches!(kind, "rejected" | "scheduler-error" | "nominated" | "resize-deferred") {
+        if matches!(
+            kind,
+            EventKind::Rejected
+                | EventKind::SchedulerError
+                | EventKind::Nominated
+                | EventKind::ResizeDeferred
+        ) {
             pods.sort_unstable();
             pods.dedup();
         }
 
-        let kind = match kind {
-            "deleted" if may_have_finished => "finished or deleted",
-            "scheduler-error" => "with a scheduler error",
-            "resize-deferred" => "with a deferred resize",
-            _ => kind,
-        };
         match (pods.len(), parts.is_empty()) {
             (0, _) => {}
-            (n, true) => parts.push(format!("{} {kind}", counted(n, "pod"))),
-            (n, false) => parts.push(format!("{n} {kind}")),
+            (n, true) => parts.push(format!("{} {label}", counted(n, "pod"))),
+            (n, false) => parts.push(format!("{n} {label}")),
         }
     }
 

@@ -8,6 +8,7 @@ use super::events::timed_report;
 use super::listing::Listing;
 use super::query::{HistoryError, HistoryQuery, HistoryReport};
 use crate::analysis::AnalysisError;
+use crate::explain::report::codes::EventKind;
 use crate::explain::report::model::EventReport;
 
 /// Reports what happened on the node with the query's name. The query's namespace, if it has one, selects the pods.
@@ -55,5 +56,5 @@ fn change_report(event: &NodeEvent) -> EventReport {
             format!("Node condition {}={}", condition.type_, condition.status)
         }
     };
-    timed_report("node", message, event.gap_start, event.at)
+    timed_report(EventKind::Node, message, event.gap_start, event.at)
 }

@@ -20,8 +20,9 @@ use super::query::{
 };
 use crate::causes::{ClusterState, as_clause};
 use crate::explain::report::build::{empty_report, explain_with_trace};
+use crate::explain::report::codes::{DecisionOutcome, PodStatus};
 use crate::explain::report::decision::{RecordedCycle, explain_decision};
-use crate::explain::report::model::{DecisionReport, Explanation, PodStatus, VictimReport};
+use crate::explain::report::model::{DecisionReport, Explanation, VictimReport};
 use crate::explain::report::summary::{Summary, sentence};
 use crate::explain::{cycle, listed};
 use crate::warnings::{Answer, StatedOutcome, Warnings};
@@ -459,13 +460,13 @@ fn explain_reconstruction(
         summary.headline = sentence(format!("Pod {key} was rejected {when}: {cause}"));
         summary.message = Some(message.to_string());
         summary.is_placed = false;
-        ("unschedulable", PodStatus::Pending)
+        (DecisionOutcome::Unschedulable, PodStatus::Pending)
     } else {
         let headline = format!("Pod {key} was bound to {} {when}.", event.pod.spec.node_name);
         let feasible = summary.feasible;
         let funnel = std::mem::take(&mut summary.funnel);
         *summary = Summary { headline, feasible, funnel, is_placed: true, ..Summary::default() };
-        ("bound", PodStatus::Placed)
+        (DecisionOutcome::Bound, PodStatus::Placed)
     };
 
     let certainty = certainty_report(reconstruction);

@@ -12,7 +12,8 @@ use super::pod::FoundPod;
 use super::query::{CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport};
 use crate::event_log::{EventHistory, PodLife};
 use crate::explain::report::build::empty_report;
-use crate::explain::report::model::{CertaintyReport, EvictionReport, Explanation, PodStatus};
+use crate::explain::report::codes::{CertaintyLevel, EventKind, PodStatus};
+use crate::explain::report::model::{CertaintyReport, EvictionReport, Explanation};
 use crate::explain::report::summary::Summary;
 use crate::explain::{counted, listed};
 use crate::warnings::{Answer, StatedOutcome};
@@ -128,7 +129,7 @@ fn is_current(life: &PodLife, now: &ObjectStore) -> bool {
 /// Returns whether the reasons for the headline are known, which is the eviction if there was one.
 fn is_reproduced(report: &HistoryReport) -> bool {
     match &report.explanation.eviction {
-        Some(eviction) => eviction.certainty.level != "not-reproduced",
+        Some(eviction) => eviction.certainty.level != CertaintyLevel::NotReproduced,
         None => !report.is_inconclusive && report.cycle.is_some(),
     }
 }
@@ -146,7 +147,10 @@ fn state_basis(report: &mut HistoryReport, lives: &[PodLife]) {
     // A dump has no position at which to ask about another pod.
     report.related = None;
     let events = &mut report.explanation.events;
-    if events.iter().all(|event| matches!(event.kind, "created" | "listed" | "bound")) {
+    if events
+        .iter()
+        .all(|event| matches!(event.kind, EventKind::Created | EventKind::Listed | EventKind::Bound))
+    {
         events.clear();
     }
 
@@ -204,7 +208,11 @@ fn as_reported(life: &PodLife, lives: &[PodLife]) -> HistoryReport {
             node: node.to_string(),
             is_named_by_events: preemptor.is_some(),
             preemptors: Vec::from_iter(preemptor),
-            certainty: CertaintyReport { level: "not-reproduced", nodes: None, message: reason.to_owned() },
+            certainty: CertaintyReport {
+                level: CertaintyLevel::NotReproduced,
+                nodes: None,
+                message: reason.to_owned(),
+            },
         }
     });
 

@@ -10,7 +10,7 @@ use super::listing::Listing;
 use super::query::{HistoryError, HistoryQuery, HistoryReport, selector};
 use crate::causes::WorkloadName;
 use crate::explain::counted;
-use crate::explain::report::model::PodStatus;
+use crate::explain::report::codes::PodStatus;
 
 /// The kinds that own ReplicaSets, each with the label whose value they append to their name.
 const TEMPLATE_HASH_LABELS: [(&str, &str); 2] =

@@ -8,38 +8,50 @@ use serde::{Serialize, Serializer};
 
 /// The three facts that every report names. In JSON, they are keys of the report.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Provenance {
+pub struct Provenance {
+    /// Where the cluster was read from.
     pub source: ClusterSource,
+    /// The Kubernetes version for which the result holds.
     #[serde(serialize_with = "serialize_version")]
+    #[cfg_attr(test, schemars(with = "VersionDocument"))]
     pub kubernetes: SelectedVersion,
+    /// Where the scheduler configuration comes from.
     pub scheduler_configuration: ConfigurationSource,
 }
 
 /// Where a cluster was read from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "kind", content = "name", rename_all = "kebab-case")]
-pub(crate) enum ClusterSource {
+pub enum ClusterSource {
     /// The API server of this kubeconfig context.
     Context(String),
     /// Files, named after the first.
     Files(String),
+    /// This recording.
     Recording(String),
     /// A recording of a session that only observed the cluster's own scheduler.
     ObservedRecording(String),
+    /// The built-in sample cluster.
     Sample(&'static str),
+    /// This scenario.
     Scenario(String),
 }
 
 /// Where a scheduler configuration comes from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "kind", content = "name", rename_all = "kebab-case")]
-pub(crate) enum ConfigurationSource {
+pub enum ConfigurationSource {
     /// kube-scheduler's default.
     Default,
     /// The one that a program with custom plugins has built in.
     Program,
+    /// This preset.
     Preset(&'static str),
+    /// This file.
     File(String),
     /// This ConfigMap of the control plane.
     Cluster(String),
@@ -51,9 +63,14 @@ pub(crate) enum ConfigurationSource {
 
 /// The JSON form of a Kubernetes version and the release that is simulated for it.
 #[derive(Debug, Serialize)]
-pub(crate) struct VersionDocument {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct VersionDocument {
+    /// The cluster's version.
     version: String,
+    /// Where the version comes from.
+    #[cfg_attr(test, schemars(with = "crate::json::schemas::VersionSource"))]
     source: &'static str,
+    /// The release of kube-scheduler that is simulated.
     release: String,
 }
 
