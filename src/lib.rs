@@ -133,7 +133,7 @@ pub mod framework {
 /// Builders and rigs for the tests of a plugin, and the explanation that the console shows for its results.
 pub mod testkit {
     #[doc(inline)]
-    pub use schedscope_analysis::explain::{ResultPhase, plugin_result};
+    pub use schedscope_analysis::traces::{ResultPhase, plugin_result};
     #[doc(inline)]
     pub use schedscope_sandbox::testkit::{NodeBuilder, PodBuilder, Rig, Table, TestCluster, node, pod};
 }

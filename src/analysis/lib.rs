@@ -38,27 +38,27 @@
 //! - A [`document`] is the wording of a report. The command line writes it as text or Markdown, and the console draws it.
 
 mod analysis;
-pub mod audit;
 pub mod autoscaling;
-pub mod capacity;
 pub mod causes;
-pub mod compare;
+pub mod cluster;
+pub mod diagnosis;
 pub mod document;
 mod event_log;
-pub mod explain;
 pub mod findings;
-pub mod fix;
+pub mod instruction;
 pub mod json;
-mod node_outage;
+mod next_steps;
 mod past;
-pub mod pending;
 pub mod placement;
 pub mod provenance;
+mod questions;
 pub mod rerun;
 pub mod rollout;
 pub mod subject;
+pub mod traces;
 pub mod warnings;
-pub mod whatif;
+pub mod wording;
 
 pub use analysis::{Analysis, AnalysisError, StopReason};
 pub use past::Past;
+pub use questions::{audit, capacity, compare, explain, fix, pending, whatif};

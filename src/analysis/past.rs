@@ -8,7 +8,7 @@ use schedscope_reconstruction::{
     Certainty, ClusterHistory, LogError, PodEvent, PodEventKind, PodHistory, Reconstruction, WatchLog,
 };
 
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 use crate::event_log::EventHistory;
 
 /// The past of one state of a cluster: the log of a recording or a session, if there is one, and before that the Events of

@@ -68,7 +68,7 @@ pub struct VersionDocument {
     /// The cluster's version.
     version: String,
     /// Where the version comes from.
-    #[cfg_attr(test, schemars(with = "crate::json::schemas::VersionSource"))]
+    #[cfg_attr(test, schemars(with = "crate::json::tests::VersionSource"))]
     source: &'static str,
     /// The release of kube-scheduler that is simulated.
     release: String,

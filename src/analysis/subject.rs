@@ -17,12 +17,12 @@ use schedscope_sandbox::store::denial::Denial;
 use schedscope_sandbox::store::{ApiError, ObjectRef};
 
 use crate::causes::{
-    ClusterState, MissingPods, WorkloadName, last_pod_of_job, missing_pods, top_controller,
-    unexplained_missing_pods,
+    MissingPods, WorkloadName, last_pod_of_job, missing_pods, top_controller, unexplained_missing_pods,
 };
-use crate::explain::first_and_more;
-use crate::findings::{delays_replacement, is_stuck_running};
+use crate::cluster::ClusterState;
+use crate::diagnosis::{delays_replacement, is_stuck_running};
 use crate::warnings::{Severity, cluster_warnings, unread_workloads};
+use crate::wording::first_and_more;
 
 /// Maximum number of candidates that an error lists.
 const MAX_LISTED: usize = 5;

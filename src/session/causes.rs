@@ -5,10 +5,9 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
-use schedscope_analysis::explain::report::{
-    ExplainQuery, ExplainReport, HistoryError, Summary, explain_finished,
-};
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::diagnosis::{Diagnosis, diagnose};
+use schedscope_analysis::explain::{ExplainQuery, ExplainReport, HistoryError, Summary, explain_finished};
 use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReason, PendingReport};
 use schedscope_analysis::placement::UnmetRule;
 use schedscope_analysis::subject::Subject;
@@ -177,7 +176,7 @@ impl Diagnoser {
             return Ok(Some(Arc::clone(report)));
         }
 
-        if diagnosis.expects_node() && lock(&self.pending).is_none() {
+        if diagnosis.causes.expects_node() && lock(&self.pending).is_none() {
             self.pending()?;
         }
         let competition = lock(&self.pending).clone();

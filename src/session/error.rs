@@ -2,7 +2,7 @@
 
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::audit::AcceptedFindingsError;
-use schedscope_analysis::explain::report::HistoryError;
+use schedscope_analysis::explain::HistoryError;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_cluster::informers::PartialView;
 use schedscope_cluster::read_only::ReadOnly;

@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schedscope_analysis::warnings::{
-    Answer, Aspect, ComparedVerdict, RecordedVerdict, StatedOutcome, VerdictAgreement, Warnings,
-    cluster_warnings,
-};
+use schedscope_analysis::cluster::recorded::{ComparedVerdict, RecordedVerdict, VerdictAgreement};
+use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome, Warnings, cluster_warnings};
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
 use schedscope_api::summary::{LoadSummary, counted};

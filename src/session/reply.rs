@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use schedscope_analysis::StopReason;
 use schedscope_analysis::causes::{Cause, WorkloadName};
-use schedscope_analysis::explain::counted;
 use schedscope_analysis::fix::{FixReport, document};
+use schedscope_analysis::wording::counted;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_cluster::control::DisarmReason;

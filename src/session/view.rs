@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use schedscope_analysis::audit::AuditReport;
 use schedscope_analysis::capacity::CapacityReport;
-use schedscope_analysis::explain::report::CycleSource;
-use schedscope_analysis::fix::{FixReport, MissingPodsReport};
+use schedscope_analysis::explain::{CycleSource, MissingPodsReport};
+use schedscope_analysis::fix::FixReport;
 use schedscope_analysis::pending::age_in_snapshot;
 use schedscope_analysis::whatif::WhatIfReport;
 use schedscope_api::objects::Pod;

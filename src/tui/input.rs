@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use schedscope_analysis::explain::{counted, listed};
-use schedscope_analysis::warnings::{GapEvidence, Severity, Warning, WarningSubject, Warnings};
+use schedscope_analysis::cluster::gaps::GapEvidence;
+use schedscope_analysis::warnings::{Severity, Warning, WarningSubject, Warnings};
+use schedscope_analysis::wording::{counted, listed};
 use schedscope_api::inventory::Coverage;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{Kind, Str};

@@ -11,7 +11,7 @@ use std::time::Duration;
 use ratatui::layout::Rect;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Lines, Stdin, Take};
 
-use schedscope_analysis::explain::cycle_status_line;
+use schedscope_analysis::traces::cycle_status_line;
 use schedscope_api::Kind;
 use schedscope_cluster::absence::Absence;
 use schedscope_debugger::breakpoints::DebugCommand;
@@ -41,8 +41,7 @@ use crate::shell::{ExpectedInput, Shell, ShellEffect};
 use crate::signals::{Signal, Signals, suspend};
 use crate::suggest::nearest;
 use crate::theme::{ColorDepth, Theme};
-use crate::widgets::glyphs::ASCII;
-use crate::widgets::glyphs::UNICODE;
+use crate::widgets::glyphs::{ASCII, UNICODE};
 use crate::widgets::text::clean;
 use crate::{chrome, input, login};
 

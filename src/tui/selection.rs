@@ -1,6 +1,6 @@
 //! What can be done with the selection. The footer, the palette and the help all read this one table.
 
-use schedscope_analysis::explain::locate_pod;
+use schedscope_analysis::traces::locate_pod;
 use schedscope_api::NamespacedName;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::QueueRow;

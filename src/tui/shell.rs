@@ -14,7 +14,7 @@ use std::time::Duration;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
-use schedscope_analysis::explain::{PodLocation, locate_pod};
+use schedscope_analysis::traces::{PodLocation, locate_pod};
 use schedscope_api::summary::counted;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::StepSize;

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::Past;
-use schedscope_analysis::causes::ClusterState;
-use schedscope_analysis::explain::report::explain;
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::explain::explain;
 use schedscope_analysis::fix::FixQuery;
 use schedscope_analysis::pending::PendingQuery;
 use schedscope_analysis::placement::PlacementReport;

@@ -1,6 +1,6 @@
 //! The codes in JSON output are derived from the names of variants, so renaming a variant would break scripts.
 
-use schedscope_analysis::{audit, autoscaling, causes, fix, whatif};
+use schedscope_analysis::{audit, autoscaling, causes, fix, instruction, whatif};
 use strum::VariantNames;
 
 /// The derived names of each type. A variant that takes its code from a field is listed by its own name.
@@ -19,7 +19,7 @@ const DERIVED: &[(&str, &[&str])] = &[
     ("fix::Change", fix::Change::VARIANTS),
     ("fix::Consequence", fix::Consequence::VARIANTS),
     ("fix::Risk", fix::Risk::VARIANTS),
-    ("fix::next_steps::Actor", fix::next_steps::Actor::VARIANTS),
+    ("fix::next_steps::Actor", instruction::Actor::VARIANTS),
     ("autoscaling::Autoscaler", schedscope_api::autoscaling::Autoscaler::VARIANTS),
     ("version::VersionSource", schedscope_api::version::VersionSource::VARIANTS),
     ("whatif::Blocker", whatif::Blocker::VARIANTS),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use schedscope_analysis::explain::{NodeOutcome, ResultPhase, node_outcome, plugin_result};
+use schedscope_analysis::traces::{NodeOutcome, ResultPhase, node_outcome, plugin_result};
 use schedscope_api::NamespacedName;
 use schedscope_conformance::Decision;
 use schedscope_scheduler::config::Release;

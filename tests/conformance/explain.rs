@@ -2,15 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schedscope_analysis::explain::report::FilterVerdict;
+use schedscope_analysis::explain::{
+    Explanation, FilterVerdict, PodStatus, RejectionReport, explain, write_explanation,
+};
 use serde_json::{Value, json};
 
-use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::document::{Detail, Document};
-use schedscope_analysis::explain::report::{
-    Explanation, PodStatus, RejectionReport, explain, write_explanation,
-};
-use schedscope_analysis::explain::{ResultPhase, plugin_result};
+use schedscope_analysis::traces::{ResultPhase, plugin_result};
 use schedscope_api::NamespacedName;
 use schedscope_api::inventory::Inventory;
 use schedscope_conformance::{Case, Decision, PluginStatus};

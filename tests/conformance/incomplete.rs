@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::warnings::{Answer, Checked, Severity, StatedOutcome, Warnings};
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
@@ -35,9 +35,8 @@ fn placement(scheduler: &Scheduler, pod: &Arc<Pod>) -> Option<Str> {
     let trace = scheduler.evaluate(pod)?;
     let CycleOutcome::Tried { node } = &trace.outcome else { return None };
     let cluster = whole_cluster(scheduler);
-    let choice = schedscope_analysis::explain::report::explain(ClusterState::of(&cluster), &pod.key(), None)
-        .ok()?
-        .choice?;
+    let choice =
+        schedscope_analysis::explain::explain(ClusterState::of(&cluster), &pod.key(), None).ok()?.choice?;
     Some(choice.ties.iter().min().map_or_else(|| node.clone(), |first| first.as_str().into()))
 }
 

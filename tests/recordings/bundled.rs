@@ -455,10 +455,10 @@ fn manual_allow_and_reject_of_waiting_pods_are_recorded_and_replayed() {
     let view = script.backend.target().scheduler().view();
     let waiting: Vec<NamespacedName> = view.waiting.iter().map(|row| row.pod.key()).collect();
     assert_eq!(waiting.len(), 2, "two of the three pods fit");
-    let gang = schedscope_analysis::explain::gang(&view, &view.waiting[0].pod).unwrap();
+    let gang = schedscope_analysis::traces::gang(&view, &view.waiting[0].pod).unwrap();
     assert_eq!(gang.n_placed(), 2);
     assert_eq!(
-        schedscope_analysis::explain::gang_headline(&gang),
+        schedscope_analysis::traces::gang_headline(&gang),
         "Gang default/train: 2 of 3 pods reserved; waiting for 1 more: train-2."
     );
     script.backend.command(Edit::Allow(waiting[0].clone()));

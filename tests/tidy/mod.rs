@@ -21,6 +21,13 @@ const SCHEDULER_LAYERS: &[(&str, &[&str])] = &[
     ("cache", &["config", "framework"]),
 ];
 
+/// The modules of the analysis crate. Each may import only those before it.
+const ANALYSIS_ORDER: &str = "
+    wording document analysis provenance instruction cluster event_log past rerun
+    causes autoscaling findings diagnosis next_steps
+    traces placement rollout warnings subject json
+    questions/capacity questions/pending questions/explain questions/whatif questions/compare questions/fix questions/audit";
+
 /// The module of the scheduler crate that every layer may import.
 const SHARED_MACROS: &str = "named_enum";
 
@@ -154,6 +161,33 @@ fn code_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
         .enumerate()
         .map(|(i, line)| (i + 1, line))
         .filter(|(_, line)| !line.trim_start().starts_with("//"))
+}
+
+#[test]
+fn modules_of_the_analysis_crate_import_one_way() {
+    let order: Vec<&str> = ANALYSIS_ORDER.split_whitespace().collect();
+    // The crate re-exports the questions, so an import does not name their directory.
+    let rank_of_import = |name: &str| order.iter().position(|path| path.rsplit('/').next() == Some(name));
+
+    let mut violations = Vec::new();
+    for (file, text) in sources() {
+        let Some(path) = file.strip_prefix("analysis/") else { continue };
+        if matches!(path, "lib.rs" | "questions/mod.rs") || path.ends_with("tests.rs") {
+            continue;
+        }
+
+        let is_in = |module: &&str| Path::new(path.trim_end_matches(".rs")).starts_with(module);
+        let rank = order.iter().position(is_in).unwrap_or_else(|| panic!("{file} is not in ANALYSIS_ORDER"));
+        for (number, line) in code_lines(&text).filter(|(_, line)| !line.contains("cfg_attr(test")) {
+            for part in line.split("crate::").skip(1) {
+                let target: String = part.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
+                if rank_of_import(&target).is_none_or(|target| target > rank) {
+                    violations.push(format!("{file}:{number}: {} must not import {target}", order[rank]));
+                }
+            }
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 #[test]

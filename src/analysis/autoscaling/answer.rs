@@ -9,7 +9,7 @@ use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Quantity, Str};
 use serde::Serialize;
 
-use crate::explain::{counted, selectors};
+use crate::wording::{counted, selectors};
 
 /// Whether a pool adds a node that can run a pod. The best comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]

@@ -27,7 +27,7 @@ use super::requirements::{
     MAX_ALTERNATIVES, OTHER_VALUE, Term, conflict_with, is_misread, is_too_large, reliable_terms,
     requirement, spread_keys, terms_of, topology_keys,
 };
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 
 /// The default of cluster-autoscaler's `--expendable-pods-priority-cutoff`.
 pub(super) const PRIORITY_CUTOFF: i32 = -10;

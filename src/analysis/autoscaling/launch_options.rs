@@ -17,7 +17,7 @@ use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, M
 use super::answer::PoolReason;
 use super::pools::{Pool, amount, capacity, n_resources};
 use super::requirements::{LabelSpace, OTHER_VALUE, Term, allows, requirement};
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 
 pub(super) struct LaunchOptions {
     pub space: LabelSpace,

@@ -19,9 +19,16 @@ mod requirements;
 mod scale_down;
 mod scale_up;
 
+use schedscope_api::Duration;
+
 pub use answer::{Arrival, LabelConflict, PoolAnswer, PoolReason, PoolReport};
 pub(crate) use estimator::Estimator;
 pub(crate) use pools::{Pool, autoscaler_pods};
 pub(crate) use reported::{NO_CAPACITY, answers, doubted, is_about_nodes, leading_answer};
 pub use scale_down::ScaleDownBlocker;
 pub(crate) use scale_up::{MAX_PODS, NewNode, Review, ScaleUp, shortage, unschedulable_pods};
+
+/// Most nodes are ready well within this time. Bare metal and Windows nodes may not be.
+pub(crate) const NODE_START: Duration = Duration::from_secs(5 * 60);
+/// Karpenter's resource for kubectl. Other projects have a NodePool too.
+pub(crate) const NODE_POOLS: &str = "nodepools.karpenter.sh";

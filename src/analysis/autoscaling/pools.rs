@@ -12,7 +12,7 @@ use schedscope_api::reported::ObjectId;
 use schedscope_api::{Duration, ObjectStore, Quantity, Str, Time};
 use schedscope_sandbox::store::node_state::{is_down, is_serving};
 
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 
 /// The time after which both autoscalers give up on a node by default. They repeat an Event that still holds sooner.
 pub(super) const PROVISION_TIMEOUT: Duration = Duration::from_secs(15 * 60);

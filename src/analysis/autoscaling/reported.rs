@@ -17,8 +17,9 @@ use super::answer::{PoolAnswer, PoolReason};
 use super::estimator::Estimator;
 use super::pools::{PROVISION_TIMEOUT, Pool, age, amount, autoscaler_pods};
 use super::requirements::{conflict_with, terms_of};
-use crate::causes::{Cause, ClaimProblem, ClusterState};
-use crate::findings::NODE_START;
+use crate::autoscaling::NODE_START;
+use crate::causes::{Cause, ClaimProblem};
+use crate::cluster::ClusterState;
 
 /// The reasons of the Events with which an autoscaler promises a node.
 const PROMISES: [&str; 2] = ["Nominated", "TriggeredScaleUp"];

@@ -18,7 +18,7 @@ use schedscope_api::{NamespacedName, ObjectStore, Str};
 use schedscope_scheduler::plugins::helper::taints::any_tolerates;
 
 use super::answer::LabelConflict;
-use crate::warnings::dependencies::claim_keys;
+use crate::cluster::dependencies::claim_keys;
 
 /// Maximum number of terms for one pod, and of label sets for one term. Both multiply.
 pub(super) const MAX_ALTERNATIVES: usize = 64;

@@ -14,7 +14,7 @@ use schedscope_scheduler::Scheduler;
 use super::answer::{Arrival, PoolAnswer};
 use super::estimator::Estimator;
 use super::pools::PREDICTED;
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 
 /// Maximum number of pods for which one simulation looks for a node. Each takes a scheduling cycle on all nodes.
 pub(crate) const MAX_PODS: usize = 1000;

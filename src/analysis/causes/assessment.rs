@@ -18,8 +18,8 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use super::cause::NodeSet;
 use super::labels::nearest;
 use super::obstacle::{Classifier, Obstacle, daemon_node};
-use super::state::ClusterState;
 use super::taints::{TaintClass, is_virtual_node};
+use crate::cluster::ClusterState;
 
 /// A node and what keeps the pod off it.
 #[derive(Debug)]

@@ -14,12 +14,12 @@ use schedscope_scheduler::plugins::dynamic_resources::evidence::TaintEvidence;
 
 use super::outside::cause::OutsideCause;
 use super::sentence::{
-    MAX_NAMES, Wording, affinity, as_clause, claim_problem, device_problem, did_you_mean, keys, old_revision,
-    place, spread, there, unit, workloads,
+    MAX_NAMES, Wording, affinity, claim_problem, device_problem, did_you_mean, keys, old_revision, place,
+    spread, there, unit, workloads,
 };
 use super::setting::Setting;
 use super::taints::known_taint;
-use crate::explain::{counted, listed};
+use crate::wording::{as_clause, counted, listed};
 
 /// Why a pod is Pending. `Display` gives one sentence without a final period, which is not sanitized.
 #[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]

@@ -5,7 +5,7 @@ use super::cause::Cause;
 use super::obstacle::Obstacle;
 use super::taints::known_taint;
 use super::{devices, labels, placement, resources, volumes};
-use crate::explain::selectors::describe_toleration;
+use crate::wording::selectors::describe_toleration;
 
 /// Describes obstacles.
 #[derive(Clone, Copy)]

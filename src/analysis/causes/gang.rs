@@ -10,7 +10,7 @@ use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::CycleOutcome;
 
 use super::cause::Cause;
-use super::state::ClusterState;
+use crate::cluster::ClusterState;
 
 /// A [`Cause::Gang`], with the member that does not fit once those before it are placed.
 pub(super) struct GangBlock {

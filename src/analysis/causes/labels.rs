@@ -12,7 +12,7 @@ use schedscope_scheduler::plugins::names::NODE_AFFINITY;
 
 use super::assessment::Nodes;
 use super::cause::{LabelSuggestion, SelectorAuthor, SelectorMismatch, SelectorSource};
-use super::state::ClusterState;
+use crate::cluster::ClusterState;
 
 /// The maximum length of a label key, in bytes.
 const MAX_NAME_LENGTH: usize = 317;

@@ -13,7 +13,7 @@ use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::CycleTrace;
 
 use super::taints::{TaintClass, known_taint};
-use crate::explain::amount_of;
+use crate::wording::amount_of;
 
 /// The name of a rejection by `TaintToleration`. Where the taint is known, it follows these words.
 pub const UNTOLERATED_TAINT: &str = "untolerated taint";

@@ -12,6 +12,7 @@ use schedscope_scheduler::plugins::pod_topology_spread::{SpreadOnNode, explain_s
 
 use super::assessment::{Assessment, Candidate, Nodes};
 use super::cause::{AffinityTargets, Cause, NodeSet, Skew, SkewReason};
+use super::holders::holders;
 use super::labels::nearest_key;
 use super::obstacle::Obstacle;
 
@@ -22,7 +23,7 @@ pub(super) type Blocker<'b> = &'b dyn for<'n> Fn(Vec<&'n Candidate<'n>>) -> Opti
 pub(super) fn host_port(assessment: &Assessment<'_>, nodes: &Nodes<'_>, set: NodeSet) -> Option<Cause> {
     let (port, _) = nodes.first()?.evidence(NODE_PORTS).ports.into_iter().next()?;
     let users = nodes.iter().flat_map(|node| node.evidence(NODE_PORTS).ports).filter(|(it, _)| *it == port);
-    let holders = assessment.cluster.holders(assessment.pod, users.map(|(_, pod)| (pod, 1)));
+    let holders = holders(assessment.cluster, assessment.pod, users.map(|(_, pod)| (pod, 1)));
     Some(Cause::HostPort { nodes: set, port: port.port, protocol: port.protocol.to_string(), holders })
 }
 
@@ -66,7 +67,7 @@ pub(super) fn anti_affinity(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
         let mut pods = selected(assessment, term);
         pods.retain(|(_, domain)| domains.contains(domain));
         let n_domains = pods.iter().map(|(_, domain)| *domain).collect::<BTreeSet<_>>().len();
-        let holders = assessment.cluster.holders(assessment.pod, pods.into_iter().map(|(pod, _)| (pod, 1)));
+        let holders = holders(assessment.cluster, assessment.pod, pods.into_iter().map(|(pod, _)| (pod, 1)));
         let first = holders.first()?;
 
         let n_pods = || assessment.cluster.pods_of(&first.workload).len();
@@ -107,7 +108,7 @@ pub(super) fn existing_anti_affinity(assessment: &Assessment<'_>, nodes: &Nodes<
 
     let topology_key = found.first()?.0.clone();
     let pods = found.iter().filter(|(key, _)| **key == topology_key).map(|(_, other)| (&*other.pod, 1));
-    let holders = assessment.cluster.holders(assessment.pod, pods);
+    let holders = holders(assessment.cluster, assessment.pod, pods);
     Some(Cause::ExistingAntiAffinity { topology_key, holders })
 }
 

@@ -11,9 +11,10 @@ use schedscope_scheduler::framework::resource::names::{CPU, MEMORY};
 
 use super::assessment::{Assessment, Candidate, Nodes};
 use super::cause::{Cause, NodeSet, Oversize, Requester, RequesterKind, Shortage};
+use super::holders::holders;
 use super::labels::nearest;
 use super::obstacle::daemon_overhead;
-use crate::explain::amount_of;
+use crate::wording::amount_of;
 
 /// Maximum number of nodes whose pods are listed as holders of cpu or memory, which nearly every pod requests.
 const MAX_HOLDER_NODES: usize = 200;
@@ -135,7 +136,7 @@ pub(super) fn shortage(
         most_free: free(demand),
         total_free: by_free.iter().fold(0_i64, |sum, (_, demand)| sum.saturating_add(free(demand))),
         requester: requester(assessment, resource),
-        holders: assessment.cluster.holders(assessment.pod, held),
+        holders: holders(assessment.cluster, assessment.pod, held),
         n_too_small: 0,
     };
 

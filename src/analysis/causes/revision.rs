@@ -7,7 +7,7 @@ use schedscope_api::workloads::WorkloadSpec;
 
 use super::cause::{Cause, ClaimProblem, RevisionConflict, Skew, SkewReason};
 use super::describe::Describer;
-use super::state::ClusterState;
+use crate::cluster::ClusterState;
 
 /// The labels that identify the revision of a pod of a Deployment, an Argo Rollout and a DaemonSet.
 const REVISION_LABELS: [&str; 3] =

@@ -10,24 +10,13 @@ use super::cause::{
     VolumeLocation, VolumeMismatch, WorkloadName,
 };
 use super::taints::known_taint;
-use crate::explain::selectors::describe;
-use crate::explain::{Scale, counted, first_and_more, listed};
+use crate::wording::selectors::describe;
+use crate::wording::{Scale, as_clause, counted, first_and_more, listed};
 
 /// Maximum number of names in a list.
 pub(super) const MAX_NAMES: usize = 3;
 /// Maximum number of characters quoted from a node condition's message.
 const MAX_QUOTED: usize = 240;
-
-/// Returns a sentence as it is written after a colon. Names of kinds and plugins keep their case, and so does
-/// kube-scheduler's "Insufficient", which users search for.
-pub fn as_clause(sentence: &str) -> String {
-    let word = sentence.split([' ', ',']).next().unwrap_or_default();
-    if matches!(word, "Insufficient" | "Karpenter") || word.chars().skip(1).any(|c| !c.is_ascii_lowercase()) {
-        return sentence.to_owned();
-    }
-    let mut chars = sentence.chars();
-    chars.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(chars).collect()
-}
 
 /// Writes sentences. A nested one is about the nodes that the enclosing sentence has named.
 #[derive(Clone, Copy)]

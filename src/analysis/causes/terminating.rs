@@ -10,7 +10,8 @@ use schedscope_sandbox::store::node_state::has_lost_node;
 use super::assessment::Assessment;
 use super::cause::Cause;
 use super::outside::{self, OutsideCause};
-use super::state::ClusterState;
+use crate::cluster::ClusterState;
+use crate::cluster::node_outage::unready_condition;
 
 /// Returns the terminating pods whose room may become free.
 pub(crate) fn leaving_pods(cluster: ClusterState<'_>) -> Vec<Arc<Pod>> {
@@ -19,7 +20,7 @@ pub(crate) fn leaving_pods(cluster: ClusterState<'_>) -> Vec<Arc<Pod>> {
 
     // A pod on a node that has failed in the simulation does not leave, so its room is as taken as any other.
     let nodes = objects.pods.nodes_with_terminating_pods();
-    let ready = nodes.filter(|node| outside::unready_condition(objects, node).is_none());
+    let ready = nodes.filter(|node| unready_condition(objects, node).is_none());
     let others = ready.flat_map(|node| objects.pods.on_node(node)).filter(|pod| !has_lost_node(pod));
 
     let leaving = reported.chain(others).filter(|pod| pod.is_terminating() && pod.is_assigned());

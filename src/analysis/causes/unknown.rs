@@ -10,12 +10,12 @@ use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_request
 
 use super::cause::Cause;
 use super::setting::Setting;
-use super::state::ClusterState;
-use crate::explain::request_text;
-use crate::explain::selectors::describe;
-use crate::warnings::RecordedVerdict;
-use crate::warnings::dependencies::missing_objects;
-use crate::warnings::gaps::Gaps;
+use crate::cluster::ClusterState;
+use crate::cluster::dependencies::missing_objects;
+use crate::cluster::gaps::Gaps;
+use crate::cluster::recorded::RecordedVerdict;
+use crate::wording::request_text;
+use crate::wording::selectors::describe;
 
 /// Returns what the input lacks to evaluate a pod. The simulated scheduler's message then says nothing about the cluster.
 pub fn unknown_cause(cluster: ClusterState<'_>, pod: &Pod) -> Option<Cause> {

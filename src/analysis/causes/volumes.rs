@@ -18,7 +18,7 @@ use super::assessment::{Assessment, Nodes};
 use super::cause::{Cause, ClaimProblem, NodeSet, VolumeLocation, VolumeMismatch};
 use super::labels::nearest;
 use super::outside::provisioner::{is_driver_missing, provisioner_of};
-use crate::warnings::dependencies::claim_keys;
+use crate::cluster::dependencies::claim_keys;
 
 /// Maximum number of nodes whose storage capacities are looked up one by one.
 const MAX_COMPARED_NODES: usize = 32;

@@ -9,7 +9,7 @@ use schedscope_api::workload_name::controller_of;
 use schedscope_api::{Duration, Object, Time};
 
 use super::life::{PodLife, Versions, just_before};
-use crate::node_outage::{has_outage, ready_condition, set_outage};
+use crate::cluster::node_outage::{has_outage, ready_condition, set_outage};
 
 /// How late a kubelet reports a change: the default of `nodeStatusUpdateFrequency`.
 const REPORT_DELAY: Duration = Duration::from_secs(10);

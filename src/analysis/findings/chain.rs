@@ -6,7 +6,8 @@ use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 
 use super::providers::{self, Need, Provider};
-use crate::causes::{Cause, ClusterState, OutsideCause, WorkloadName, diagnose_causes};
+use crate::causes::{Cause, OutsideCause, WorkloadName, find_causes};
+use crate::cluster::ClusterState;
 
 /// Maximum number of providers that are followed.
 const MAX_LINKS: usize = 4;
@@ -70,7 +71,7 @@ fn blocked_provider(
     match provider {
         Provider::Pending(key, cause) => {
             let pod = cluster.objects().pods.get(key)?;
-            let nodes = diagnose_causes(cluster, pod).nodes;
+            let nodes = find_causes(cluster, pod).nodes;
             let innermost = cause.blocker().unwrap_or(cause);
             Some((cluster.workload_of(pod), providers::find(cluster, Some(pod), innermost, &nodes)))
         }

@@ -8,7 +8,8 @@ use schedscope_api::startup::StartupError;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::plugins::helper::taints::untolerated;
 
-use crate::causes::{Cause, ClusterState, HolderRole, OutsideCause, VolumeInUse};
+use crate::causes::{Cause, HolderRole, OutsideCause, VolumeInUse};
+use crate::cluster::ClusterState;
 
 const OS: &str = "kubernetes.io/os";
 const ARCHITECTURE: &str = "kubernetes.io/arch";

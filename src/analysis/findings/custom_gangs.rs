@@ -5,8 +5,8 @@ use std::fmt;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 
-use crate::causes::ClusterState;
-use crate::explain::{counted, listed};
+use crate::cluster::ClusterState;
+use crate::wording::{counted, listed};
 
 /// The label or annotation that names the PodGroup of a pod, and what reads it.
 const GROUP_KEYS: [(&str, &str); 3] = [

@@ -19,16 +19,18 @@ use super::kubelet_actions::{ResizeReservation, StoppedReplica};
 use super::late_binding::LateBinding;
 use super::pods_ahead;
 use super::providers::{Need, Provider, is_ready};
+use super::reports::ClusterReport;
 use super::stateful_sets::outdated_pod;
 use super::vendors::labeled_source;
 use super::waits::Wait;
 use crate::causes::{
-    Cause, ClaimProblem, ClusterState, Diagnosis, OutsideCause, Oversize, SelectorAuthor, SelectorSource,
-    Setting, Shortage, TinyRequest, WorkloadName, as_clause, outside, tiny_memory_request,
+    Cause, Causes, ClaimProblem, OutsideCause, Oversize, SelectorAuthor, SelectorSource, Setting, Shortage,
+    TinyRequest, WorkloadName, outside, tiny_memory_request,
 };
-use crate::explain::selectors::{describe, describe_toleration};
-use crate::explain::{listed, request_text};
-use crate::warnings::dependencies::claim_keys;
+use crate::cluster::ClusterState;
+use crate::cluster::dependencies::claim_keys;
+use crate::wording::selectors::{describe, describe_toleration};
+use crate::wording::{as_clause, listed, request_text};
 
 /// Evidence that points to the origin of a cause. `Display` gives one sentence without a final period, which is
 /// not sanitized.
@@ -119,19 +121,24 @@ fn setting_of(pod: &Pod, cause: &Cause) -> Option<Setting> {
 }
 
 /// Returns what the other objects of a real cluster show about a diagnosed pod.
-pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Vec<Finding> {
+pub(crate) fn findings(
+    cluster: ClusterState<'_>,
+    pod: &Pod,
+    causes: &Causes,
+    reports: &[ClusterReport],
+) -> Vec<Finding> {
     // The cause has all that is known about a pod that has ended.
     if pod.is_terminal()
-        || matches!(diagnosis.cause(), Some(Cause::Outside(OutsideCause::KubeletRejected { .. })))
+        || matches!(causes.cause(), Some(Cause::Outside(OutsideCause::KubeletRejected { .. })))
     {
         return Vec::new();
     }
 
-    let mut found = Vec::from_iter(outdated_pod(cluster, pod, diagnosis.cause()));
+    let mut found = Vec::from_iter(outdated_pod(cluster, pod, causes.cause()));
     found.extend(tiny_memory_request(pod).map(Finding::TinyRequest));
-    found.extend(room_taken(cluster, pod, diagnosis));
+    found.extend(room_taken(cluster, pod, causes));
     found.extend(IncompleteGang::find(cluster, pod).map(Finding::IncompleteGang));
-    if pod.is_assigned() && diagnosis.cause().is_none() {
+    if pod.is_assigned() && causes.cause().is_none() {
         found.extend(LateBinding::find(cluster.inventory, pod).map(Finding::LateBinding));
     }
 
@@ -139,15 +146,15 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
         return found;
     }
     found.extend(StoppedReplica::find(cluster, pod).map(Finding::StoppedReplica));
-    let Some(root) = diagnosis.cause() else { return found };
+    let Some(root) = causes.cause() else { return found };
     let cause = root.blocker().unwrap_or(root);
 
-    let chain = Chain::follow(cluster, cluster.workload_of(pod), Some(pod), cause, &diagnosis.nodes);
+    let chain = Chain::follow(cluster, cluster.workload_of(pod), Some(pod), cause, &causes.nodes);
     let has_fault = chain.cycle.is_some()
         || chain.links.iter().any(|(_, provider)| provider.has_failed())
-        || diagnosis.reports.iter().any(|report| report.reason == "ProvisioningFailed");
+        || reports.iter().any(|report| report.reason == "ProvisioningFailed");
     if !has_fault {
-        found.extend(Wait::find(cluster, pod, cause, &diagnosis.reports).map(Finding::Wait));
+        found.extend(Wait::find(cluster, pod, cause, reports).map(Finding::Wait));
     }
 
     let neighbor = match chain.links.last() {
@@ -164,15 +171,17 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
     found.extend(providers);
     found.extend(neighbor);
 
-    let mut causes = std::iter::once(cause).chain(&diagnosis.elsewhere);
-    found.extend(causes.find_map(|it| ResizeReservation::find(cluster, it)).map(Finding::ResizeReservation));
+    let mut candidates = std::iter::once(cause).chain(&causes.elsewhere);
+    found.extend(
+        candidates.find_map(|it| ResizeReservation::find(cluster, it)).map(Finding::ResizeReservation),
+    );
     found.extend(stuck_terminating(cluster, cause));
     found.extend(claim_reference(cluster, pod, cause));
     found.extend(bypassed_binding(cluster, pod));
     found.extend(generator(cluster, pod, cause));
     found.extend(generated_holder(cluster, cause));
     found.extend(autoscaler(cluster, pod, cause));
-    if diagnosis.reports.iter().any(|report| report.is_message_omitted) {
+    if reports.iter().any(|report| report.is_message_omitted) {
         found.push(Finding::MessageOmitted);
     }
     found
@@ -216,9 +225,9 @@ fn stuck_terminating(cluster: ClusterState<'_>, cause: &Cause) -> Option<Finding
     })
 }
 
-fn room_taken(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Option<Finding> {
-    let Cause::Cordoned { .. } = diagnosis.cause()? else { return None };
-    pods_ahead::taking_room(cluster, pod, &diagnosis.nodes).map(Finding::RoomTaken)
+fn room_taken(cluster: ClusterState<'_>, pod: &Pod, causes: &Causes) -> Option<Finding> {
+    let Cause::Cordoned { .. } = causes.cause()? else { return None };
+    pods_ahead::taking_room(cluster, pod, &causes.nodes).map(Finding::RoomTaken)
 }
 
 fn difference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {

@@ -7,8 +7,9 @@ use schedscope_api::time::format_age;
 use schedscope_api::{Duration, NamespacedName, Quantity, Str};
 
 use crate::causes::outside::resize::{deferred, unallocated};
-use crate::causes::{Cause, ClusterState, OutsideCause, ResizePreemption, as_clause, outside};
-use crate::explain::{listed, request_text};
+use crate::causes::{Cause, OutsideCause, ResizePreemption, outside};
+use crate::cluster::ClusterState;
+use crate::wording::{as_clause, listed, request_text};
 
 /// The last pod of the same workload that a kubelet has rejected or evicted. `Display` gives one sentence without a
 /// final period.

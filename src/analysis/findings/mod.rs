@@ -2,7 +2,6 @@
 
 mod chain;
 mod comparisons;
-pub(crate) mod control_plane;
 mod custom_gangs;
 mod finding;
 mod kubelet_actions;
@@ -12,14 +11,12 @@ mod providers;
 mod reports;
 mod revisions;
 mod stateful_sets;
-mod stuck;
 mod vendors;
 mod waits;
 mod webhooks;
 
 pub use chain::Cycle;
 pub use comparisons::{NodePlatform, VolumeHolder};
-pub use control_plane::{ComponentState, Outage};
 pub use finding::Finding;
 pub(crate) use finding::{findings, workload_findings};
 pub use providers::{Exclusion, Need, Provider};
@@ -27,9 +24,6 @@ pub use reports::ClusterReport;
 pub(crate) use reports::{pod_reports, workload_reports};
 pub(crate) use revisions::EarlierRevision;
 pub(crate) use stateful_sets::blocks_stateful_set;
-pub(crate) use stuck::{Stuck, is_stuck_terminating};
-pub use stuck::{delays_replacement, is_stuck_running};
 pub(crate) use vendors::{has_sign_of_device, labeled_source};
-pub(crate) use waits::NODE_START;
 pub use waits::{Process, Wait};
 pub use webhooks::SilentWebhook;

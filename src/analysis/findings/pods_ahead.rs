@@ -8,7 +8,7 @@ use schedscope_api::{NamespacedName, Object, Str};
 use schedscope_sandbox::trial_scheduler::TrialScheduler;
 use schedscope_scheduler::input::Input;
 
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 
 /// Maximum number of pod and node pairs that are evaluated. With a longer queue, `fix` still simulates the uncordon.
 const MAX_PAIRS: usize = 2_000;

@@ -21,13 +21,16 @@ use schedscope_scheduler::plugins::helper::taints::untolerated;
 use super::vendors::{stem_of, suggests_device, vendor_of};
 use super::webhooks::SilentWebhook;
 use crate::causes::outside::provisioner::{csi_driver, is_csi_driver};
-use crate::causes::outside::{CreateFailure, missing_pods, top_controller, unready_condition};
+use crate::causes::outside::{CreateFailure, missing_pods, top_controller};
 use crate::causes::{
-    AffinityTargets, Cause, ClaimProblem, ClusterState, DiagnosisOutcome, OutsideCause, TaintClass,
-    WorkloadName, as_clause, daemon_node, diagnose_causes, known_taint,
+    AffinityTargets, Cause, ClaimProblem, DiagnosisOutcome, OutsideCause, TaintClass, WorkloadName,
+    daemon_node, find_causes, known_taint,
 };
-use crate::explain::selectors::describe;
-use crate::warnings::dependencies::claim_keys;
+use crate::cluster::ClusterState;
+use crate::cluster::dependencies::claim_keys;
+use crate::cluster::node_outage::unready_condition;
+use crate::wording::as_clause;
+use crate::wording::selectors::describe;
 
 /// Maximum number of nodes on which the pod of a provider is looked for.
 const MAX_NODES: usize = 50;
@@ -350,7 +353,7 @@ impl<'a> Search<'a> {
         if is_ready(pod) {
             return Provider::Ready(pod.key());
         }
-        match diagnose_causes(self.cluster, pod).outcome {
+        match find_causes(self.cluster, pod).outcome {
             DiagnosisOutcome::Blocked(cause) if pod.status.phase != "Running" => {
                 Provider::Pending(pod.key(), Box::new(cause))
             }

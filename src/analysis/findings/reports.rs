@@ -16,8 +16,9 @@ use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Str, Time};
 use serde::Serialize;
 
-use crate::causes::{Cause, ClusterState, OutsideCause, WorkloadName};
-use crate::warnings::dependencies::claim_keys;
+use crate::causes::{Cause, OutsideCause, WorkloadName};
+use crate::cluster::ClusterState;
+use crate::cluster::dependencies::claim_keys;
 
 /// Maximum number of reports.
 const MAX_REPORTS: usize = 3;

@@ -6,7 +6,8 @@ use schedscope_api::startup::StartupError;
 use schedscope_api::workloads::{Workload, WorkloadKind};
 
 use super::providers::is_ready;
-use crate::causes::{Cause, ClusterState, OutsideCause};
+use crate::causes::{Cause, OutsideCause};
+use crate::cluster::ClusterState;
 
 const REVISION: &str = "deployment.kubernetes.io/revision";
 

@@ -5,7 +5,8 @@ use schedscope_api::workloads::{StatefulSetSpec, Workload, WorkloadSpec};
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin};
 
 use super::finding::Finding;
-use crate::causes::{Cause, ClusterState, OutsideCause, outside};
+use crate::causes::{Cause, OutsideCause, outside};
+use crate::cluster::ClusterState;
 
 /// Returns the evidence that a pod keeps an old revision until it is deleted. `cause` is what blocks it.
 pub(super) fn outdated_pod(cluster: ClusterState<'_>, pod: &Pod, cause: Option<&Cause>) -> Option<Finding> {

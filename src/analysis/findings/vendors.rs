@@ -4,7 +4,8 @@ use schedscope_api::NamespacedName;
 use schedscope_api::objects::{Node, ObjectMeta, Pod};
 use schedscope_api::workloads::WorkloadKind;
 
-use crate::causes::{ClusterState, WorkloadName};
+use crate::causes::WorkloadName;
+use crate::cluster::ClusterState;
 
 /// The parts of a domain that identify no vendor or driver.
 const SHARED_WORDS: [&str; 6] = ["csi", "driver", "example", "k8s", "kubernetes", "x-k8s"];

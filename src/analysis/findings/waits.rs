@@ -11,10 +11,10 @@ use schedscope_api::{Duration, NamespacedName, Str, Time};
 
 use super::reports::ClusterReport;
 use super::vendors::suggests_device;
-use crate::causes::{Cause, ClaimProblem, ClusterState, OutsideCause, TaintClass, VolumeInUse, known_taint};
+use crate::autoscaling::NODE_START;
+use crate::causes::{Cause, ClaimProblem, OutsideCause, TaintClass, VolumeInUse, known_taint};
+use crate::cluster::ClusterState;
 
-/// Most nodes are ready well within this time. Bare metal and Windows nodes may not be.
-pub(crate) const NODE_START: Duration = Duration::from_secs(5 * 60);
 const PROVISIONING: Duration = Duration::from_secs(2 * 60);
 /// After this time, kube-controller-manager stops waiting for a kubelet to unmount a volume.
 const DETACHMENT: Duration = Duration::from_secs(6 * 60);

@@ -5,7 +5,7 @@ use schedscope_api::objects::ObjectMeta;
 use schedscope_api::webhooks::{CONFIGURATIONS, unreachable_webhook};
 use schedscope_api::{NamespacedName, Str};
 
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 
 /// An admission webhook that does not answer, with as much about it as the input has.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

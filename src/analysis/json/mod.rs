@@ -1,7 +1,7 @@
 //! The JSON form that all reports share.
 
 #[cfg(test)]
-pub(crate) mod schemas;
+pub(crate) mod tests;
 
 use serde::Serialize;
 

@@ -8,7 +8,7 @@ use schedscope_scheduler::plugins::names;
 
 use super::experiment::Factor;
 use super::goal::{Defect, Goal};
-use crate::node_outage::has_outage;
+use crate::cluster::node_outage::has_outage;
 
 /// Maximum number of replicas for which experiments are run.
 pub(super) const MAX_REPLICAS: usize = 1_000;

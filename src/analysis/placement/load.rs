@@ -7,7 +7,7 @@ use schedscope_api::Str;
 use schedscope_scheduler::framework::{NodeInfo, Resource};
 use schedscope_scheduler::plugins::helper::demands::requested;
 
-use crate::explain::amount_of;
+use crate::wording::amount_of;
 
 /// The difference in utilization, in millionths, from which a node counts as much fuller than another.
 const IMBALANCE: i64 = 250_000;

@@ -12,7 +12,7 @@ use super::rules::{RuleResolver, profile_goals};
 use super::search::{Attribution, CauseSearch};
 use super::trials::Trials;
 use crate::analysis::AnalysisError;
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 use crate::past::Past;
 
 /// The weights that are tried for the plugin of a goal, in order.

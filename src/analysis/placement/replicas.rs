@@ -5,7 +5,8 @@ use std::sync::Arc;
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{ObjectStore, Selector};
 
-use crate::causes::{ClusterState, WorkloadName};
+use crate::causes::WorkloadName;
+use crate::cluster::ClusterState;
 
 /// The pods of a workload, all of which have a node. Pods without a controller belong together if they are alike.
 #[derive(Clone, Debug)]

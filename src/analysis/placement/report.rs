@@ -18,11 +18,13 @@ use super::query::Placement;
 use super::search::{Attribution, Repetition};
 use super::step::{Step, StepKind};
 use crate::analysis::AnalysisError;
-use crate::causes::{ClusterState, WorkloadName};
+use crate::causes::WorkloadName;
+use crate::cluster::ClusterState;
 use crate::document::{Block, Document, Rank, Tone};
-use crate::explain::selectors::describe_term;
-use crate::explain::{OriginReport, counted, listed};
 use crate::past::Past;
+use crate::traces::OriginReport;
+use crate::wording::selectors::describe_term;
+use crate::wording::{counted, listed};
 
 /// Maximum number of nodes, factors or rules in a sentence.
 const MAX_NAMED: usize = 3;
@@ -37,7 +39,7 @@ pub struct PlacementReport {
     /// The answer in one sentence.
     pub headline: String,
     /// The pods, over the topology of the rule that the answer is about.
-    #[cfg_attr(test, schemars(with = "crate::json::schemas::Distribution"))]
+    #[cfg_attr(test, schemars(with = "crate::json::tests::Distribution"))]
     pub distribution: Distribution,
     /// The code of the reason why a rule is not met. Absent if all are.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -22,7 +22,7 @@ use schedscope_scheduler::trace::CycleTrace;
 use super::goal::{Aim, Defect, Domains, Goal};
 use super::load::NodeLoads;
 use super::replicas::{Replicas, nodes_of};
-use crate::node_outage::is_temporary;
+use crate::cluster::node_outage::is_temporary;
 
 /// Resolves the rules in pod specs against one cluster. It runs no plugin.
 pub(super) struct RuleResolver {

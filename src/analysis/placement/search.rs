@@ -27,9 +27,8 @@ use super::rules::RuleResolver;
 use super::step::{Step, StepKind, Walk, has_same_revision};
 use super::trials::{Competitors, Run, Trials, factors};
 use crate::analysis::AnalysisError;
-use crate::causes::ClusterState;
-use crate::explain::binding_time;
-use crate::node_outage::{has_outage, ready_condition};
+use crate::cluster::ClusterState;
+use crate::cluster::node_outage::{binding_time, has_outage, ready_condition};
 use crate::past::{Basis, Lookup, Past};
 
 /// The kinds of controllers that replace a pod unless they have deleted it themselves.

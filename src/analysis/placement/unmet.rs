@@ -13,7 +13,7 @@ use super::goal::{Defect, Goal};
 use super::replicas::{Replicas, nodes_of};
 use super::report::{defect_text, violation};
 use super::rules::RuleResolver;
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 
 /// The most domains whose numbers of pods follow a violation.
 const MAX_NUMBERS: usize = 4;

@@ -6,7 +6,7 @@ use schedscope_api::NamespacedName;
 use schedscope_api::inventory::{IgnoredInput, InputPart};
 use schedscope_api::summary::counted;
 
-use crate::explain::first_and_more;
+use crate::wording::first_and_more;
 
 /// Maximum number of pods that a warning names.
 const MAX_NAMED_PODS: usize = 3;

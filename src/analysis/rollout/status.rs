@@ -12,9 +12,10 @@ use schedscope_sandbox::controllers::prediction::{is_exclusive, waits_for_volume
 use schedscope_sandbox::store::CreateRejection;
 use schedscope_sandbox::workloads::{RolloutPod, RolloutProgress};
 
-use crate::causes::outside::unready_condition;
-use crate::causes::{ClusterState, Diagnosis, OutsideCause, WorkloadName, diagnose_causes, outside};
-use crate::warnings::dependencies::claim_keys;
+use crate::causes::{Causes, OutsideCause, WorkloadName, find_causes, outside};
+use crate::cluster::ClusterState;
+use crate::cluster::dependencies::claim_keys;
+use crate::cluster::node_outage::unready_condition;
 
 /// The state of a workload once its controller can make no more progress.
 #[derive(Clone, Debug, PartialEq)]
@@ -112,8 +113,8 @@ pub struct PendingPods {
     pub pods: Vec<NamespacedName>,
     /// Whether the pods have the current template.
     pub is_updated: bool,
-    /// The diagnosis of the first pod.
-    pub diagnosis: Diagnosis,
+    /// The causes of the first pod.
+    pub causes: Causes,
 }
 
 impl Rollout {
@@ -262,19 +263,16 @@ fn diagnose_pending(sandbox: &Sandbox, pods: &[RolloutPod]) -> Vec<PendingPods> 
     let mut pending: Vec<PendingPods> = Vec::new();
     for ((is_old, _), pods) in groups {
         let Some(first) = pods.first() else { continue };
-        let diagnosis = diagnose_causes(ClusterState::of(sandbox), first);
+        let causes = find_causes(ClusterState::of(sandbox), first);
         let pods = pods.iter().map(|pod| pod.key());
 
         // The last attempts of equal pods may have been made at different times.
-        match pending
-            .iter_mut()
-            .find(|it| it.is_updated != is_old && it.diagnosis.outcome == diagnosis.outcome)
-        {
+        match pending.iter_mut().find(|it| it.is_updated != is_old && it.causes.outcome == causes.outcome) {
             Some(same) => {
                 same.pods.extend(pods);
                 same.pods.sort();
             }
-            None => pending.push(PendingPods { pods: pods.collect(), is_updated: !is_old, diagnosis }),
+            None => pending.push(PendingPods { pods: pods.collect(), is_updated: !is_old, causes }),
         }
     }
     pending

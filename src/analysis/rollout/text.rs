@@ -4,7 +4,7 @@ use schedscope_sandbox::store::CreateRejection;
 
 use super::status::{Hold, PendingPods, Replicas, Rollout, RolloutState, Stall};
 use crate::document::{Column, Detail, Document, Rank, Table};
-use crate::explain::{counted, first_and_more};
+use crate::wording::{counted, first_and_more};
 
 /// Maximum number of nodes that are named.
 const MAX_NODES: usize = 5;
@@ -131,12 +131,12 @@ pub fn reasons(rollout: &Rollout, detail: Detail) -> Vec<String> {
         ));
     }
 
-    for PendingPods { pods, is_updated, diagnosis } in &rollout.pending {
+    for PendingPods { pods, is_updated, causes } in &rollout.pending {
         let count = counted(pods.len(), if *is_updated { "pod" } else { "old pod" });
         let verb = if pods.len() == 1 { "stays" } else { "stay" };
-        lines.push(format!("{count} {verb} Pending. {}.", diagnosis.outcome));
+        lines.push(format!("{count} {verb} Pending. {}.", causes.outcome));
         if detail == Detail::Full {
-            lines.extend(diagnosis.message.iter().map(|message| format!("kube-scheduler: {message}")));
+            lines.extend(causes.message.iter().map(|message| format!("kube-scheduler: {message}")));
         }
     }
 

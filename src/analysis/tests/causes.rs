@@ -1,8 +1,8 @@
 //! Tests for the root cause of a Pending pod.
 
-use schedscope_analysis::causes::{
-    Cause, ClusterState, Diagnosis, DiagnosisOutcome, NoPreemption, diagnose, nearest, tiny_memory_request,
-};
+use schedscope_analysis::causes::{Cause, DiagnosisOutcome, NoPreemption, nearest, tiny_memory_request};
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::diagnosis::{Diagnosis, diagnose};
 use schedscope_api::manifest::{Source, load};
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::testkit::plugins::Calls;
@@ -59,15 +59,16 @@ fn diagnosis(objects: &[String]) -> Diagnosis {
     let workloads = ClusterInput::new(&loaded.objects, loaded.controller_objects, true);
     let sandbox = sandbox(&text).with_controllers(Controllers::new(1).with_input(workloads));
     let found = diagnose(ClusterState::of(&sandbox), &sandbox.scheduler().objects().pods[&key("p")]);
-    let n_ruled_out: usize = found.funnel.rows.iter().map(|row| row.nodes.len()).sum();
-    assert_eq!(n_ruled_out + found.funnel.n_feasible, found.funnel.n_nodes);
+    let n_ruled_out: usize = found.causes.funnel.rows.iter().map(|row| row.nodes.len()).sum();
+    assert_eq!(n_ruled_out + found.causes.funnel.n_feasible, found.causes.funnel.n_nodes);
     found
 }
 
 /// Checks the root cause, followed by the other causes.
 #[track_caller]
 fn assert_causes(objects: &[String], expected: &[&str]) {
-    let found: Vec<String> = diagnosis(objects).causes().map(|it| format!("{}: {it}", it.code())).collect();
+    let found: Vec<String> =
+        diagnosis(objects).causes.all().map(|it| format!("{}: {it}", it.code())).collect();
     assert_eq!(found, expected);
 }
 
@@ -91,13 +92,18 @@ fn control_plane_is_set_aside_unless_it_is_the_only_node() {
     let (control_plane, p) = (node_with("cp", "", CONTROL_PLANE, ""), pod("p", "2", "", ""));
     let found = diagnosis(&[control_plane.clone(), node("a"), pod("x", "3", "", &on("a")), p.clone()]);
     assert_eq!(
-        found.outcome.to_string(),
+        found.causes.outcome.to_string(),
         "Insufficient cpu: requests 2, node a has 1 free; in use by pod/x in default (3)"
     );
-    assert_eq!(found.intended_nodes, ["a".into()]);
-    assert_eq!(found.preemption, Some(NoPreemption::NoLowerPriority { priority: 0 }));
-    let rows: Vec<_> =
-        found.funnel.rows.iter().map(|row| (row.plugin, row.is_set_aside, row.n_fit_otherwise)).collect();
+    assert_eq!(found.causes.intended_nodes, ["a".into()]);
+    assert_eq!(found.causes.preemption, Some(NoPreemption::NoLowerPriority { priority: 0 }));
+    let rows: Vec<_> = found
+        .causes
+        .funnel
+        .rows
+        .iter()
+        .map(|row| (row.plugin, row.is_set_aside, row.n_fit_otherwise))
+        .collect();
     assert_eq!(rows, [("TaintToleration", true, 1), ("NodeResourcesFit", false, 1)]);
     assert_causes(
         &[control_plane, p],
@@ -145,7 +151,7 @@ fn unusable_node_is_a_cause_only_if_the_pod_would_fit_there() {
     ] {
         let codes = |others: &[String]| {
             let objects = [&[node_with("b", "", state, ""), pod("p", "3", "", "")], others].concat();
-            diagnosis(&objects).causes().map(Cause::code).collect::<Vec<_>>()
+            diagnosis(&objects).causes.all().map(Cause::code).collect::<Vec<_>>()
         };
         let (small, filler) = (node("a").replace("'4'", "'2'"), pod("x", "2", "", &on("b")));
         assert_eq!(codes(std::slice::from_ref(&small)), [code]);
@@ -213,11 +219,11 @@ fn selector_names_the_requirement_and_what_blocks_the_pod_next() {
     };
     let found = diagnosis(&with("node-role.kubernetes.io/master: ''"));
     assert_eq!(
-        found.outcome.to_string(),
+        found.causes.outcome.to_string(),
         "nodeSelector node-role.kubernetes.io/master= matches no node (the label is deprecated; nodes have \
          node-role.kubernetes.io/control-plane)"
     );
-    assert_eq!(found.further.iter().map(Cause::code).collect::<Vec<_>>(), ["taint"]);
+    assert_eq!(found.causes.further.iter().map(Cause::code).collect::<Vec<_>>(), ["taint"]);
     assert_causes(
         &with("disk: nvme"),
         &["node-selector: nodeSelector disk=nvme matches no node (found: \"hdd\", \"ssd\")"],
@@ -550,7 +556,10 @@ fn resource_claim_is_followed_to_its_class_and_devices() {
 fn preemption_is_predicted_or_under_way() {
     let p = pod("p", "2", "", ", priority: 10");
     let found = diagnosis(&[node("a"), pod("x", "3", "", &on("a")), p.clone()]);
-    assert_eq!(found.outcome, DiagnosisOutcome::Preempts { node: "a".into(), victims: vec![key("x")] });
+    assert_eq!(
+        found.causes.outcome,
+        DiagnosisOutcome::Preempts { node: "a".into(), victims: vec![key("x")] }
+    );
     let terminating = ", deletionTimestamp: '2026-01-01T00:00:30Z'";
     assert_causes(
         &[
@@ -574,7 +583,7 @@ fn gang_must_be_complete_and_fit_as_a_whole() {
         let sandbox = build(&(manifest + &members[..n_members].concat()), None, &Calls::default(), options);
         let scheduler = sandbox.scheduler();
         let found = diagnose(ClusterState::of(&sandbox), &scheduler.objects().pods[&key("p")]);
-        (found.outcome.to_string(), found.further.iter().map(Cause::code).collect::<Vec<_>>())
+        (found.causes.outcome.to_string(), found.causes.further.iter().map(Cause::code).collect::<Vec<_>>())
     };
     assert_eq!(
         causes(2),
@@ -634,7 +643,7 @@ fn old_revision_holding_resources_is_the_root_cause_only_if_it_is_never_removed(
             replica("p", "r2", "3", ""),
         ]);
         let is_deadlock = matches!(found.cause(), Some(Cause::OldRevision { is_deadlock: true, .. }));
-        (found.causes().map(Cause::code).collect::<Vec<_>>(), is_deadlock)
+        (found.causes.all().map(Cause::code).collect::<Vec<_>>(), is_deadlock)
     };
     assert_eq!(codes(0), (vec!["old-revision"], true));
     assert_eq!(codes(1), (vec!["full", "old-revision"], false));

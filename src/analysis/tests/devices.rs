@@ -270,7 +270,7 @@ fn result_explains_why_each_device_does_not_match_the_claim() {
     let view = sandbox.scheduler().view();
     let trace = view.cycle.as_deref().unwrap();
     assert_eq!(trace.pod_key().name.as_ref(), "p2");
-    let (pools, claims) = schedscope_analysis::explain::devices(&view, trace, &trace.nodes()[0]).unwrap();
+    let (pools, claims) = schedscope_analysis::traces::devices(&view, trace, &trace.nodes()[0]).unwrap();
     assert_eq!((pools, claims.len()), (Vec::<String>::new(), 1));
     let request = &claims[0].requests[0];
     assert_eq!(request.headline, "Request r: 1 device of class gpu; 0 of 4 devices eligible.");

@@ -1,6 +1,6 @@
 //! Tests of the commands, consequences and order of fixes. Each fix is also applied to a fresh copy of the cluster.
 
-use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::fix::{
     Advice, Change, Consequence, Fix, FixQuery, FixReport, FixStep, Objection, Risk,
 };

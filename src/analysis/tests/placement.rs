@@ -1,7 +1,7 @@
 //! The goals of pods that run, and the causes that experiments find when one is missed.
 
 use schedscope_analysis::Past;
-use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::placement::PlacementReport;
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::job::JobHandle;

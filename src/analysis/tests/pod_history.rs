@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{DecisionMode, EventLine};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{DecisionMode, EventLine};
 use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
@@ -27,7 +27,7 @@ fn log(sandbox: &Sandbox, name: &str) -> Arc<PodLog> {
 }
 
 fn last_event(sandbox: &Sandbox, name: &str) -> EventLine {
-    explain::since_last_attempt(&view(sandbox), &log(sandbox, name)).pop().expect("an event")
+    traces::since_last_attempt(&view(sandbox), &log(sandbox, name)).pop().expect("an event")
 }
 
 /// Returns each plugin's queueing hint as `plugin hint: reason`.
@@ -47,7 +47,7 @@ fn bound_pod(name: &str, cpu: &str, node: &str) -> String {
 fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
     let manifest = node("a", "1") + &bound_pod("filler", "1", "a") + &pod("p", "1", "", "");
     let mut sandbox = drained(&manifest);
-    let description = explain::describe_pod(&view(&sandbox), &key("p"), DecisionMode::Applied).unwrap();
+    let description = traces::describe_pod(&view(&sandbox), &key("p"), DecisionMode::Applied).unwrap();
     assert_starts_with(&description.next, "Can be requeued by: deletion of a scheduled pod");
     assert!(description.next.contains("the flush in"), "{}", description.next);
     assert_eq!(last_event(&sandbox, "p").text, "back to unschedulablePods after the attempt");
@@ -74,8 +74,8 @@ fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
     let log = log(&sandbox, "p");
     let numbers: Vec<u64> = log.attempts.iter().map(|attempt| attempt.number).collect();
     assert_eq!(numbers, [1, 2]);
-    let (attempt, before) = explain::attempt_and_previous(&log, 2).expect("the second attempt");
-    let description = explain::describe_attempt(attempt, before);
+    let (attempt, before) = traces::attempt_and_previous(&log, 2).expect("the second attempt");
+    let description = traces::describe_attempt(attempt, before);
     assert_eq!(
         description.trigger,
         "AssignedPodDelete default/filler (Queue by NodeResourcesFit); popped from backoffQ, since activeQ was empty"
@@ -100,7 +100,7 @@ fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
 fn rejecting_plugins_list_their_registered_events() {
     let sandbox = drained(&(node("a", "1") + &pod("p", "2", "", "")));
     let view = view(&sandbox);
-    let registered_events = explain::registered_events(&view, &view.unschedulable_pods[0]);
+    let registered_events = traces::registered_events(&view, &view.unschedulable_pods[0]);
     let fit = &registered_events[0];
     assert_eq!(&*fit.plugin, "NodeResourcesFit");
     // UpdateNodeTaint is added for every plugin that registers node additions.

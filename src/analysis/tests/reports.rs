@@ -1,11 +1,12 @@
 //! Tests for what the cluster's own components report about a stuck pod.
 
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::causes::{ClusterState, diagnose};
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::diagnosis::diagnose;
 use schedscope_analysis::document::{Detail, Document};
-use schedscope_analysis::explain::report::{Summary, write_summary};
-use schedscope_analysis::fix::next_steps::{Actor, Instruction};
+use schedscope_analysis::explain::{Summary, write_summary};
 use schedscope_analysis::fix::{FixQuery, document};
+use schedscope_analysis::instruction::{Actor, Instruction};
 use schedscope_api::NamespacedName;
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::shell::ConnectionFlags;

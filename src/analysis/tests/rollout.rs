@@ -96,7 +96,7 @@ fn deployment_stalls_within_max_surge_and_max_unavailable() {
     assert_eq!(summary(&rollout), (Stalled(Stall::Pending), [2, 3, 3, 1]));
     assert_eq!((rollout.replicas.desired, rollout.exceeded_deadline), (4, Some(Duration::from_secs(10))));
     assert_eq!(rollout.pending.iter().map(|it| it.pods.len()).collect::<Vec<_>>(), [2]);
-    let message = rollout.pending[0].diagnosis.message.as_deref().unwrap();
+    let message = rollout.pending[0].causes.message.as_deref().unwrap();
     assert!(message.starts_with("0/3 nodes are available: 3 Insufficient cpu."), "{message}");
 }
 

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_analysis::Analysis as _;
+use schedscope_analysis::cluster::recorded::{VerdictAgreement, VerdictDifference};
 use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::warnings::{
-    Answer, Checked, LikelyReason, Severity, VerdictAgreement, VerdictDifference, WarningSubject, Warnings,
-    cluster_warnings, write_doubt, write_verdicts,
+    Answer, Checked, LikelyReason, Severity, WarningSubject, Warnings, cluster_warnings, write_doubt,
+    write_verdicts,
 };
 use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_api::inventory::{Approximation, Coverage, Inventory, SchedulingEvent, SkippedObject};

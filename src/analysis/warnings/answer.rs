@@ -18,22 +18,22 @@ use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::{Scheduler, hold};
 
 use super::assumption::{Action, Assumption, PodSource};
-use super::dependencies::{Admission, Dependencies, Dependency, Lift, Need, claim_keys};
 use super::doubt::{Doubt, doubts};
 use super::evidence::Evidence;
 use super::features::Feature;
-use super::gaps::{GapEvidence, Gaps};
 use super::list::{Findings, Warnings};
-use super::recorded::{
-    ComparedVerdict, RecordedVerdict, VerdictAgreement, VerdictComparison, VerdictDifference,
-    is_caused_by_pods, is_known_reason,
-};
 use super::unknown_value::UnknownValue;
 use super::unread::Unwatched;
 use super::warning::{GapEffect, LikelyReason, Severity, WarningSubject};
 use super::{extenders, invalid_objects};
-use crate::causes::ClusterState;
 use crate::causes::outside::SkippedRequeue;
+use crate::cluster::ClusterState;
+use crate::cluster::dependencies::{Admission, Dependencies, Dependency, Lift, Need, claim_keys};
+use crate::cluster::gaps::{GapEvidence, Gaps};
+use crate::cluster::recorded::{
+    ComparedVerdict, RecordedVerdict, VerdictAgreement, VerdictComparison, VerdictDifference,
+    is_caused_by_pods, is_known_reason,
+};
 
 /// Maximum number of pending pods that are evaluated to confirm that pods are missing.
 const MAX_SAMPLES: usize = 8;

@@ -9,9 +9,9 @@ use schedscope_api::objects::{Pod, PodDisruptionBudget};
 use schedscope_api::webhooks::{PodRequest, PodWebhook};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
-use super::dependencies::claim_keys;
 use crate::causes::WorkloadName;
 use crate::causes::outside::provisioner::csi_driver;
+use crate::cluster::dependencies::claim_keys;
 
 /// Something that the simulation did, and on which its verdict depends.
 #[derive(Clone, Copy, Debug)]

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{Kind, ObjectStore};
 
-use super::gaps::{GapEvidence, Gaps};
 use super::invalid_objects;
 use super::list::{Findings, Warnings};
 use super::unread::Unwatched;
 use super::warning::{Severity, WarningSubject};
+use crate::cluster::gaps::{GapEvidence, Gaps};
 
 /// Returns the warnings about a cluster as it was loaded, regardless of any query. Reads every pod once.
 pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warnings {

@@ -18,14 +18,16 @@ use schedscope_scheduler::hold;
 use serde_json::json;
 
 use super::assumption::{Assumption, PodSource};
-use super::recorded::RecordedVerdict;
 use crate::causes::outside::provisioner::is_driver_missing;
 use crate::causes::outside::{
-    MAX_EVALUATIONS, inactive_controller, is_overdue, reported_rejection, unattempted_pod, unready_condition,
+    MAX_EVALUATIONS, inactive_controller, is_overdue, reported_rejection, unattempted_pod,
 };
-use crate::causes::{ClusterState, OutsideCause, TerminationBlock, WorkloadName, as_clause, outside};
-use crate::explain::listed;
-use crate::findings::control_plane::{ComponentState, Outage, last_created};
+use crate::causes::{OutsideCause, TerminationBlock, WorkloadName, outside};
+use crate::cluster::ClusterState;
+use crate::cluster::control_plane::{ComponentState, Outage, last_created};
+use crate::cluster::node_outage::unready_condition;
+use crate::cluster::recorded::RecordedVerdict;
+use crate::wording::{as_clause, listed};
 
 /// A kubelet keeps reporting a volume that it cannot refresh, but its rate limit allows only one Event in 5 minutes.
 const MAX_MOUNT_EVENT_AGE: Duration = Duration::from_secs(15 * 60);

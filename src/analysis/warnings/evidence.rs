@@ -7,10 +7,10 @@ use schedscope_sandbox::Sandbox;
 
 use super::assumption::{Action, Assumption};
 use super::doubt::Doubt;
-use super::gaps::GapEvidence;
 use super::list::Warnings;
 use super::unread::Unwatched;
 use super::warning::{Warning, WarningSubject};
+use crate::cluster::gaps::GapEvidence;
 
 /// What a finding depends on.
 #[derive(Clone, Copy, Debug)]

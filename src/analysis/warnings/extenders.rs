@@ -8,7 +8,7 @@ use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::CycleOutcome;
 
 use crate::analysis::scratch_copy;
-use crate::causes::ClusterState;
+use crate::cluster::ClusterState;
 
 /// Runs the cycle of a Pending pod on a copy. Returns the scheduler's message if the extenders leave it no node.
 pub(super) fn rejection(sandbox: &Sandbox, pod: &Arc<Pod>) -> Option<String> {

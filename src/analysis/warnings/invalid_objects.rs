@@ -8,9 +8,9 @@ use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName};
 
 use super::answer::{Answer, Aspect};
-use super::dependencies::claim_keys;
 use super::list::Findings;
 use super::warning::{Severity, WarningSubject};
+use crate::cluster::dependencies::claim_keys;
 
 /// Maximum number of objects that get a warning of their own, and of fields that one warning names.
 const MAX_LISTED: usize = 3;

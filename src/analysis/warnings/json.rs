@@ -5,8 +5,8 @@ use serde::Serialize;
 
 use super::code::WarningCode;
 use super::list::Warnings;
-use super::recorded::VerdictAgreement;
 use super::warning::Severity;
+use crate::cluster::recorded::VerdictAgreement;
 
 /// The keys that every JSON report has in addition to its own.
 #[derive(Debug, Serialize)]

@@ -6,10 +6,10 @@ use schedscope_api::inventory::{Approximation, InputPart, Inventory};
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 
 use super::assumption::Assumption;
-use super::gaps::GapEvidence;
-use super::recorded::{ComparedVerdict, VerdictAgreement};
 use super::unread::{Unread, UnreadKind, UnreadReason, Unwatched};
 use super::warning::{GapEffect, Severity, Warning, WarningSubject};
+use crate::cluster::gaps::GapEvidence;
+use crate::cluster::recorded::{ComparedVerdict, VerdictAgreement};
 
 /// The warnings of an answer or a cluster, and the cluster's verdicts that belong beside the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -2,10 +2,10 @@
 
 use super::assumption::Assumption;
 use super::list::Warnings;
-use super::recorded::{ComparedVerdict, VerdictAgreement};
 use super::warning::{Severity, Warning};
+use crate::cluster::recorded::{ComparedVerdict, VerdictAgreement};
 use crate::document::{Block, Detail, Document, Paragraph, Rank, Tone};
-use crate::explain::{counted, listed};
+use crate::wording::{counted, listed};
 
 /// Maximum number of distinct messages of the cluster that are shown as text.
 const MAX_MESSAGES: usize = 10;

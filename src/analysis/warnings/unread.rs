@@ -8,7 +8,7 @@ use schedscope_api::inventory::{Coverage, Inventory};
 
 use super::assumption::Assumption;
 use super::code::WarningCode;
-use crate::explain::listed;
+use crate::wording::listed;
 
 /// A group of kinds that no scheduler watches completely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,13 +8,13 @@ use schedscope_scheduler::config::{Behavior, NotEvaluated, Release};
 use super::code::WarningCode;
 use super::doubt::Doubt;
 use super::features::Feature;
-use super::gaps::GapEvidence;
 use super::ignored;
 use super::invalid_objects::InvalidObjects;
-use super::recorded::VerdictDifference;
 use super::unknown_value::UnknownValue;
 use super::unread::Unread;
-use crate::explain::{counted, listed};
+use crate::cluster::gaps::GapEvidence;
+use crate::cluster::recorded::VerdictDifference;
+use crate::wording::{counted, listed};
 
 /// Maximum number of names in a sentence.
 const N_NAMES: usize = 3;

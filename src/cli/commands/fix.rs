@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use clap::Args;
 use schedscope_analysis::autoscaling::PoolReport;
-use schedscope_analysis::causes::{ClusterState, MissingPods};
+use schedscope_analysis::causes::MissingPods;
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::explain::MissingPodsReport;
 use schedscope_analysis::fix::document::{write, write_missing_pods};
-use schedscope_analysis::fix::next_steps::NextStep;
 use schedscope_analysis::fix::{
-    Advice, Change, Fix, FixAction, FixQuery, FixReport, MissingPodsReport, find_fixes, instruction,
+    Advice, Change, Fix, FixAction, FixQuery, FixReport, find_fixes, instruction,
 };
+use schedscope_analysis::instruction::NextStep;
 use schedscope_analysis::rollout::{roll_out, working_copy};
 use schedscope_analysis::subject::Question;
 use schedscope_api::shell::ConnectionFlags;

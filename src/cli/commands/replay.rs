@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use schedscope_analysis::explain::counted;
 use schedscope_analysis::provenance::Provenance;
 use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
+use schedscope_analysis::wording::counted;
 use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::recorded::bundled::BUNDLED;

@@ -1,10 +1,11 @@
 //! `schedscope run`: schedules until idle and prints the placement of each pod.
 
 use clap::Args;
-use schedscope_analysis::causes::{ClusterState, unknown_cause};
+use schedscope_analysis::causes::unknown_cause;
+use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::document::{Column, Table};
-use schedscope_analysis::explain::first_and_more;
 use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome};
+use schedscope_analysis::wording::first_and_more;
 use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::{PodState, RunSummary, run_with_cycle_time};

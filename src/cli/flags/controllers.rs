@@ -5,7 +5,7 @@ use std::ffi::OsString;
 
 use anyhow::bail;
 use clap::{Args, ValueEnum};
-use schedscope_analysis::explain::first_and_more;
+use schedscope_analysis::wording::first_and_more;
 use schedscope_api::manifest::{Loaded, Source};
 use schedscope_api::workloads::{ControllerObject, WorkloadKind, WorkloadSpec};
 use schedscope_sandbox::controllers::manager::{ControllerKind, ControllerSettings};

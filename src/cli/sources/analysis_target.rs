@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{anyhow, bail};
 use clap::{Args, ValueEnum};
 use schedscope_analysis::Past;
-use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::provenance::{ClusterSource, Provenance};
 use schedscope_analysis::subject::{Question, Subject, SubjectName};
 use schedscope_api::Str;
@@ -26,13 +26,11 @@ use crate::cli::configuration::profiles::ALLOW_EXTENDERS_UNUSED;
 use crate::cli::configuration::recorded_release;
 use crate::cli::flags::controllers::Sample;
 use crate::cli::flags::{ConnectionArgs, GateArgs, InputArgs, RecordArgs};
-use crate::cli::output::print_notice;
-use crate::cli::output::print_summary_of_report;
+use crate::cli::output::{print_notice, print_summary_of_report};
 use crate::cli::program::Program;
-use crate::cli::sources::pod_file;
 use crate::cli::sources::recorded_state::RecordedPosition;
 use crate::cli::sources::setup::{self, RunMode, SandboxInputs, Setup};
-use crate::cli::sources::{connection, dump};
+use crate::cli::sources::{connection, dump, pod_file};
 
 /// The flags that select something other than the cluster of the kubeconfig.
 pub(crate) const OFFLINE_SOURCES: [&str; 3] = ["filenames", "rec", "sample"];

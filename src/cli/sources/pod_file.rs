@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use schedscope_analysis::explain::first_and_more;
 use schedscope_analysis::subject::Resolution;
+use schedscope_analysis::wording::first_and_more;
 use schedscope_api::workloads::{ControllerObject, Workload};
 use schedscope_api::{Kind, NamespacedName, Object};
 use schedscope_sandbox::Sandbox;

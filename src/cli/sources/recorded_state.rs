@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail};
 use schedscope_analysis::AnalysisError;
-use schedscope_analysis::explain::report::HistoryError;
+use schedscope_analysis::explain::HistoryError;
 use schedscope_analysis::provenance::Provenance;
 use schedscope_api::Time;
 use schedscope_api::fact::{HEARTBEAT_TIMEOUT, Outage};

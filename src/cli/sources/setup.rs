@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
+use schedscope_analysis::cluster::recorded::RecordedVerdict;
 use schedscope_analysis::provenance::{ClusterSource, Provenance};
-use schedscope_analysis::warnings::RecordedVerdict;
 use schedscope_api::dump::SchedulerPod;
 use schedscope_api::inventory::{Coverage, IgnoredInput, InputPart, Inventory};
 use schedscope_api::manifest::{LoadOptions, LoadReport, Source};

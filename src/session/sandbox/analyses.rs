@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use schedscope_analysis::capacity::CapacityQuery;
-use schedscope_analysis::causes::{ClusterState, WorkloadName};
-use schedscope_analysis::fix::{Fix, FixQuery, MissingPodsReport, find_fixes};
+use schedscope_analysis::causes::WorkloadName;
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::explain::MissingPodsReport;
+use schedscope_analysis::fix::{Fix, FixQuery, find_fixes};
 use schedscope_analysis::subject::{Question, SubjectName};
 use schedscope_analysis::{Analysis as _, Past};
 use schedscope_api::{Duration, NamespacedName};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use schedscope_analysis::Past;
-use schedscope_analysis::causes::ClusterState;
-use schedscope_analysis::explain::report::{
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::explain::{
     CycleSource, ExplainQuery, ExplainReport, ExplainedCycle, FoundPod, HistoryError, HistoryQuery,
     HistoryReport, RecordedCycle, explain_cycle, explain_from_events, explain_node, explain_workload,
 };

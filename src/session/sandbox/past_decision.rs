@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain::report::{CycleSource, ExplainedCycle};
+use schedscope_analysis::explain::{CycleSource, ExplainedCycle};
 use schedscope_api::{NamespacedName, ObjectStore};
 use schedscope_debugger::{CannotStep, Debugger, StepSize};
 use schedscope_sandbox::reevaluation::Reevaluation;

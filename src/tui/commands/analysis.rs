@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use schedscope_analysis::explain::glossary::{first_phase, session_entries};
 use schedscope_analysis::subject::SubjectName;
+use schedscope_analysis::traces::glossary::{first_phase, session_entries};
 use schedscope_api::workload_name::WorkloadName;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use memchr::memchr2;
 use memchr::memmem::Finder;
 
-use schedscope_analysis::explain::glossary;
-use schedscope_analysis::explain::glossary::TermKind;
+use schedscope_analysis::traces::glossary;
+use schedscope_analysis::traces::glossary::TermKind;
 use schedscope_api::Kind;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_sandbox::edit::parse::FORMS;

@@ -6,7 +6,8 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use schedscope_analysis::document::{Block, Column, Detail, Document, Paragraph, Table};
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
+use schedscope_analysis::wording;
 use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str, Time, Uid};
 use schedscope_recording::{Mark, MarkKind};
@@ -257,7 +258,7 @@ impl Report<'_> {
         self.end_attempt()?;
 
         let mut out = Document::new(Detail::Full);
-        out.heading_at(2, format!("Summary: {}", explain::counted(self.summary.len(), "cycle")));
+        out.heading_at(2, format!("Summary: {}", wording::counted(self.summary.len(), "cycle")));
         if !self.summary.is_empty() {
             let rows = self.summary.into_iter().map(|(number, [at, pod, mut outcome])| {
                 outcome.extend(
@@ -294,7 +295,7 @@ fn write_attempt(out: &mut Document, trace: &CycleTrace, at: &str, outcome: &Cyc
         }
         CycleOutcome::Skipped { reason } => out.paragraph(reason.to_string()),
         _ => {
-            if let Some(text) = explain::selection(trace) {
+            if let Some(text) = traces::selection(trace) {
                 out.paragraph(format!("{}.", capitalized(&text)));
             }
         }
@@ -346,18 +347,18 @@ fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, no
     out.heading(format!(
         "Filter: {} of {}",
         filter.n_feasible(),
-        explain::counted(filter.verdicts.len(), "node")
+        wording::counted(filter.verdicts.len(), "node")
     ));
     let (skipped, plugins): (Vec<&str>, Vec<&str>) =
         filter.plugins.iter().partition(|plugin| filter.skipped.contains(*plugin));
     write_skipped(out, &skipped);
     for call in &filter.extenders {
-        out.paragraph(format!("Extender {}.", explain::describe_extender_call(call)));
+        out.paragraph(format!("Extender {}.", traces::describe_extender_call(call)));
     }
 
     let rows = filter_rows(trace, filter, nodes_max);
     let selected = rows.iter().position(|row| trace.selected_node().is_some_and(|node| row.nodes == [node]));
-    let is_skipped = explain::extenders_code(trace, filter) == Code::Skip;
+    let is_skipped = traces::extenders_code(trace, filter) == Code::Skip;
     let skipped_extenders = plugins.iter().position(|plugin| is_skipped && *plugin == EXTENDER_NAME);
     let cells = |FilterRow { nodes, verdict, by_extender }: &FilterRow<'_>| {
         let rejecting =
@@ -371,7 +372,7 @@ fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, no
         };
         let extender = by_extender.map(|status| format!("; extender: {}", status.message()));
 
-        let mut cells = vec![explain::first_and_more(nodes.iter(), 3)];
+        let mut cells = vec![wording::first_and_more(nodes.iter(), 3)];
         cells.extend((0..plugins.len()).map(|position| sign(position).to_owned()));
         cells.push(verdict_text(verdict) + &extender.unwrap_or_default());
         cells
@@ -386,13 +387,13 @@ fn write_post_filter(out: &mut Document, trace: &PostFilterTrace, nodes_max: usi
     write_verdicts(out, Phase::PostFilter, &trace.verdicts);
 
     let Some(evidence) = &trace.evidence else { return };
-    out.paragraph(format!("{}.", capitalized(&explain::preemption(evidence))));
+    out.paragraph(format!("{}.", capitalized(&traces::preemption(evidence))));
     if evidence.candidates.is_empty() {
         return;
     }
 
     let (shown, others) = evidence.candidates.split_at(nodes_max.min(evidence.candidates.len()));
-    let mut rows: Vec<_> = shown.iter().map(|it| [it.node_name.to_string(), explain::victims(it)]).collect();
+    let mut rows: Vec<_> = shown.iter().map(|it| [it.node_name.to_string(), traces::victims(it)]).collect();
     if !others.is_empty() {
         rows.push([format!("{} more", others.len()), String::new()]);
     }
@@ -427,7 +428,7 @@ fn write_score(out: &mut Document, score: &ScoreTrace, host: Option<&Str>, nodes
     let mut columns = vec![Column::name("Node")];
     columns.extend(plugins.iter().map(|it| Column::word(format!("{} ×{}", it.plugin, it.weight))));
     columns.push(Column::word("Total"));
-    out.heading(format!("Score: {}", explain::counted(score.nodes.len(), "node")));
+    out.heading(format!("Score: {}", wording::counted(score.nodes.len(), "node")));
     out.table(Table::new(columns, rows).with_selected(shown.iter().position(|at| is_selected(*at))));
 
     write_skipped(out, &score.skipped.iter().copied().collect::<Vec<_>>());
@@ -435,7 +436,7 @@ fn write_score(out: &mut Document, score: &ScoreTrace, host: Option<&Str>, nodes
 
 fn write_skipped(out: &mut Document, plugins: &[&str]) {
     if !plugins.is_empty() {
-        out.paragraph(format!("Skipped: {}.", explain::listed(plugins, usize::MAX)));
+        out.paragraph(format!("Skipped: {}.", wording::listed(plugins, usize::MAX)));
     }
 }
 

@@ -4,7 +4,8 @@ mod keywords;
 mod legend;
 pub(crate) mod terms;
 
-use schedscope_analysis::explain::glossary::{self, GlossaryEntry};
+use schedscope_analysis::traces::glossary;
+use schedscope_analysis::traces::glossary::GlossaryEntry;
 use schedscope_scheduler::view::View;
 
 use crate::action::Action;

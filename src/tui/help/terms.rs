@@ -1,6 +1,6 @@
 //! Glossary lookups for a term or for the selected subject.
 
-use schedscope_analysis::explain::glossary;
+use schedscope_analysis::traces::glossary;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::view::View;
 

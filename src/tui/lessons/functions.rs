@@ -3,7 +3,8 @@
 use std::any::TypeId;
 use std::collections::BTreeSet;
 
-use schedscope_analysis::explain::{PodLocation, amount, locate_pod};
+use schedscope_analysis::traces::{PodLocation, locate_pod};
+use schedscope_analysis::wording::amount;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::calls::{CallResult, CallsError};
 use schedscope_scheduler::framework::call_observer::Method;

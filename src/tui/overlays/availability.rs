@@ -4,9 +4,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-use schedscope_analysis::explain::counted;
 use schedscope_analysis::whatif::text::{AVAILABILITY_COLUMNS, availability_cells};
 use schedscope_analysis::whatif::{Availability, Impact};
+use schedscope_analysis::wording::counted;
 use schedscope_api::Duration;
 
 use super::OverlayCx;

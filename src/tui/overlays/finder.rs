@@ -15,8 +15,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_analysis::explain::glossary;
-use schedscope_analysis::explain::glossary::{TermKind, first_phase};
+use schedscope_analysis::traces::glossary;
+use schedscope_analysis::traces::glossary::{TermKind, first_phase};
 use schedscope_api::Str;
 use schedscope_scheduler::pod_names::{PodName, PodNames};
 

@@ -6,7 +6,8 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use schedscope_analysis::document::{Detail, Document};
-use schedscope_analysis::fix::{Fix, FixReport, MissingPodsReport, document};
+use schedscope_analysis::explain::MissingPodsReport;
+use schedscope_analysis::fix::{Fix, FixReport, document};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::summary::counted;
 use schedscope_session::{AnalysisCommand, AnalysisResult, SessionCommand, SessionView};

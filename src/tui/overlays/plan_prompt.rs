@@ -9,7 +9,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
 use schedscope_api::Duration;
 use schedscope_api::summary::counted;
 use schedscope_api::time::human_duration;
@@ -214,7 +214,7 @@ fn sentences(plan: &Plan, view: &SessionView) -> Vec<(String, Role)> {
     let is_own_cycle = plan.group.is_none() && view.fork_view.is_none();
     if is_own_cycle
         && let Some(trace) = &view.scheduler.cycle
-        && let Some(why) = explain::selection(trace)
+        && let Some(why) = traces::selection(trace)
     {
         lines.push((why, Role::Muted));
     }

@@ -16,10 +16,11 @@ use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span, Text};
 use ratatui::widgets::StatefulWidget;
+use schedscope_analysis::wording;
 use tui_tree_widget::{Tree, TreeItem, TreeState};
 
 use schedscope_analysis::causes::reason_name;
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::framework::Code;
@@ -567,7 +568,7 @@ fn render_verdict(area: &mut Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>)
         role => role,
     };
 
-    let next = match explain::next_phase(trace) {
+    let next = match traces::next_phase(trace) {
         Some(phase) => format!("{} next: {phase}", cx.glyphs.next),
         None => String::new(),
     };
@@ -682,7 +683,7 @@ impl TreeDrawer<'_> {
         }
 
         let is_done = phase <= self.trace.phase;
-        let is_next = explain::next_phase(self.trace) == Some(phase);
+        let is_next = traces::next_phase(self.trace) == Some(phase);
         let name_style = self.style(match (is_next, is_done) {
             (true, _) => Role::Accent,
             (false, true) => Role::Strong,
@@ -751,9 +752,9 @@ impl TreeDrawer<'_> {
                     trace.pre_filter.iter().flatten().filter_map(|verdict| verdict.node_names.as_ref());
                 Some(match narrowed.map(std::collections::BTreeSet::len).min() {
                     Some(n_remaining) => {
-                        (format!("{n_remaining} of {} to check", explain::counted(n, "node")), Role::Text)
+                        (format!("{n_remaining} of {} to check", wording::counted(n, "node")), Role::Text)
                     }
-                    None => (explain::counted(n, "node"), Role::Muted),
+                    None => (wording::counted(n, "node"), Role::Muted),
                 })
             }
             Phase::Filter => {
@@ -767,13 +768,13 @@ impl TreeDrawer<'_> {
                 let post_filter = trace.post_filter.as_ref()?;
                 let decision = predicted::cycle_decision(trace.number, self.cx);
                 Some(match &post_filter.nominated_node {
-                    Some(node) if decision == explain::DecisionMode::Predicted => {
+                    Some(node) if decision == traces::DecisionMode::Predicted => {
                         (format!("would be nominated to {node}"), Role::StatusSuccess)
                     }
                     Some(node) => (format!("nominated to {node}"), Role::StatusSuccess),
                     None if trace.is_resize() => match trace.victims().count() {
                         0 => (String::from("no victims"), Role::StatusUnschedulable),
-                        n => (explain::counted(n, "victim"), Role::StatusSuccess),
+                        n => (wording::counted(n, "victim"), Role::StatusSuccess),
                     },
                     None => (String::from("no node nominated"), Role::StatusUnschedulable),
                 })
@@ -786,19 +787,19 @@ impl TreeDrawer<'_> {
                 let score = trace.score.as_ref()?;
                 let n_extenders = score.extenders.len();
                 let mut plugins =
-                    explain::counted(score.scores.plugins.len().saturating_sub(n_extenders), "plugin");
+                    wording::counted(score.scores.plugins.len().saturating_sub(n_extenders), "plugin");
                 let n_called = score.extenders.iter().filter(|call| !call.is_omitted()).count();
                 if n_called > 0 {
-                    plugins = format!("{plugins}, {}", explain::counted(n_called, "extender"));
+                    plugins = format!("{plugins}, {}", wording::counted(n_called, "extender"));
                 }
-                Some((format!("{}, {plugins}", explain::counted(score.nodes.len(), "node")), Role::Text))
+                Some((format!("{}, {plugins}", wording::counted(score.nodes.len(), "node")), Role::Text))
             }
             // The verdict has the reason, as long as it is about the selection.
             Phase::Select => match trace.outcome {
                 CycleOutcome::InProgress | CycleOutcome::Bound { .. } => {
                     Some((trace.selected_node()?.to_string(), Role::Winner))
                 }
-                _ => Some((explain::selection(trace)?, Role::Winner)),
+                _ => Some((traces::selection(trace)?, Role::Winner)),
             },
             Phase::Assume => {
                 let node = trace.selected_node()?;
@@ -812,7 +813,7 @@ impl TreeDrawer<'_> {
             },
             Phase::PreBind => match (trace.pre_bind.as_deref()?, skipped_by_pre_flight(trace).count()) {
                 ([], n_skipped) if n_skipped > 0 => {
-                    let plugins = explain::counted(n_skipped, "plugin");
+                    let plugins = wording::counted(n_skipped, "plugin");
                     Some((format!("PreBindPreFlight skipped {plugins}"), Role::Muted))
                 }
                 (verdicts, _) => summarize_verdicts(verdicts),
@@ -825,8 +826,8 @@ impl TreeDrawer<'_> {
                 }
                 CycleOutcome::Binding { .. } => {
                     let text = match predicted::cycle_decision(trace.number, self.cx) {
-                        explain::DecisionMode::Applied => "waiting for the response",
-                        explain::DecisionMode::Predicted => "not sent",
+                        traces::DecisionMode::Applied => "waiting for the response",
+                        traces::DecisionMode::Predicted => "not sent",
                     };
                     Some((String::from(text), Role::StatusWait))
                 }
@@ -944,7 +945,7 @@ impl TreeDrawer<'_> {
             .filter_map(|verdict| {
                 let code = verdict.status.code();
                 let note = match (&verdict.node_names, code) {
-                    (Some(names), _) => format!("only {}", explain::counted(names.len(), "node")),
+                    (Some(names), _) => format!("only {}", wording::counted(names.len(), "node")),
                     (None, Code::Skip) => String::from("skip"),
                     (None, _) => verdict.status.message(),
                 };

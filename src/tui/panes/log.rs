@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::DecisionMode;
+use schedscope_analysis::traces::DecisionMode;
 use schedscope_api::objects::Labels;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_recording::SavedPane;

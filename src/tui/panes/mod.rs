@@ -233,7 +233,7 @@ impl Subject {
             Self::Event(event) => format!("event {}", event.reason),
             Self::Evaluation(pod, None) => format!("explain {pod}"),
             Self::Evaluation(pod, Some(node)) => format!("explain {pod} {} {node}", glyphs.times),
-            Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_label(*kind)),
+            Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::traces::kind_label(*kind)),
             Self::Workload(kind, key) => format!("{} {key}", kind.as_str().to_lowercase()),
             Self::Explanation(name) => format!("explain {name}"),
             Self::NodeHistory(name) => format!("explain node {name}"),

@@ -6,8 +6,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{ResourceUse, amount};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::ResourceUse;
+use schedscope_analysis::wording::amount;
 use schedscope_api::label::ZONE;
 use schedscope_api::objects::{Labels, Taint};
 use schedscope_api::{Kind, Str};
@@ -130,7 +131,7 @@ impl NodeRow {
             parts.push((label, role));
         }
 
-        for used in explain::resource_uses(&self.info).iter().skip(3) {
+        for used in traces::resource_uses(&self.info).iter().skip(3) {
             let name = used.resource.rsplit('/').next().unwrap_or(&used.resource);
             let short = |value| amount::short(&used.resource, value);
             parts.push((
@@ -156,7 +157,7 @@ impl Item for NodeRow {
 
     fn row(&self, cx: &Cx<'_>) -> Row {
         let style = |role| cx.theme.style(role);
-        let [cpu, memory, pods] = explain::main_uses(&self.info);
+        let [cpu, memory, pods] = traces::main_uses(&self.info);
         Row::new(vec![
             cell(self.info.name(), style(if self.is_cordoned() { Role::Muted } else { Role::Name })),
             cell(self.zone(), style(Role::Muted)),

@@ -12,10 +12,10 @@ use ratatui::text::{Line, Span};
 
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::causes::WorkloadName;
-use schedscope_analysis::explain::counted;
 use schedscope_analysis::pending::{PendingGroup, PendingReason, PendingReport};
 use schedscope_analysis::placement::UnmetRule;
 use schedscope_analysis::subject::SubjectName;
+use schedscope_analysis::wording::counted;
 use schedscope_api::objects::Labels;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;

@@ -5,8 +5,8 @@
 
 use ratatui::text::Span;
 
-use schedscope_analysis::explain::DecisionMode;
-use schedscope_analysis::explain::report::CycleSource;
+use schedscope_analysis::explain::CycleSource;
+use schedscope_analysis::traces::DecisionMode;
 use schedscope_api::NamespacedName;
 use schedscope_scheduler::trace::EvaluatedState;
 use schedscope_scheduler::view::ObjectEvent;

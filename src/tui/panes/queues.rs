@@ -15,8 +15,8 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 use rustc_hash::FxHasher;
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::PodLocation;
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::PodLocation;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName};
 use schedscope_scheduler::view::{QueueRow, View};
@@ -249,7 +249,7 @@ impl Rows {
         }
 
         let view = &self.view;
-        let (section, position) = match explain::locate_pod(view, key)? {
+        let (section, position) = match traces::locate_pod(view, key)? {
             PodLocation::Active(_, row) => (Section::Active, view.active_q.element_offset(row)?),
             PodLocation::Backoff(row) => (Section::Backoff, view.backoff_q.element_offset(row)?),
             PodLocation::Unschedulable(row) => {
@@ -441,7 +441,7 @@ impl Pane for QueuesPane {
 
     fn reveal(&mut self, subject: &Subject, cx: &Cx<'_>) -> bool {
         let Some(pod) = subject.pod() else { return false };
-        if matches!(explain::locate_pod(&cx.view.scheduler, pod), None | Some(PodLocation::Assigned(..))) {
+        if matches!(traces::locate_pod(&cx.view.scheduler, pod), None | Some(PodLocation::Assigned(..))) {
             return false;
         }
         // The selection follows its pod, so the cached rows suffice if they contain it.

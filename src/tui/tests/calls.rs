@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain::{ResultPhase, plugin_result};
+use schedscope_analysis::traces::{ResultPhase, plugin_result};
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{Backend as _, SandboxBackend};
 use schedscope_tui::shell::{Shell, ShellEffect};

@@ -4,7 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::causes::{ClusterState, diagnose};
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::diagnosis::diagnose;
 use schedscope_analysis::pending::{PendingQuery, PendingReason};
 use schedscope_api::inventory::{Coverage, Inventory, PendingPod};
 use schedscope_api::manifest::{Source, load};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::ResultPhase;
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::ResultPhase;
 use schedscope_api::NamespacedName;
 use schedscope_debugger::inspect::inspect;
 use schedscope_sandbox::Sandbox;
@@ -270,7 +270,7 @@ fn cell_does_not_suggest_preemption_when_no_victim_was_found() {
         simulator.step_cycle();
         let trace = simulator.scheduler().view().cycle.unwrap();
         assert_has(
-            &explain::plugin_result(&trace, ResultPhase::Filter, "small", "NodeResourcesFit").text(),
+            &traces::plugin_result(&trace, ResultPhase::Filter, "small", "NodeResourcesFit").text(),
             &[expected],
         );
     }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 
-use schedscope_analysis::explain::{self, FilterSummary, PodLocation};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{FilterSummary, PodLocation};
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::edit::{DrainMode, Edit};
 use schedscope_sandbox::testkit::plugins::Calls;
@@ -401,7 +402,7 @@ fn first_ten_cycles_of_the_sample_show_scores_a_rejection_a_wait_and_a_whole_pre
 
     let preemptor = NamespacedName::new("shop", "checkout-3");
     let mut places: Vec<&str> = (views.iter())
-        .map(|view| match explain::locate_pod(view, &preemptor) {
+        .map(|view| match traces::locate_pod(view, &preemptor) {
             Some(PodLocation::Active(..)) => "activeQ",
             Some(PodLocation::Unschedulable(_)) => "unschedulablePods",
             Some(PodLocation::Backoff(_)) => "backoffQ",

@@ -10,8 +10,6 @@ use super::preemption_loop::PreemptionLoop;
 use super::queue::{SkippedRequeue, Starvation};
 use super::resize::PendingResize;
 
-/// How long a component may not act before it is suspected. It covers a change of leader.
-pub(crate) const MAX_SILENCE: Duration = Duration::from_secs(120);
 /// The time within which kube-scheduler retries an unschedulable pod without an event: 5 minutes, checked every 30 s.
 pub(crate) const PERIODIC_RETRY: Duration = Duration::from_secs(330);
 

@@ -14,11 +14,12 @@ use schedscope_sandbox::store::{ApiError, ObjectRef};
 use schedscope_sandbox::workloads::WorkloadOrigin;
 use schedscope_scheduler::plugins::helper::taints::untolerated;
 
-use super::cause::{CreateFailure, MAX_SILENCE, OutsideCause};
+use super::cause::{CreateFailure, OutsideCause};
 use super::finished;
 use crate::analysis::scratch_copy;
 use crate::causes::cause::WorkloadName;
-use crate::causes::state::ClusterState;
+use crate::cluster::ClusterState;
+use crate::cluster::control_plane::MAX_SILENCE;
 
 /// The pods of a workload that are not created.
 #[derive(Clone, Debug, PartialEq)]

@@ -6,8 +6,9 @@ use schedscope_api::finished_pod::{FinishedPod, KubeletRejection, PodEnd, kubele
 use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 
-use super::cause::{MAX_SILENCE, OutsideCause};
-use crate::causes::state::ClusterState;
+use super::cause::OutsideCause;
+use crate::cluster::ClusterState;
+use crate::cluster::control_plane::MAX_SILENCE;
 
 /// Returns the cause for a finished pod, unless it has succeeded.
 pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {

@@ -18,24 +18,23 @@ mod volumes;
 
 use schedscope_api::objects::Pod;
 
-use super::state::ClusterState;
-use crate::warnings::RecordedVerdict;
+use crate::cluster::ClusterState;
+use crate::cluster::recorded::RecordedVerdict;
 use preemption_loop::PreemptionLoop;
 use queue::Starvation;
 
 pub(crate) use cause::CreateFailureKind;
+pub(crate) use cause::PERIODIC_RETRY;
 pub use cause::{
     CreateFailure, Gate, GateOwner, HolderRole, KnownGate, OutsideCause, TerminationBlock, Unreadiness,
     VolumeInUse,
 };
-pub(crate) use cause::{MAX_SILENCE, PERIODIC_RETRY};
 pub use creation::{MissingPods, missing_pods, top_controller, unexplained_missing_pods};
 pub(crate) use creation::{inactive_controller, reported_rejection};
 pub use finished::last_pod_of_job;
 pub(crate) use queue::SkippedRequeue;
 pub use resize::{PendingResize, ResizePreemption};
-pub(crate) use schedulers::{MAX_EVALUATIONS, is_overdue, last_attempts, unattempted_pod};
-pub(crate) use volumes::unready_condition;
+pub(crate) use schedulers::{MAX_EVALUATIONS, is_overdue, unattempted_pod};
 
 /// Returns the cause for a pod that no scheduler attempts, that has a node and does not start, work or stop, or
 /// that has ended without success.

@@ -10,7 +10,7 @@ use schedscope_api::time::format_age;
 use schedscope_api::{Duration, NamespacedName, Str};
 
 use super::cause::PERIODIC_RETRY;
-use crate::explain::counted;
+use crate::wording::counted;
 
 /// How often a pod must have lost its room. Once is a race.
 const MIN_LOSSES: usize = 2;

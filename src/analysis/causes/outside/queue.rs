@@ -16,8 +16,9 @@ use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::queue::QueueName;
 
 use super::cause::PERIODIC_RETRY;
-use crate::explain::{binding_time, counted};
-use crate::warnings::RecordedVerdict;
+use crate::cluster::node_outage::binding_time;
+use crate::cluster::recorded::RecordedVerdict;
+use crate::wording::counted;
 
 /// The time in activeQ from which a pod counts as starved. It is three times the longest default backoff.
 const MAX_TIME_IN_ACTIVE: Duration = Duration::from_secs(30);

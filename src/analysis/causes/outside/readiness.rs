@@ -4,8 +4,8 @@ use schedscope_api::inventory::PodColumns;
 use schedscope_api::objects::{Condition, Pod, PodReadiness};
 
 use super::cause::{OutsideCause, Unreadiness};
-use super::volumes::unready_condition;
-use crate::causes::state::ClusterState;
+use crate::cluster::ClusterState;
+use crate::cluster::node_outage::unready_condition;
 
 /// Returns the cause for a pod of a real cluster that is in the phase Running, which a pod keeps while its
 /// containers crash or its node is lost.

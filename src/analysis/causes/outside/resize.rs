@@ -13,7 +13,7 @@ use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_request
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::{Scheduler, deferred_resize};
 
-use crate::explain::{listed, request_text};
+use crate::wording::{listed, request_text};
 
 /// A resize with the condition `PodResizePending`. `Display` gives sentences without a final period.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Pods that their scheduler does not attempt, or has attempted and not yet bound.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::control_plane::{Component, OWN_HOLDER_PREFIX};
@@ -9,14 +9,14 @@ use schedscope_api::objects::{Node, Pod, PodReadiness};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
 use schedscope_scheduler::hold;
 
-use super::cause::{MAX_SILENCE, OutsideCause, PERIODIC_RETRY};
+use super::cause::{OutsideCause, PERIODIC_RETRY};
 use super::provisioner::{is_driver_missing, provisioner_of};
 use super::queue::Starvation;
 use crate::causes::labels::nearest;
-use crate::causes::state::ClusterState;
-use crate::findings::control_plane::lease_expiry;
-use crate::warnings::RecordedVerdict;
-use crate::warnings::dependencies::claim_keys;
+use crate::cluster::ClusterState;
+use crate::cluster::control_plane::{MAX_SILENCE, last_attempts, lease_expiry};
+use crate::cluster::dependencies::claim_keys;
+use crate::cluster::recorded::RecordedVerdict;
 
 const DEFAULT_SCHEDULER: &str = "default-scheduler";
 const KUBE_SCHEDULER: &str = "kube-scheduler";
@@ -177,23 +177,6 @@ fn provisioning(objects: &ObjectStore, pod: &Pod) -> Option<OutsideCause> {
 fn binding_failure(inventory: &Inventory, pod: &Pod) -> Option<OutsideCause> {
     let verdict = RecordedVerdict::of(pod, inventory).filter(RecordedVerdict::is_binding_failure)?;
     Some(OutsideCause::BindingFailed { name: pod.spec.scheduler_name.clone(), message: verdict.message })
-}
-
-/// Returns when each scheduler last attempted a pod.
-pub(crate) fn last_attempts(objects: &ObjectStore, inventory: &Inventory) -> BTreeMap<Str, Time> {
-    let pods = objects.pods.values().filter(|pod| !pod.is_static());
-    let conditions = pods.filter_map(|pod| {
-        let condition = pod.condition("PodScheduled").filter(|it| it.reason != "SchedulingGated")?;
-        Some((pod, condition.last_transition_time?))
-    });
-    let events = inventory.scheduling_events.iter();
-    let events = events.filter_map(|(key, event)| Some((objects.pods.get(key)?, event.last_seen?)));
-    let mut newest: BTreeMap<Str, Time> = BTreeMap::new();
-    for (pod, at) in conditions.chain(events) {
-        let known = newest.entry(pod.spec.scheduler_name.clone()).or_insert(at);
-        *known = at.max(*known);
-    }
-    newest
 }
 
 fn last_attempt(cluster: ClusterState<'_>, scheduler: &str) -> Option<Time> {

@@ -9,7 +9,8 @@ use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
 
 use super::cause::OutsideCause;
 use super::{finished, volumes};
-use crate::causes::state::ClusterState;
+use crate::cluster::ClusterState;
+use crate::cluster::node_outage::unready_condition;
 
 /// The waiting reasons of a container whose image cannot be pulled.
 const IMAGE_REASONS: [&str; 7] = [
@@ -51,7 +52,7 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     let holds_pod = |it: &&NodeCondition| {
         !pod.spec.host_network || StartupError::parse(&it.message) != Some(StartupError::NoNetworkPlugin)
     };
-    if let Some(condition) = volumes::unready_condition(objects, &node).filter(holds_pod) {
+    if let Some(condition) = unready_condition(objects, &node).filter(holds_pod) {
         return Some(OutsideCause::NodeNotReady { node, condition: condition.clone() });
     }
 

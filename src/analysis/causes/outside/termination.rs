@@ -2,9 +2,10 @@
 
 use schedscope_api::objects::Pod;
 
-use super::cause::{MAX_SILENCE, OutsideCause, TerminationBlock};
-use super::volumes::unready_condition;
-use crate::causes::state::ClusterState;
+use super::cause::{OutsideCause, TerminationBlock};
+use crate::cluster::ClusterState;
+use crate::cluster::control_plane::MAX_SILENCE;
+use crate::cluster::node_outage::unready_condition;
 
 /// Returns the cause for a bound pod of a real cluster that stays Terminating.
 pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {

@@ -12,7 +12,7 @@ use schedscope_api::url::mask_urls;
 use super::cause::{
     CreateFailure, Gate, GateOwner, HolderRole, OutsideCause, TerminationBlock, Unreadiness, VolumeInUse,
 };
-use crate::explain::{counted, listed};
+use crate::wording::{counted, listed};
 
 /// Maximum number of further gates that are named.
 const MAX_GATES: usize = 3;

@@ -5,7 +5,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::reported::{Channel, ObjectId};
 
 use super::cause::OutsideCause;
-use crate::causes::state::ClusterState;
+use crate::cluster::ClusterState;
 
 /// A controller retries after at most 1,000 s, so an older failure has not recurred.
 const MAX_AGE: Duration = Duration::from_secs(1200);

@@ -1,13 +1,14 @@
 //! Bound pods that wait for a volume which is attached to another node.
 
 use schedscope_api::inventory::Coverage;
-use schedscope_api::objects::{NodeCondition, Pod};
-use schedscope_api::{Kind, ObjectStore, Str};
+use schedscope_api::objects::Pod;
+use schedscope_api::{Kind, Str};
 use schedscope_sandbox::controllers::prediction::is_exclusive;
 
 use super::cause::{HolderRole, VolumeInUse};
-use crate::causes::state::ClusterState;
-use crate::warnings::dependencies::claim_keys;
+use crate::cluster::ClusterState;
+use crate::cluster::dependencies::claim_keys;
+use crate::cluster::node_outage::unready_condition;
 
 /// Returns the first volume of a bound pod that another node holds.
 pub(super) fn in_use(cluster: ClusterState<'_>, pod: &Pod) -> Option<VolumeInUse> {
@@ -62,11 +63,6 @@ fn role(cluster: ClusterState<'_>, pod: &Pod, holder: &Pod) -> HolderRole {
             _ => HolderRole::Other,
         }
     }
-}
-
-/// Returns the Ready condition of a node that is not ready.
-pub(crate) fn unready_condition<'a>(objects: &'a ObjectStore, node: &Str) -> Option<&'a NodeCondition> {
-    objects.node(node)?.status.conditions.iter().find(|it| it.type_ == "Ready" && it.status != "True")
 }
 
 /// Returns whether a node that is not in the input is known not to exist.

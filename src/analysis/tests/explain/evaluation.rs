@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 use schedscope_sandbox::Sandbox;
@@ -64,8 +64,8 @@ fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
             ("c".to_owned(), vec!["TaintToleration", "NodeResourcesFit"]),
         ]
     );
-    assert_eq!(explain::evaluation_headline(&evaluation), "None of 3 nodes fits; 2 are one change away.");
-    let away: Vec<(String, &str, String)> = explain::one_change_away(&evaluation)
+    assert_eq!(traces::evaluation_headline(&evaluation), "None of 3 nodes fits; 2 are one change away.");
+    let away: Vec<(String, &str, String)> = traces::one_change_away(&evaluation)
         .into_iter()
         .map(|change| (change.node.to_string(), change.plugin, change.reason))
         .collect();
@@ -76,7 +76,7 @@ fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
             ("a".to_owned(), "NodeResourcesFit", "cpu 0.5 short, request exceeds allocatable".to_owned()),
         ]
     );
-    let counts: Vec<(&str, usize, usize)> = explain::rejection_counts(&evaluation)
+    let counts: Vec<(&str, usize, usize)> = traces::rejection_counts(&evaluation)
         .iter()
         .map(|count| (count.plugin, count.n, count.n_alone))
         .collect();
@@ -118,9 +118,9 @@ fn pod_node_pair_matches_cycle_scores_and_scores_rejected_nodes() {
         let scores = evaluation.scores.as_ref().unwrap().as_ref().unwrap();
         scores.outcome.totals[scores.at]
     });
-    assert_eq!(explain::node_headline(&pairs[0]), "No plugin rejects a: the pod fits.");
-    assert_eq!(explain::node_headline(&pairs[2]), "Only TaintToleration rejects c: one change away.");
-    let verdicts = explain::plugin_verdicts(&pairs[2]);
+    assert_eq!(traces::node_headline(&pairs[0]), "No plugin rejects a: the pod fits.");
+    assert_eq!(traces::node_headline(&pairs[2]), "Only TaintToleration rejects c: one change away.");
+    let verdicts = traces::plugin_verdicts(&pairs[2]);
     let taints = verdicts.iter().find(|verdict| verdict.plugin == "TaintToleration").unwrap();
     assert_eq!(
         taints.explanation.sentence,
@@ -130,7 +130,7 @@ fn pod_node_pair_matches_cycle_scores_and_scores_rejected_nodes() {
     assert_starts_with(&fit.explanation.sentence, "The node has enough resources");
     let scores = pairs[2].scores.as_ref().unwrap().as_ref().unwrap();
     assert_eq!(scores.nodes.len(), 3, "the rejected node and the two feasible ones");
-    assert!(explain::score_comparison(scores, false).starts_with("If it passed all filters, it would have"));
+    assert!(traces::score_comparison(scores, false).starts_with("If it passed all filters, it would have"));
     sandbox.step_cycle();
     let view = sandbox.scheduler().view();
     let score = view.cycle.as_ref().unwrap().score.as_ref().unwrap();
@@ -163,7 +163,7 @@ fn domain_is_allowed_exactly_when_the_plugin_accepts_its_nodes() {
     for i in 0..7 {
         let name = format!("web-{i}");
         let view = sandbox.scheduler().view();
-        let spreads = explain::spreads(&view, &object(&sandbox, &name));
+        let spreads = traces::spreads(&view, &object(&sandbox, &name));
         let [spread] = spreads.as_slice() else { unreachable!("one constraint") };
         assert_eq!(spread.n_left_out, 1, "the node without the label");
         let evaluation = evaluate(&sandbox, &name, None);
@@ -182,7 +182,7 @@ fn domain_is_allowed_exactly_when_the_plugin_accepts_its_nodes() {
         sandbox.step_cycle();
     }
     let view = sandbox.scheduler().view();
-    let spread = &explain::spreads(&view, &object(&sandbox, "web-0"))[0];
+    let spread = &traces::spreads(&view, &object(&sandbox, "web-0"))[0];
     assert_eq!(spread.domains.iter().map(|row| row.n_pods).sum::<i64>(), 7);
 }
 
@@ -197,7 +197,7 @@ fn anti_affinity_of_running_pods_is_reported_by_domain() {
     schedscope_sandbox::testkit::sandboxes::apply(&mut sandbox, &pod("web-1", "1", labels, anti));
     let view = sandbox.scheduler().view();
     let info = PodInfo::new(object(&sandbox, "web-1"));
-    let reported: Vec<Summary> = explain::affinities(&view.nodes, &info)
+    let reported: Vec<Summary> = traces::affinities(&view.nodes, &info)
         .into_iter()
         .map(|view| (view.kind.as_str(), view.pods, view.domains))
         .collect();
@@ -213,7 +213,7 @@ fn cpu_is_stranded_only_on_a_node_with_full_memory() {
                resources: {requests: {cpu: '1', memory: 1Gi}}}]}\n---\n";
     let sandbox = sandbox(&(node("a", "3") + &node("b", "3") + full + hog));
     let view = sandbox.scheduler().view();
-    let stranded: Vec<_> = view.nodes.iter().map(|node| explain::stranded(node)).collect();
+    let stranded: Vec<_> = view.nodes.iter().map(|node| traces::stranded(node)).collect();
     assert_eq!(stranded, [(0, 0), (0, 0), (7_000, 0)]);
 }
 
@@ -227,12 +227,12 @@ fn evictable_pods_are_marked_if_protected_by_a_budget() {
         + &pod("job", "1", "", ", priority: 1");
     let sandbox = drained(&manifest);
     let view = sandbox.scheduler().view();
-    let reported: Vec<(String, i32, bool)> = explain::evictable(&view, &view.nodes[0], 10)
+    let reported: Vec<(String, i32, bool)> = traces::evictable(&view, &view.nodes[0], 10)
         .iter()
         .map(|pod| (pod.pod.name.to_string(), pod.priority, pod.is_protected()))
         .collect();
     assert_eq!(reported, [("job".to_owned(), 1, false), ("web".to_owned(), 5, true)]);
-    assert_eq!(explain::evictable(&view, &view.nodes[0], 5).len(), 1, "only pods below that priority");
+    assert_eq!(traces::evictable(&view, &view.nodes[0], 5).len(), 1, "only pods below that priority");
 }
 
 #[test]
@@ -240,12 +240,12 @@ fn node_and_plugin_views_list_recently_rejected_pods() {
     let mut sandbox = three_nodes();
     drain(&mut sandbox);
     let view = sandbox.scheduler().view();
-    let rejections = explain::node_rejections(&view, "b");
+    let rejections = traces::node_rejections(&view, "b");
     assert_eq!(
         rejections.by_reason,
         [((Str::from("TaintToleration"), Str::from("node(s) had untolerated taint(s)")), vec![key("web")])]
     );
-    let activity = explain::plugin_activity(&view, "TaintToleration");
+    let activity = traces::plugin_activity(&view, "TaintToleration");
     assert_eq!(activity.pods, [(key("web"), false)]);
     assert_eq!(activity.nodes, [(Str::from("node(s) had untolerated taint(s)"), 2)]);
     assert!(!activity.events.is_empty());
@@ -277,7 +277,7 @@ fn node_affinity_names_the_requirement_that_decides() {
         let evaluation = evaluate(&sandbox, "web", None);
         let unmet = evaluation.trace.evidence("NodeAffinity", &evaluation.trace.nodes()[0]).requirements;
         let keys: Vec<&str> = unmet.iter().map(|it| it.declared.key.as_str()).collect();
-        (keys.join(" "), explain::explain_rejection(&evaluation, "a", "NodeAffinity").unwrap())
+        (keys.join(" "), traces::explain_rejection(&evaluation, "a", "NodeAffinity").unwrap())
     };
     let (keys, text) = explained(
         "",

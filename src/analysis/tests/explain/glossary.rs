@@ -1,6 +1,6 @@
 //! Tests that the glossary covers the scheduler's internals.
 
-use schedscope_analysis::explain::glossary::entry;
+use schedscope_analysis::traces::glossary::entry;
 
 /// The mechanisms of the scheduler, as a reader of its documentation or its source would look them up.
 const TERMS: &str = "PreEnqueue, QueueSort, activeQ, backoffQ, unschedulablePods, backoff, podBackoffQ, podErrorBackoffQ, \

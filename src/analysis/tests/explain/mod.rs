@@ -11,8 +11,8 @@ mod volumes;
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{DecisionMode, ResultExplanation, ResultPhase};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{DecisionMode, ResultExplanation, ResultPhase};
 use schedscope_api::objects::{NodeSelector, NodeSelectorTerm, TaintEffect, Toleration};
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_sandbox::testkit::sandboxes;
@@ -23,11 +23,11 @@ use schedscope_scheduler::view::View;
 use crate::fixture::*;
 
 fn filter_result(stage: Stage, node: &str, plugin: &str) -> ResultExplanation {
-    explain::plugin_result(&trace(stage), ResultPhase::Filter, node, plugin)
+    traces::plugin_result(&trace(stage), ResultPhase::Filter, node, plugin)
 }
 
 fn score_result(node: &str, plugin: &str) -> ResultExplanation {
-    explain::plugin_result(&trace(Stage::Scored), ResultPhase::Score, node, plugin)
+    traces::plugin_result(&trace(Stage::Scored), ResultPhase::Score, node, plugin)
 }
 
 fn empty_node() -> NodeInfo {
@@ -45,7 +45,7 @@ fn rejection(pod: Arc<PodInfo>, node: NodeInfo, plugin: &'static str, status: St
 }
 
 fn explained(trace: &CycleTrace, plugin: &str) -> ResultExplanation {
-    explain::plugin_result(trace, ResultPhase::Filter, trace.nodes()[0].name(), plugin)
+    traces::plugin_result(trace, ResultPhase::Filter, trace.nodes()[0].name(), plugin)
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn unevaluated_filter_results_explain_why() {
         filter.n_to_find = 3;
     }
     trace.pre_filter.as_mut().unwrap()[0].node_names = Some([Str::from("a-1"), Str::from("b-1")].into());
-    let sentence = |node| explain::plugin_result(&trace, ResultPhase::Filter, node, FIT).sentence;
+    let sentence = |node| traces::plugin_result(&trace, ResultPhase::Filter, node, FIT).sentence;
     assert_eq!(
         sentence("c-4"),
         "Not evaluated: the search ends at 3 feasible nodes (percentageOfNodesToScore)."
@@ -242,7 +242,7 @@ fn score_names_the_requests_that_it_assumes() {
     let pod = &cluster.api().objects().pods[&NamespacedName::new("default", "web")];
 
     let trace = cluster.scheduler().evaluate(pod).unwrap();
-    let result = explain::plugin_result(&trace, ResultPhase::Score, "n1", FIT);
+    let result = traces::plugin_result(&trace, ResultPhase::Score, "n1", FIT);
     assert_eq!(result.arithmetic[0], "a container without a request counts as cpu 100m and memory 200Mi");
 }
 
@@ -253,7 +253,7 @@ fn score_omits_the_formula_when_it_does_not_match() {
         score.scores.plugins[1].raw[0] += 1;
         score.scores.plugins[1].normalized[0] += 1;
     }
-    let result = explain::plugin_result(&trace, ResultPhase::Score, "b-1", FIT);
+    let result = traces::plugin_result(&trace, ResultPhase::Score, "b-1", FIT);
     assert_eq!(result.arithmetic, Vec::<String>::new());
 }
 
@@ -305,14 +305,14 @@ fn missing_scores_explain_why() {
         score_result("b-1", AFFINITY).sentence,
         "NodeAffinity skipped: neither the pod nor the profile has a preferred node affinity."
     );
-    let sentence = |stage| explain::plugin_result(&trace(stage), ResultPhase::Score, "b-1", FIT).sentence;
+    let sentence = |stage| traces::plugin_result(&trace(stage), ResultPhase::Score, "b-1", FIT).sentence;
     assert_eq!(sentence(Stage::Filtered), "Score has not run yet.");
     assert_eq!(sentence(Stage::NoCandidate), "Not scored: no node passed the filters.");
 }
 
 #[test]
 fn verdict_is_updated_after_each_phase() {
-    let verdict = |stage| explain::cycle_status_line(&trace(stage), DecisionMode::Applied);
+    let verdict = |stage| traces::cycle_status_line(&trace(stage), DecisionMode::Applied);
     assert_eq!(verdict(Stage::Popped), "popped from activeQ after 400ms; 12 nodes to evaluate");
     assert_eq!(verdict(Stage::PreFiltered), "all 12 nodes will be evaluated");
     assert_eq!(verdict(Stage::Filtered), "3 of 12 nodes fit");
@@ -334,7 +334,7 @@ fn verdict_is_updated_after_each_phase() {
 #[test]
 fn prediction_is_never_described_as_bound() {
     let mut trace = trace(Stage::Bound);
-    let line = |trace: &CycleTrace| explain::cycle_status_line(trace, DecisionMode::Predicted);
+    let line = |trace: &CycleTrace| traces::cycle_status_line(trace, DecisionMode::Predicted);
     assert_eq!(line(&trace), "would bind to b-1: it wins by 11 points over c-2");
     trace.outcome = CycleOutcome::Binding { node: "b-1".into() };
     assert_eq!(line(&trace), "would bind to b-1; the cluster has not decided");
@@ -342,8 +342,8 @@ fn prediction_is_never_described_as_bound() {
 
 #[test]
 fn node_selection_is_explained() {
-    let sentence = |trace: &CycleTrace| explain::selection(trace).unwrap_or_default();
-    assert_eq!(explain::selection(&trace(Stage::Scored)), None);
+    let sentence = |trace: &CycleTrace| traces::selection(trace).unwrap_or_default();
+    assert_eq!(traces::selection(&trace(Stage::Scored)), None);
     assert_eq!(sentence(&trace(Stage::Tied)), "2 nodes tie at 419; schedscope chose b-1 at random");
     let mut trace = trace(Stage::Selected);
     trace.selection.as_mut().unwrap().reason = SelectionReason::OnlyFeasible;
@@ -355,20 +355,20 @@ fn node_selection_is_explained() {
 #[test]
 fn preemption_lists_victims_and_the_deciding_criterion() {
     assert_eq!(
-        explain::preemption(&evidence()),
+        traces::preemption(&evidence()),
         "preemption on b-1 costs 2 pods (batch/train-3 prio 10 and batch/train-4 prio 0); chosen from 3 nodes by: \
          lowest priority of the top victim"
     );
     let mut none = evidence();
     none.selected = None;
     none.candidates.clear();
-    assert_eq!(explain::preemption(&none), "preemption helps on none of 2 nodes");
+    assert_eq!(traces::preemption(&none), "preemption helps on none of 2 nodes");
 }
 
 fn describe(view: &View, key: &str) -> (String, String) {
     let (namespace, name) = key.split_once('/').unwrap_or_default();
     let description =
-        explain::describe_pod(view, &NamespacedName::new(namespace, name), DecisionMode::Applied);
+        traces::describe_pod(view, &NamespacedName::new(namespace, name), DecisionMode::Applied);
     description.map(|description| (description.headline, description.next)).unwrap_or_default()
 }
 
@@ -413,7 +413,7 @@ fn pod_summary_explains_why_it_is_pending_and_what_requeues_it() {
     message("shop/cart-5", "Being scheduled; Filter is done.", "The remaining phases determine the result.");
     message("shop/web-a-1-0", "Scheduled on a-1.", "");
     assert_eq!(
-        explain::describe_pod(&view, &NamespacedName::new("no", "such-pod"), DecisionMode::Applied),
+        traces::describe_pod(&view, &NamespacedName::new("no", "such-pod"), DecisionMode::Applied),
         None
     );
 }
@@ -430,19 +430,19 @@ fn pod_without_rejecting_plugins_waits_for_the_flush() {
 #[test]
 fn head_of_active_q_is_explained() {
     let mut view = empty_view();
-    assert_eq!(explain::first_in_queue(&view), "activeQ is empty");
+    assert_eq!(traces::first_in_queue(&view), "activeQ is empty");
     let row = |key: &str, priority: i32, since: Time| queue_row(pod(key).priority(priority).pod(), 1, since);
     view.active_q = vec![row("a/a-1", 1000, ago(400))];
-    assert_eq!(explain::first_in_queue(&view), "the only pod in activeQ");
+    assert_eq!(traces::first_in_queue(&view), "the only pod in activeQ");
     view.active_q.push(row("a/b-1", 100, ago(3_000)));
-    assert_eq!(explain::first_in_queue(&view), "priority 1000 before 100");
+    assert_eq!(traces::first_in_queue(&view), "priority 1000 before 100");
 }
 
 #[test]
 fn node_summary_shows_scarcest_resource_and_rejected_pods() {
     let view = scheduler(Stage::Filtered);
     let summary = |name: &str| {
-        explain::node_summary(&view, name).map(|node| (node.headline, node.restrictions)).unwrap_or_default()
+        traces::node_summary(&view, name).map(|node| (node.headline, node.restrictions)).unwrap_or_default()
     };
     let (headline, restrictions) = summary("c-1");
     assert_eq!(headline, "cpu is the scarcest: 0.1 free of 4, 97% requested.");
@@ -460,5 +460,5 @@ fn node_summary_shows_scarcest_resource_and_rejected_pods() {
         ]
     );
     assert_eq!(summary("c-4").1[0], "Cordoned: rejects every pod that does not tolerate it.");
-    assert_eq!(explain::node_summary(&view, "z-9"), None);
+    assert_eq!(traces::node_summary(&view, "z-9"), None);
 }

@@ -1,7 +1,7 @@
 //! Verifies the changes that would make a node win, by recomputing the scores or by rescheduling.
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{Behind, NodeOutcome};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{Behind, NodeOutcome};
 use schedscope_api::Rng;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{build, node, pod};
@@ -34,7 +34,7 @@ fn random_scores(rng: &mut Rng, score: &mut ScoreTrace) {
 }
 
 fn behind(trace: &CycleTrace, node: &str) -> Option<Behind> {
-    match explain::node_outcome(trace, node) {
+    match traces::node_outcome(trace, node) {
         Some(NodeOutcome::Behind(behind)) => Some(behind),
         _ => None,
     }
@@ -104,7 +104,7 @@ fn scheduler_selects_the_node_with_the_suggested_weight() {
     let trace = decide(None);
     let host = trace.selection.as_ref().unwrap().host.clone();
     let other = if host.as_ref() == "a-1" { "b-1" } else { "a-1" };
-    assert_eq!(explain::node_outcome(&trace, &host), Some(NodeOutcome::Chosen));
+    assert_eq!(traces::node_outcome(&trace, &host), Some(NodeOutcome::Chosen));
     let behind = behind(&trace, other).unwrap();
     assert!(!behind.weights.is_empty());
     for DecidingWeight { plugin, sufficient: weight, .. } in behind.weights {
@@ -119,7 +119,7 @@ fn rejection_lists_all_reasons_and_the_plugins_not_run() {
                {requests: {cpu: '8', memory: 100Gi}}}]}\n---\n";
     let trace = first_cycle(&[node("a-1", "4"), big.to_owned()]);
     let Some(NodeOutcome::Rejected { plugin, reasons, sentence, not_called }) =
-        explain::node_outcome(&trace, "a-1")
+        traces::node_outcome(&trace, "a-1")
     else {
         unreachable!("the node is too small");
     };
@@ -127,5 +127,5 @@ fn rejection_lists_all_reasons_and_the_plugins_not_run() {
     assert_eq!(reasons, ["Insufficient cpu", "Insufficient memory"]);
     assert!(sentence.contains("cpu 8 requested"), "{sentence}");
     assert!(!not_called.contains(&"TaintToleration"), "{not_called:?} came before");
-    assert_eq!(explain::node_outcome(&trace, "b-1"), None);
+    assert_eq!(traces::node_outcome(&trace, "b-1"), None);
 }

@@ -1,6 +1,6 @@
 //! Tests for summaries of objects other than pods and nodes, and their links to related objects.
 
-use schedscope_analysis::explain::{ObjectDescription, describe_object};
+use schedscope_analysis::traces::{ObjectDescription, describe_object};
 use schedscope_api::{Kind, NamespacedName};
 use schedscope_debugger::related::related;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};

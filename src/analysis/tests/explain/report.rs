@@ -1,10 +1,11 @@
 //! Tests for `explain` reports in text and JSON.
 
 use schedscope_analysis::AnalysisError;
-use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::document::{Detail, Document};
-use schedscope_analysis::explain::report::{NodeStanding, PreemptionOutcome, QueuePlace};
-use schedscope_analysis::explain::report::{PodStatus, explain, write_explanation};
+use schedscope_analysis::explain::{
+    NodeStanding, PodStatus, PreemptionOutcome, QueuePlace, explain, write_explanation,
+};
 use schedscope_api::Str;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 

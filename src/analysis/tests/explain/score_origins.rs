@@ -1,6 +1,6 @@
 //! Where the rules behind a score are written.
 
-use schedscope_analysis::explain::score_origins;
+use schedscope_analysis::traces::score_origins;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, EditTarget};
 use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain::{ResultPhase, plugin_result};
+use schedscope_analysis::traces::{ResultPhase, plugin_result};
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::trace::CycleTrace;
 

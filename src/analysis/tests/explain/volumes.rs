@@ -1,7 +1,7 @@
 //! Tests for explanations of the volume plugins.
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::ResultPhase;
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::ResultPhase;
 use schedscope_sandbox::testkit::sandboxes::{node, pod};
 use schedscope_scheduler::framework::Code;
 
@@ -34,7 +34,7 @@ fn volume_binding_result_lists_candidates_and_why_each_was_not_chosen() {
         CLAIM.to_owned(),
         pod("web", "1", "", claims),
     ]);
-    let result = |node: &str| explain::plugin_result(trace, ResultPhase::Filter, node, "VolumeBinding");
+    let result = |node: &str| traces::plugin_result(trace, ResultPhase::Filter, node, "VolumeBinding");
     assert_eq!(
         result("a-1").arithmetic,
         [
@@ -91,7 +91,7 @@ fn claiming(claims: &[&str]) -> String {
 fn results(objects: &[String], plugin: &str, nodes: &[&str]) -> Vec<(Option<Code>, Vec<String>)> {
     let trace = &first_cycle(objects);
     let result = |node: &&str| {
-        let result = explain::plugin_result(trace, ResultPhase::Filter, node, plugin);
+        let result = traces::plugin_result(trace, ResultPhase::Filter, node, plugin);
         (result.code, result.arithmetic)
     };
     nodes.iter().map(result).collect()
@@ -244,7 +244,7 @@ fn unbound_immediate_claims_are_listed() {
         pod("web", "1", "", &claiming(&["data", "logs", "none", "named"])),
     ]);
     assert_eq!(
-        explain::no_filter(trace),
+        traces::no_filter(trace),
         "Filter did not run: VolumeBinding ended the attempt at PreFilter: pod has unbound immediate \
          PersistentVolumeClaims. Claim default/data has no volume, and its class fast uses Immediate binding. \
          Claim default/logs has no volume, and its class gone does not exist. Claim default/none has no class and no \

@@ -2,8 +2,8 @@
 
 use anyhow::Context as _;
 use schedscope_analysis::Past;
-use schedscope_analysis::causes::ClusterState;
-use schedscope_analysis::explain::report::{
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::explain::{
     ExplainQuery, FoundPod, HistoryQuery, HistoryReport, explain_node, explain_workload,
 };
 use schedscope_analysis::subject::{Question, Subject, SubjectName};

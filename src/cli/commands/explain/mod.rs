@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::Args;
 use schedscope_analysis::Past;
-use schedscope_analysis::causes::ClusterState;
-use schedscope_analysis::explain::report::{
+use schedscope_analysis::cluster::ClusterState;
+use schedscope_analysis::explain::{
     ExplainQuery, ExplainReport, HistoryQuery, HistoryReport, N_EVENTS, PresentReport, write_explanation,
     write_history, write_summary,
 };

@@ -9,12 +9,12 @@ use crate::cli::output::rejections;
 
 /// Returns the rollouts as a JSON array.
 pub(super) fn document(rollouts: &[Rollout]) -> Value {
-    let pending = |PendingPods { pods, is_updated, diagnosis }: &PendingPods| {
+    let pending = |PendingPods { pods, is_updated, causes }: &PendingPods| {
         json!({
             "pods": pods.iter().map(ToString::to_string).collect::<Vec<_>>(),
             "updated": is_updated,
-            "cause": diagnosis.cause().map(|cause| json!({"code": cause.code(), "message": cause.to_string()})),
-            "schedulerMessage": diagnosis.message,
+            "cause": causes.cause().map(|cause| json!({"code": cause.code(), "message": cause.to_string()})),
+            "schedulerMessage": causes.message,
         })
     };
 

@@ -5,11 +5,11 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use schedscope_analysis::document::{Detail, Document, Tone};
-use schedscope_analysis::explain::listed;
 use schedscope_analysis::provenance::{Provenance, VersionDocument};
 use schedscope_analysis::whatif::version::{
     DecisionChange, PodRole, ReleaseDecision, VersionFinding, VersionQuery, VersionReport, VersionVerdict,
 };
+use schedscope_analysis::wording::listed;
 use schedscope_api::summary::counted;
 use schedscope_api::{ClusterVersion, KubernetesVersion, SelectedVersion, VersionSource};
 use schedscope_scheduler::config::{GateDifference, Release};

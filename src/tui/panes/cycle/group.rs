@@ -3,9 +3,10 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
+use schedscope_analysis::wording;
 use tui_tree_widget::TreeItem;
 
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::pod_group_trace::{
     GroupOutcome, GroupTrace, MemberTrial, MemberVerdict, PlacementTrace,
@@ -71,7 +72,7 @@ pub(super) fn render_status(area: Rect, buf: &mut Buffer, group: &GroupTrace, cx
         spans.push(Span::raw(" "));
     }
 
-    spans.push(text::span(explain::group_status_line(group), style(outcome_role(group))));
+    spans.push(text::span(traces::group_status_line(group), style(outcome_role(group))));
     if let Some(next) = group.next {
         spans.push(Span::styled(format!(" {} then {next}", cx.glyphs.dot), style(Role::Muted)));
     }
@@ -94,7 +95,7 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
 
     let n_more = group.runs.len().saturating_sub(1);
     if n_more > 0 {
-        let note = format!("{} to find preemption victims", explain::counted(n_more, "trial"));
+        let note = format!("{} to find preemption victims", wording::counted(n_more, "trial"));
         let spans = vec![Span::styled(note, drawer.style(Role::Muted))];
         children.push(TreeItem::new_leaf(RowId::Search, drawer.line(spans, 1)));
     }
@@ -116,7 +117,7 @@ pub(super) fn group_row(drawer: &TreeDrawer<'_>, group: &GroupTrace) -> Option<I
     let role = outcome_role(group);
     let mut spans = vec![Span::styled("group ", drawer.style(Role::Strong))];
     spans.extend(drawer.find.spans(&name, drawer.style(Role::Name), drawer.cx));
-    spans.push(text::span(format!("  {}", explain::group_status_line(group)), drawer.style(role)));
+    spans.push(text::span(format!("  {}", traces::group_status_line(group)), drawer.style(role)));
     TreeItem::new(RowId::Group, drawer.line(spans, 0), children).ok()
 }
 
@@ -140,7 +141,7 @@ fn placement_row(
         let at = names.iter().position(|name| *name == placement.name)?;
         outcome.totals.get(at)
     });
-    let mut note = format!("  {}", explain::counted(placement.n_nodes, "node"));
+    let mut note = format!("  {}", wording::counted(placement.n_nodes, "node"));
     if let Some(total) = total {
         note.push_str(&format!(", total {total}"));
     }
@@ -149,7 +150,7 @@ fn placement_row(
         Span::styled(format!("{sign} "), style),
         text::span(&placement.name, style),
         Span::styled(note, drawer.style(Role::Muted)),
-        text::span(format!("  {}", explain::placement_verdict(placement)), drawer.style(Role::Text)),
+        text::span(format!("  {}", traces::placement_verdict(placement)), drawer.style(Role::Text)),
     ];
     TreeItem::new(RowId::Placement(index), drawer.line(spans, 1), children).ok()
 }
@@ -199,7 +200,7 @@ fn pending_member_rows(
 
 fn member_row(drawer: &TreeDrawer<'_>, placement: usize, member: &MemberTrial, depth: usize) -> Option<Item> {
     let name = member.pod.to_string();
-    let verdict = explain::member_verdict(&member.verdict);
+    let verdict = traces::member_verdict(&member.verdict);
     if !drawer.find.matches([name.as_str(), verdict.as_str()]) {
         return None;
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
 use schedscope_api::Str;
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, ScoreTrace};
@@ -13,21 +13,21 @@ pub(super) struct Tally {
     pub(super) verdict: String,
     /// The number of nodes that passed Filter.
     pub(super) n_feasible: usize,
-    pub(super) rejections: Vec<explain::PluginRejections>,
+    pub(super) rejections: Vec<traces::PluginRejections>,
     /// A description of each Score plugin's score range.
     pub(super) spreads: Vec<String>,
 }
 
 impl Tally {
-    pub(super) fn new(trace: Arc<CycleTrace>, decision: explain::DecisionMode) -> Self {
+    pub(super) fn new(trace: Arc<CycleTrace>, decision: traces::DecisionMode) -> Self {
         let spreads = trace
             .score
             .iter()
             .flat_map(|score| score.scores.plugins.iter().map(|scores| spread(score, scores)));
         Self {
-            verdict: explain::cycle_status_line(&trace, decision),
+            verdict: traces::cycle_status_line(&trace, decision),
             n_feasible: trace.filter.as_ref().map_or(0, FilterTrace::n_feasible),
-            rejections: explain::FilterSummary::of_cycle(&trace).by_plugin(),
+            rejections: traces::FilterSummary::of_cycle(&trace).by_plugin(),
             spreads: spreads.collect(),
             trace,
         }

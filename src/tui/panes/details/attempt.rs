@@ -1,9 +1,8 @@
 //! Details pages for the parts of a scheduling cycle: matrix cells, plugins and phases.
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{
-    FilterSummary, NodeOutcome, PluginRejections, RejectedNodes, ResultPhase,
-};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{FilterSummary, NodeOutcome, PluginRejections, RejectedNodes, ResultPhase};
+use schedscope_analysis::wording;
 use schedscope_api::Str;
 use schedscope_api::time::human_duration;
 use schedscope_scheduler::framework::Code;
@@ -37,17 +36,17 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         CellKind::Filter => ResultPhase::Filter,
         CellKind::Score => ResultPhase::Score,
     };
-    let explanation = explain::plugin_result(trace, point, node, plugin);
+    let explanation = traces::plugin_result(trace, point, node, plugin);
     let label = explanation.text();
     page.text(label.as_str(), Role::Text);
     if let Some(code) = explanation.code {
         page.item_in("status", code.to_string(), code_role(code));
     }
     if kind == CellKind::Score && explanation.code == Some(Code::Success) {
-        let origins = explain::score_origins(trace, plugin);
+        let origins = traces::score_origins(trace, plugin);
         page.item(
             "origin",
-            explain::first_and_more(origins.iter().map(|origin| &origin.description), N_ORIGINS),
+            wording::first_and_more(origins.iter().map(|origin| &origin.description), N_ORIGINS),
         );
     }
 
@@ -59,7 +58,7 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
     }
 
     if kind == CellKind::Filter
-        && explain::allocates_devices(plugin)
+        && traces::allocates_devices(plugin)
         && let Some(info) = trace.snapshot.get(node)
     {
         devices::table(page, trace, info, cx);
@@ -68,14 +67,14 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
 
     page.heading("the pod");
     page.item("name", trace.pod_key().to_string());
-    page.item("requests", explain::requests(&trace.pod_info).join(", "));
-    for rule in explain::rules(&trace.pod_info.pod) {
+    page.item("requests", traces::requests(&trace.pod_info).join(", "));
+    for rule in traces::rules(&trace.pod_info.pod) {
         page.item(rule.kind, rule.text);
     }
 
     if let Some(info) = trace.snapshot.get(node) {
         page.heading("the node in this cycle's snapshot");
-        for used in explain::resource_uses(info) {
+        for used in traces::resource_uses(info) {
             page.used(used);
         }
     }
@@ -90,7 +89,7 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
 /// Adds what would have to change for the node to be selected, omitting the line `label`. Adds nothing for the
 /// selected node. Returns whether it added anything.
 pub(super) fn node_outcome(page: &mut Page, trace: &CycleTrace, node: &str, label: &str) -> bool {
-    let Some(outcome) = explain::node_outcome(trace, node).filter(|outcome| *outcome != NodeOutcome::Chosen)
+    let Some(outcome) = traces::node_outcome(trace, node).filter(|outcome| *outcome != NodeOutcome::Chosen)
     else {
         return false;
     };
@@ -136,12 +135,12 @@ fn plugin_verdict(page: &mut Page, trace: &CycleTrace, verdict: &PluginVerdict, 
         (Some(names), _) => {
             let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
             page.text(
-                format!("Restricts the search to {}.", explain::listed(&names, N_NODES_NAMED)),
+                format!("Restricts the search to {}.", wording::listed(&names, N_NODES_NAMED)),
                 Role::Text,
             );
         }
         (None, Code::Skip) if phase == Phase::PreFilter => {
-            let why = explain::skip_reason(trace, verdict.plugin);
+            let why = traces::skip_reason(trace, verdict.plugin);
             page.text(format!("Skips Filter for this pod: {why}."), Role::Text);
         }
         (None, Code::Skip) if phase == Phase::PreScore => {
@@ -155,12 +154,12 @@ fn plugin_verdict(page: &mut Page, trace: &CycleTrace, verdict: &PluginVerdict, 
 fn rejected_nodes(page: &mut Page, trace: &CycleTrace, plugin: &str) {
     let Some(filter) = &trace.filter else { return };
     if filter.skipped.contains(plugin) {
-        page.text(format!("Skipped for this pod: {}.", explain::skip_reason(trace, plugin)), Role::Text);
+        page.text(format!("Skipped for this pod: {}.", traces::skip_reason(trace, plugin)), Role::Text);
         return;
     }
 
     for call in filter.extenders.iter().filter(|call| call.column == plugin) {
-        page.text(explain::describe_extender_call(call), Role::Text);
+        page.text(traces::describe_extender_call(call), Role::Text);
     }
 
     let summary = FilterSummary::of_cycle(trace);
@@ -175,10 +174,10 @@ fn rejected_nodes(page: &mut Page, trace: &CycleTrace, plugin: &str) {
         let nodes = positions.iter().filter_map(|position| trace.nodes().get(*position));
         let nodes: Vec<&str> = nodes.map(|node| &**node.name()).collect();
         page.text(
-            format!("{}: {}", explain::counted(nodes.len(), "node"), status.message()),
+            format!("{}: {}", wording::counted(nodes.len(), "node"), status.message()),
             code_role(status.code()),
         );
-        page.text(explain::listed(&nodes, N_NODES_NAMED), Role::Muted);
+        page.text(wording::listed(&nodes, N_NODES_NAMED), Role::Muted);
     }
 }
 
@@ -223,7 +222,7 @@ fn scores(page: &mut Page, trace: &CycleTrace, plugin: &str) {
     }
     if n_more > 0 {
         page.text(
-            format!("{} with an equal or lower score.", explain::counted(n_more, "more node")),
+            format!("{} with an equal or lower score.", wording::counted(n_more, "more node")),
             Role::Muted,
         );
     }
@@ -250,15 +249,15 @@ fn phase_outcome(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>)
         }
         Phase::Filter => {
             page.text(
-                explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx)),
+                traces::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx)),
                 Role::Text,
             );
             rejections(page, trace, cx);
         }
         Phase::PostFilter => post_filter(page, trace, cx),
-        Phase::Score => page.text(explain::leader(trace), Role::Text),
+        Phase::Score => page.text(traces::leader(trace), Role::Text),
         Phase::Select => {
-            page.text(explain::selection(trace).unwrap_or_default(), Role::Winner);
+            page.text(traces::selection(trace).unwrap_or_default(), Role::Winner);
             margins(page, trace);
         }
         _ => {}
@@ -289,13 +288,13 @@ pub(super) fn rejections(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
             (format!("{} {plugin}", sign.draw(0, cx).0), sign.role()),
             (format!(" on {}{others}", node.name()), Role::Muted),
         ]);
-        page.note(explain::plugin_result(trace, ResultPhase::Filter, node.name(), plugin).text(), Role::Text);
+        page.note(traces::plugin_result(trace, ResultPhase::Filter, node.name(), plugin).text(), Role::Text);
     }
 }
 
 /// Adds the score differences between the selected node and the runner-up, if any.
 pub(super) fn margins(page: &mut Page, trace: &CycleTrace) {
-    let margins = explain::margins(trace);
+    let margins = traces::margins(trace);
     if !margins.is_empty() {
         page.heading("score margin by plugin");
     }
@@ -306,7 +305,7 @@ pub(super) fn margins(page: &mut Page, trace: &CycleTrace) {
 
 /// Adds the status that each plugin returned in a phase.
 fn results(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>) {
-    if phase == Phase::Bind && predicted::cycle_decision(trace.number, cx) == explain::DecisionMode::Predicted
+    if phase == Phase::Bind && predicted::cycle_decision(trace.number, cx) == traces::DecisionMode::Predicted
     {
         page.text("Not sent: this scheduler only observes.", Role::StatusWait);
         return;

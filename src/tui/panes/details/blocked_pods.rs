@@ -1,7 +1,8 @@
 //! Page sections on the pending pods that a node or plugin blocks, and on a node's preemptible pods.
 
 use schedscope_analysis::causes::{FunnelRow, Obstacle};
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
+use schedscope_analysis::wording;
 use schedscope_api::NamespacedName;
 use schedscope_api::time::human_duration;
 use schedscope_scheduler::framework::NodeInfo;
@@ -28,8 +29,9 @@ pub(super) fn selected_pod(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
     let has_outcome = cycle.is_some_and(|trace| attempt::node_outcome(page, trace, info.name(), ""));
 
     let Some(pod) = view.pods.get(key).filter(|pod| !pod.is_assigned()) else { return };
-    let Some(diagnosis) = input::diagnosis(pod, cx).filter(|it| it.funnel.n_nodes > 0) else { return };
-    let rejection = diagnosis.funnel.rows.iter().find(|row| row.nodes.binary_search(info.name()).is_ok());
+    let Some(diagnosis) = input::diagnosis(pod, cx).filter(|it| it.causes.funnel.n_nodes > 0) else { return };
+    let rejection =
+        diagnosis.causes.funnel.rows.iter().find(|row| row.nodes.binary_search(info.name()).is_ok());
 
     if !has_outcome {
         page.heading(format!("{key} on {}", info.name()));
@@ -52,7 +54,7 @@ pub(super) fn selected_pod(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
 /// Adds the pending pods that were rejected on a node.
 pub(super) fn node(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    let rejections = explain::node_rejections(view, info.name());
+    let rejections = traces::node_rejections(view, info.name());
     if rejections.by_reason.is_empty() && rejections.n_left_out == 0 && cx.pod.is_some() {
         return;
     }
@@ -62,9 +64,9 @@ pub(super) fn node(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
         let why = match (rejections.n_fit, rejections.n_unknown) {
             (0, 0) => String::from("No pod is pending."),
             (0, n) => {
-                format!("None known: no result on this node for {}.", explain::counted(n, "pending pod"))
+                format!("None known: no result on this node for {}.", wording::counted(n, "pending pod"))
             }
-            (fit, _) => format!("None; the node was feasible for {}.", explain::counted(fit, "pod")),
+            (fit, _) => format!("None; the node was feasible for {}.", wording::counted(fit, "pod")),
         };
         page.text(why, Role::Muted);
     } else {
@@ -93,7 +95,7 @@ fn left_out(page: &mut Page, n: usize) {
 
 fn evictable(page: &mut Page, info: &NodeInfo, view: &View, pod: &NamespacedName, priority: i32) {
     page.heading("possible preemption victims");
-    let pods = explain::evictable(view, info, priority);
+    let pods = traces::evictable(view, info, priority);
     let priority = names::priority(priority);
     if pods.is_empty() {
         page.text(
@@ -122,7 +124,7 @@ fn evictable(page: &mut Page, info: &NodeInfo, view: &View, pod: &NamespacedName
 /// Adds the pending pods that a plugin blocks, its registered events and its latest queueing hints.
 pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    let activity = explain::plugin_activity(view, plugin);
+    let activity = traces::plugin_activity(view, plugin);
 
     page.heading(format!("blocked pending pods {}", activity.pods.len()));
     if activity.pods.is_empty() {

@@ -1,6 +1,6 @@
 //! The details page for a whole scheduling cycle: the current one in full, an earlier one as a summary.
 
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
 use schedscope_api::NamespacedName;
 use schedscope_api::time::human_duration;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
@@ -32,7 +32,7 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
     let key = trace.pod_key();
 
     if cx.focused || !cx.shown.contains(&PaneId::Cycle) {
-        let verdict = explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx));
+        let verdict = traces::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx));
         page.text(format!("{key}: {verdict}."), outcome_role(&trace.outcome));
     }
 
@@ -62,8 +62,8 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
 
     page.heading("pod");
     page.item("priority", names::priority(trace.pod_info.pod.priority()));
-    page.item("requests", explain::requests(&trace.pod_info).join(", "));
-    for rule in explain::rules(&trace.pod_info.pod) {
+    page.item("requests", traces::requests(&trace.pod_info).join(", "));
+    for rule in traces::rules(&trace.pod_info.pod) {
         page.item(rule.kind, rule.text);
     }
 
@@ -73,9 +73,9 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
 
 /// Adds what triggered a finished cycle, and how it differs from the pod's previous one.
 fn attempt_of(page: &mut Page, pod: &NamespacedName, number: u64, view: &View) {
-    let found = view.pod_logs.get(pod).and_then(|log| explain::attempt_and_previous(log, number));
+    let found = view.pod_logs.get(pod).and_then(|log| traces::attempt_and_previous(log, number));
     let Some((attempt, before)) = found else { return };
-    let description = explain::describe_attempt(attempt, before);
+    let description = traces::describe_attempt(attempt, before);
     page.item("attempt", attempt.attempt.to_string());
     page.item("trigger", description.trigger);
     // The matrix has the verdicts of the current cycle.

@@ -1,7 +1,7 @@
 //! Shows a node's devices as evaluated for each request of the current pod's ResourceClaims.
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::RequestEvaluation;
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::RequestEvaluation;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::trace::CycleTrace;
 
@@ -11,7 +11,7 @@ use crate::theme::Role;
 
 /// Adds the device table, unless the pod has no claims.
 pub(super) fn table(page: &mut Page, trace: &CycleTrace, node: &NodeInfo, cx: &Cx<'_>) {
-    let Some((pools, claims)) = explain::devices(&cx.view.scheduler, trace, node) else { return };
+    let Some((pools, claims)) = traces::devices(&cx.view.scheduler, trace, node) else { return };
     page.heading("devices for the pod's claims");
     for problem in pools {
         page.text(problem, Role::Warning);

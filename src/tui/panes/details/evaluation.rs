@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{DecisionMode, FilterSummary, OneChange};
+use schedscope_analysis::explain::write_dry_run;
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{DecisionMode, FilterSummary, OneChange};
+use schedscope_analysis::wording;
 use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::inspect::{Inspect, InspectResult, Inspected};
@@ -90,7 +92,7 @@ pub(super) fn evaluation(
         && evaluation.assigned_to.is_some()
         && node.is_none()
     {
-        page.report(|out| explain::report::write_dry_run(out, &evaluation.trace));
+        page.report(|out| write_dry_run(out, &evaluation.trace));
         rejections(page, evaluation);
         let key = cx.key(Action::StepPhase);
         page.text(
@@ -109,10 +111,10 @@ pub(super) fn evaluation(
         input::warnings(page, pod, cx);
     }
     // Filter plugins do not report scheduling gates or victims that are still terminating.
-    let row = explain::locate_pod(&cx.view.scheduler, pod).and_then(|location| location.queue_row());
+    let row = traces::locate_pod(&cx.view.scheduler, pod).and_then(|location| location.queue_row());
     if row.is_some_and(|row| row.gated_by.is_some() || row.nominated_node.is_some())
         && let Some(description) =
-            explain::describe_pod(&cx.view.scheduler, pod, predicted::current_decision(cx))
+            traces::describe_pod(&cx.view.scheduler, pod, predicted::current_decision(cx))
     {
         page.text(description.headline, Role::Strong);
     }
@@ -149,12 +151,12 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
     }
 
     let role = if evaluation.n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
-    page.text(explain::evaluation_headline(evaluation), role);
+    page.text(traces::evaluation_headline(evaluation), role);
     if !has_chart {
         rejections(page, evaluation);
     }
 
-    let away = explain::one_change_away(evaluation);
+    let away = traces::one_change_away(evaluation);
     if !away.is_empty() {
         page.heading(format!("one change away {}", away.len()));
         let mut n_left = away.len();
@@ -170,20 +172,20 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
 
     if away.is_empty()
         && evaluation.n_feasible == 0
-        && let Some(nearest) = explain::nearest_node(evaluation)
+        && let Some(nearest) = traces::nearest_node(evaluation)
     {
         page.heading(format!("closest match: {}", nearest.node));
         for rejection in &nearest.rejections {
             page.item(
                 rejection.plugin,
-                explain::explain_rejection(evaluation, &nearest.node, rejection.plugin).unwrap_or_default(),
+                traces::explain_rejection(evaluation, &nearest.node, rejection.plugin).unwrap_or_default(),
             );
         }
     }
 
     if evaluation.n_feasible > 0 || evaluation.trace.preemption().is_some() {
         page.heading("predicted result");
-        page.text(explain::cycle_status_line(&evaluation.trace, DecisionMode::Applied), Role::Text);
+        page.text(traces::cycle_status_line(&evaluation.trace, DecisionMode::Applied), Role::Text);
     }
 }
 
@@ -199,11 +201,11 @@ fn one_change(page: &mut Page, evaluation: &PodEvaluation, alike: &[OneChange]) 
     let [first, others @ ..] = alike else { return };
     page.item_in(first.node.to_string(), format!("{}: {}", first.plugin, first.reason), Role::Text);
     page.note(
-        explain::explain_rejection(evaluation, &first.node, first.plugin).unwrap_or_default(),
+        traces::explain_rejection(evaluation, &first.node, first.plugin).unwrap_or_default(),
         Role::Muted,
     );
     if !others.is_empty() {
-        let names = explain::first_and_more(others.iter().map(|change| &change.node), 3);
+        let names = wording::first_and_more(others.iter().map(|change| &change.node), 3);
         page.note(format!("For the same reason: {names}"), Role::Muted);
     }
 }
@@ -211,13 +213,13 @@ fn one_change(page: &mut Page, evaluation: &PodEvaluation, alike: &[OneChange]) 
 fn pair(page: &mut Page, evaluation: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
     let is_feasible = evaluation.nodes.first().is_some_and(|node| node.rejections.is_empty());
     let role = if is_feasible { Role::StatusSuccess } else { Role::StatusUnschedulable };
-    page.text(explain::node_headline(evaluation), role);
+    page.text(traces::node_headline(evaluation), role);
     if let Some(Ok(scores)) = &evaluation.scores {
-        page.text(explain::score_comparison(scores, is_feasible), Role::Text);
+        page.text(traces::score_comparison(scores, is_feasible), Role::Text);
     }
 
     page.heading("Filter");
-    let mut verdicts = explain::plugin_verdicts(evaluation);
+    let mut verdicts = traces::plugin_verdicts(evaluation);
     verdicts.sort_by_key(|verdict| match verdict.explanation.code {
         Some(Code::Skip) | None => 2,
         Some(Code::Success) => 1,
@@ -247,7 +249,7 @@ fn pair(page: &mut Page, evaluation: &PodEvaluation, node: &Str, cx: &Cx<'_>) {
 
     if let Some(info) = evaluation.trace.snapshot.get(node) {
         page.heading("node resources and requests");
-        for used in explain::resource_uses(info) {
+        for used in traces::resource_uses(info) {
             page.used(used);
         }
     }
@@ -271,6 +273,6 @@ fn points(page: &mut Page, scores: &PairScores) {
 
     let skipped: Vec<&str> = scores.skipped.iter().copied().collect();
     if !skipped.is_empty() {
-        page.item("skipped", explain::listed(&skipped, 8));
+        page.item("skipped", wording::listed(&skipped, 8));
     }
 }

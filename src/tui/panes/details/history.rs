@@ -1,9 +1,8 @@
 //! The page for the answer that a session has found about a pod, a workload or a node.
 
 use schedscope_analysis::document::Document;
-use schedscope_analysis::explain::report::{ExplainReport, write_history};
-use schedscope_analysis::placement::PlacementReport;
-use schedscope_analysis::placement::StepEvent;
+use schedscope_analysis::explain::{ExplainReport, write_history};
+use schedscope_analysis::placement::{PlacementReport, StepEvent};
 use schedscope_analysis::warnings;
 use schedscope_api::NamespacedName;
 use schedscope_session::{Explained, HistorySubject};

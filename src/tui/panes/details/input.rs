@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::causes::{Diagnosis, FunnelRow};
+use schedscope_analysis::causes::FunnelRow;
+use schedscope_analysis::cluster::recorded::VerdictAgreement;
+use schedscope_analysis::diagnosis::Diagnosis;
 use schedscope_analysis::document::{Detail, Document};
-use schedscope_analysis::explain::report::{
-    ExplainReport, Summary, write_evidence, write_funnel, write_headline,
-};
+use schedscope_analysis::explain::{ExplainReport, Summary, write_evidence, write_funnel, write_headline};
 use schedscope_analysis::pending::PendingReason;
-use schedscope_analysis::warnings::{self, Severity, VerdictAgreement, Warning, WarningSubject};
+use schedscope_analysis::warnings;
+use schedscope_analysis::warnings::{Severity, Warning, WarningSubject};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName};
 
@@ -76,7 +77,7 @@ fn displacement(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<PendingReason>> {
     let reason = cx.view.diagnoser.as_ref()?.displacement(&pod.key())?;
 
     // In a live session, the reason can be older than the diagnosis.
-    diagnosis(pod, cx)?.expects_node().then_some(reason)
+    diagnosis(pod, cx)?.causes.expects_node().then_some(reason)
 }
 
 /// Adds the evidence for the root cause, as `schedscope explain` prints it. Returns whether it includes a chart.

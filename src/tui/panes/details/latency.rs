@@ -1,6 +1,6 @@
 //! Formats the latency of plugins.
 
-use schedscope_analysis::explain;
+use schedscope_analysis::wording;
 use schedscope_api::Duration;
 use schedscope_cluster::metrics::plugin_latency::Histogram;
 
@@ -23,7 +23,7 @@ pub(in crate::panes) fn latency_summary(histogram: &Histogram) -> String {
     let longest = short(histogram.longest);
     format!(
         "mean {mean}, max {longest}, {}",
-        explain::counted(usize::try_from(histogram.n).unwrap_or(usize::MAX), "sample")
+        wording::counted(usize::try_from(histogram.n).unwrap_or(usize::MAX), "sample")
     )
 }
 

@@ -8,8 +8,8 @@ use std::ops::Range;
 
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::glossary::{first_phase, is_plugin};
-use schedscope_analysis::explain::locate_pod;
+use schedscope_analysis::traces::glossary::{first_phase, is_plugin};
+use schedscope_analysis::traces::locate_pod;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::View;

@@ -1,7 +1,8 @@
 //! Details pages for profiles and for objects other than pods and nodes, with navigable names.
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::RelatedObject;
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::RelatedObject;
+use schedscope_analysis::wording;
 use schedscope_api::objects::Pod;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
@@ -17,7 +18,7 @@ use crate::theme::Role;
 const N_LISTED: usize = 40;
 
 pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<'_>) {
-    let word = explain::kind_label(kind);
+    let word = traces::kind_label(kind);
     page.title(vec![(format!("{word} "), Role::Muted), (key.to_string(), Role::Strong)]);
 
     let inspected = inspection(&Inspect::Object(kind, key.clone()), cx);
@@ -28,7 +29,7 @@ pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<
         _ => return,
     };
 
-    let Some(description) = explain::describe_object(store, kind, key) else { return };
+    let Some(description) = traces::describe_object(store, kind, key) else { return };
     page.text(description.headline, Role::Text);
     page.heading(word);
     for (label, value) in description.fields {
@@ -61,7 +62,7 @@ pub(super) fn workload(page: &mut Page, kind: WorkloadKind, key: &NamespacedName
     };
     pods.sort_by_key(|pod| pod.is_assigned());
     let n_pending = pods.partition_point(|pod| !pod.is_assigned());
-    page.text(format!("{}, {n_pending} Pending.", explain::counted(pods.len(), "pod")), Role::Text);
+    page.text(format!("{}, {n_pending} Pending.", wording::counted(pods.len(), "pod")), Role::Text);
     for pod in pods.iter().take(N_LISTED) {
         let place = if pod.is_assigned() { &*pod.spec.node_name } else { "Pending" };
         page.text(format!("{}  {place}", pod.key()), Role::Text);
@@ -103,7 +104,7 @@ pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
         page.text(
             format!(
                 "This scheduler has no such profile and ignores its pods. Profiles: {}.",
-                explain::listed(&others, 8)
+                wording::listed(&others, 8)
             ),
             Role::StatusUnschedulable,
         );
@@ -154,7 +155,7 @@ pub(super) fn named_by(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
         .filter_map(|generated| generated.resource_claim_name.as_deref());
     list("device claims", Kind::ResourceClaim, related.chain(generated).map(Str::from).collect());
     list("group", Kind::PodGroup, pod.pod_group_name().cloned().into_iter().collect());
-    let budgets = explain::matching_budgets(&cx.view.scheduler.pdbs, pod);
+    let budgets = traces::matching_budgets(&cx.view.scheduler.pdbs, pod);
     list("budgets", Kind::PodDisruptionBudget, budgets.into_iter().map(|(name, _)| name).collect());
 
     if !pod.spec.priority_class_name.is_empty() {

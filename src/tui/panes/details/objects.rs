@@ -2,9 +2,10 @@
 
 use std::error::Error;
 
+use schedscope_analysis::wording;
 use serde::Serialize;
 
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
 use schedscope_api::time::human_duration;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, Kind, NamespacedName};
@@ -27,7 +28,7 @@ fn find_node<'v>(view: &'v View, name: &str) -> Option<&'v NodeInfo> {
 
 pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
-    let Some((info, summary)) = find_node(view, name).zip(explain::node_summary(view, name)) else {
+    let Some((info, summary)) = find_node(view, name).zip(traces::node_summary(view, name)) else {
         page.text("Node not found.", Role::Muted);
         return;
     };
@@ -39,7 +40,7 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     blocked_pods::selected_pod(page, info, cx);
 
     page.heading("requested");
-    for used in explain::resource_uses(info) {
+    for used in traces::resource_uses(info) {
         page.used(used);
     }
     free(page, info);
@@ -49,7 +50,7 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     pods.sort_by_key(|pod| std::cmp::Reverse(pod.pod.priority()));
     page.heading(format!("pods {}, highest priority first", pods.len()));
     for pod in pods {
-        let requests = explain::requests(pod);
+        let requests = traces::requests(pod);
         let requests = if requests.is_empty() { String::from("no requests") } else { requests.join(", ") };
         let terminating = if pod.pod.is_terminating() { ", terminating" } else { "" };
         let priority = names::priority(pod.pod.priority());
@@ -74,24 +75,24 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     if !images.is_empty() {
         page.heading(format!("images {}", images.len()));
         for (image, state) in images {
-            page.text(format!("{image}  {}", explain::amount::short("memory", state.size)), Role::Text);
+            page.text(format!("{image}  {}", wording::amount::short("memory", state.size)), Role::Text);
         }
     }
 }
 
 /// Adds a node's free and stranded resources.
 fn free(page: &mut Page, info: &NodeInfo) {
-    let free: Vec<String> = explain::resource_uses(info)
+    let free: Vec<String> = traces::resource_uses(info)
         .iter()
         .map(|used| {
-            format!("{} {}", used.resource, explain::amount::short(&used.resource, used.free().max(0)))
+            format!("{} {}", used.resource, wording::amount::short(&used.resource, used.free().max(0)))
         })
         .collect();
     page.item("free", free.join(", "));
-    let (cpu, memory) = explain::stranded(info);
+    let (cpu, memory) = traces::stranded(info);
     if cpu > 0 || memory > 0 {
-        let cpu = explain::amount::cores(cpu);
-        let memory = explain::amount::short("memory", memory);
+        let cpu = wording::amount::cores(cpu);
+        let memory = wording::amount::short("memory", memory);
         page.item("stranded", format!("cpu {cpu}, memory {memory}: free, but another resource is exhausted"));
     }
 }
@@ -118,7 +119,7 @@ pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
     let view = &cx.view.scheduler;
     let mut page = Page::default();
 
-    let pod = subject.pod().and_then(|key| explain::locate_pod(view, key));
+    let pod = subject.pod().and_then(|key| traces::locate_pod(view, key));
     let node = subject.node().and_then(|name| find_node(view, name)).and_then(NodeInfo::node);
     let written = match (subject, pod, node) {
         (Subject::Object(kind, key), ..) => object_of(*kind, key, cx).map(Ok),

@@ -4,7 +4,8 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use schedscope_analysis::document::{Detail, Document};
-use schedscope_analysis::explain::{ResourceUse, amount};
+use schedscope_analysis::traces::ResourceUse;
+use schedscope_analysis::wording::amount;
 use schedscope_api::hidden::one_line;
 
 use crate::panes::{Cx, Subject};

@@ -1,7 +1,8 @@
 //! The details page for a pod: what would requeue it, the events since its last attempt, and its attempts.
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{DecisionMode, GangMemberState, PodLocation};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{DecisionMode, GangMemberState, PodLocation};
+use schedscope_analysis::wording;
 use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
 use schedscope_api::workload_name::apparent_owner;
@@ -38,7 +39,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         return;
     }
 
-    let Some(location) = explain::locate_pod(view, key) else {
+    let Some(location) = traces::locate_pod(view, key) else {
         if !input::end(page, key, cx) {
             page.text(why_not_found(view, key), Role::Muted);
         }
@@ -53,7 +54,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let is_blocked = cx.view.live.is_some() && view.nodes.is_empty() && !pod.is_assigned();
     if is_blocked && let Some(why) = crate::input::why_unknown(cx.view, Kind::Node) {
         page.text(format!("Not evaluated. {why}"), Role::Text);
-    } else if let Some(description) = explain::describe_pod(view, key, predicted::current_decision(cx)) {
+    } else if let Some(description) = traces::describe_pod(view, key, predicted::current_decision(cx)) {
         let role = match location {
             _ if has_cause => Role::Text,
             PodLocation::Unschedulable(row) if row.gated_by.is_none() => Role::StatusUnschedulable,
@@ -93,7 +94,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         && let Some(cycle) = &view.cycle
         && cycle.pod_key() == *key
     {
-        let verdict = explain::cycle_status_line(cycle, predicted::cycle_decision(cycle.number, cx));
+        let verdict = traces::cycle_status_line(cycle, predicted::cycle_decision(cycle.number, cx));
         page.text(format!("Cycle {}: {verdict}.", cycle.number), Role::Text);
     }
 
@@ -135,9 +136,9 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     page.item("priority", format!("{}{class}", pod.priority()));
 
     let info = info_of(view, pod);
-    let requests = info.map(|info| explain::requests(info).join(", ")).unwrap_or_else(|| declared(pod, view));
+    let requests = info.map(|info| traces::requests(info).join(", ")).unwrap_or_else(|| declared(pod, view));
     page.item("requests", if requests.is_empty() { String::from("nothing") } else { requests });
-    for rule in explain::rules(pod) {
+    for rule in traces::rules(pod) {
         page.item(rule.kind, rule.text);
     }
     if pod.spec.preemption_policy.as_deref() == Some("Never") {
@@ -169,7 +170,7 @@ fn replicas(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
         let counts: Vec<String> =
             by_node.iter().map(|(node, n_pods)| format!("{n_pods} on {node}")).collect();
         page.text(
-            format!("Pods of {}: {}.", apparent_owner(pod), explain::listed(&counts, MAX_NAMED)),
+            format!("Pods of {}: {}.", apparent_owner(pod), wording::listed(&counts, MAX_NAMED)),
             Role::Text,
         );
     }
@@ -201,7 +202,7 @@ fn info_of<'v>(view: &'v View, pod: &Pod) -> Option<&'v PodInfo> {
 /// Formats the requests of a pod that has no `PodInfo` yet.
 fn declared(pod: &Pod, view: &View) -> String {
     let options = RequestOptions::from_gates(&view.gates);
-    explain::requests(&PodInfo::with_options(std::sync::Arc::new(pod.clone()), options)).join(", ")
+    traces::requests(&PodInfo::with_options(std::sync::Arc::new(pod.clone()), options)).join(", ")
 }
 
 fn ago(view: &View, at: Time) -> String {
@@ -237,7 +238,7 @@ pub(super) fn why_not_found(view: &View, key: &NamespacedName) -> String {
 
 /// Adds the registered events of the plugins that rejected or gated the pod.
 fn registered_events(page: &mut Page, view: &View, row: &QueueRow) {
-    let registered_events = explain::registered_events(view, row);
+    let registered_events = traces::registered_events(view, row);
     let listening: Vec<_> =
         registered_events.iter().filter(|registration| !registration.plugin.is_empty()).collect();
     if listening.is_empty() || view.listeners.is_empty() {
@@ -256,7 +257,7 @@ fn registered_events(page: &mut Page, view: &View, row: &QueueRow) {
 
 /// Adds the events since the last attempt and their results, newest first.
 fn since_last_attempt(page: &mut Page, log: &PodLog, view: &View) {
-    let mut lines = explain::since_last_attempt(view, log);
+    let mut lines = traces::since_last_attempt(view, log);
     if log.attempts.is_empty() && lines.is_empty() {
         return;
     }
@@ -291,12 +292,12 @@ fn attempts(page: &mut Page, log: &PodLog, has_chart: bool, cx: &Cx<'_>) {
 
     page.heading("attempts and changes");
     if let Some(trigger) = &log.in_progress {
-        page.item_in("now", format!("triggered by {}", explain::triggered_by(trigger)), Role::Accent);
+        page.item_in("now", format!("triggered by {}", traces::triggered_by(trigger)), Role::Accent);
     }
 
     for (index, attempt) in log.attempts.iter().enumerate().rev() {
         let before = index.checked_sub(1).and_then(|before| log.attempts.get(before));
-        let description = explain::describe_attempt(attempt, before.map(AsRef::as_ref));
+        let description = traces::describe_attempt(attempt, before.map(AsRef::as_ref));
         page.title(vec![
             (format!("cycle {}", attempt.number), Role::Strong),
             (format!(" (attempt {})", attempt.attempt), Role::Text),
@@ -331,7 +332,7 @@ fn histogram(page: &mut Page, attempt: &Attempt) {
     let total = counts.iter().map(|(_, n)| n).sum();
     for (class, n) in counts.iter().take(N_VERDICTS) {
         let role = if **class == VerdictClass::Feasible { Role::StatusSuccess } else { Role::Text };
-        page.count(*n, total, explain::verdict(class), role);
+        page.count(*n, total, traces::verdict(class), role);
     }
     let rest: usize = counts.iter().skip(N_VERDICTS).map(|(_, n)| n).sum();
     if rest > 0 {
@@ -341,9 +342,9 @@ fn histogram(page: &mut Page, attempt: &Attempt) {
 
 /// Adds the pod's group: its quorum and which members are waiting or blocking.
 pub(super) fn group(page: &mut Page, pod: &Pod, view: &View) {
-    let Some(gang) = explain::gang(view, pod) else { return };
+    let Some(gang) = traces::gang(view, pod) else { return };
     page.heading("pod group");
-    page.text(explain::gang_headline(&gang), Role::Text);
+    page.text(traces::gang_headline(&gang), Role::Text);
     for member in gang.members.iter().take(N_MEMBERS) {
         let (location, role) = match &member.state {
             GangMemberState::Bound(node) => (format!("bound to {node}"), Role::StatusSuccess),

@@ -1,7 +1,7 @@
 //! The details of a preemption: candidates, their victims and the deciding criterion.
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::CriterionRole;
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::CriterionRole;
 use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence};
 
 use super::page::Page;
@@ -15,16 +15,16 @@ const N_TRIED: usize = 30;
 const N_REJECTED: usize = 40;
 
 pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx<'_>) {
-    page.text(explain::preemption(evidence), Role::Text);
+    page.text(traces::preemption(evidence), Role::Text);
     if let Some(note) =
-        evidence.selected_candidate().and_then(|it| explain::ignored_budget(&cx.view.scheduler, it))
+        evidence.selected_candidate().and_then(|it| traces::ignored_budget(&cx.view.scheduler, it))
     {
         page.text(note, Role::Warning);
     }
 
     if let Some(criterion) = evidence.criterion {
         page.heading("deciding criterion");
-        for rule in explain::criterion_results(evidence) {
+        for rule in traces::criterion_results(evidence) {
             let (sign, role) = match rule.role {
                 CriterionRole::Inconclusive => ("tied", Role::Text),
                 CriterionRole::Decided => ("decided", Role::Winner),
@@ -60,9 +60,9 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
 
 fn of_candidate(page: &mut Page, candidate: &Candidate, is_chosen: bool, cx: &Cx<'_>) {
     let role = if is_chosen { Role::Winner } else { Role::Text };
-    page.item_in(candidate.node_name.to_string(), explain::victims(candidate), role);
+    page.item_in(candidate.node_name.to_string(), traces::victims(candidate), role);
 
-    let Some(numbers) = explain::candidate_numbers(candidate) else { return };
+    let Some(numbers) = traces::candidate_numbers(candidate) else { return };
     let started = numbers.started.map_or_else(|| String::from("unknown"), |at| at.to_rfc3339());
     page.note(
         format!(
@@ -80,7 +80,7 @@ fn of_candidate(page: &mut Page, candidate: &Candidate, is_chosen: bool, cx: &Cx
     }
 
     // Pods whose eviction would violate a PDB come first, then the highest-priority pods.
-    let lines = explain::reprieves(candidate, &cx.view.scheduler.pdbs);
+    let lines = traces::reprieves(candidate, &cx.view.scheduler.pdbs);
     for line in lines.iter().take(N_TRIED) {
         page.note(line.text.clone(), if line.is_reprieved { Role::Muted } else { Role::Text });
     }

@@ -1,8 +1,9 @@
 //! A pod's topology spread and inter-pod affinity rules per domain, and where the next replica may be
 //! scheduled.
 
-use schedscope_analysis::explain;
-use schedscope_analysis::explain::{AffinityKind, AffinityView, SpreadView};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{AffinityKind, AffinityView, SpreadView};
+use schedscope_analysis::wording;
 use schedscope_api::NamespacedName;
 use schedscope_scheduler::framework::PodInfo;
 
@@ -21,14 +22,14 @@ pub(super) fn rules(key: &NamespacedName, cx: &Cx<'_>) -> Page {
         (String::from(", spread and affinity"), Role::Muted),
     ]);
 
-    let Some(location) = explain::locate_pod(view, key) else {
+    let Some(location) = traces::locate_pod(view, key) else {
         page.text(super::pod::why_not_found(view, key), Role::Muted);
         return page;
     };
 
     let pod = location.pod();
-    let spreads = explain::spreads(view, pod);
-    let affinities = explain::affinities(&view.nodes, &PodInfo::new(std::sync::Arc::clone(pod)));
+    let spreads = traces::spreads(view, pod);
+    let affinities = traces::affinities(&view.nodes, &PodInfo::new(std::sync::Arc::clone(pod)));
 
     if spreads.is_empty() && affinities.is_empty() {
         page.text(
@@ -80,7 +81,7 @@ fn spread(page: &mut Page, view: &SpreadView) {
             (true, false) => ("not allowed", Role::StatusUnschedulable),
             (false, _) => ("affects the score", Role::Text),
         };
-        let nodes = explain::counted(row.n_nodes, "node");
+        let nodes = wording::counted(row.n_nodes, "node");
         let description = format!("{}: skew {} with next pod, {word} ({nodes})", row.name, row.skew);
         page.count(usize::try_from(row.n_pods).unwrap_or_default(), total, description, role);
     }
@@ -97,7 +98,7 @@ fn spread(page: &mut Page, view: &SpreadView) {
         } else {
             format!(
                 "The next pod is allowed in {}, if a node there passes the other plugins.",
-                explain::listed(&allowed, 8)
+                wording::listed(&allowed, 8)
             )
         };
         page.text(verdict, Role::Strong);
@@ -108,7 +109,7 @@ fn spread(page: &mut Page, view: &SpreadView) {
         page.text(
             format!(
                 "{} without the label or excluded by a policy: {why}.",
-                explain::counted(view.n_left_out, "node")
+                wording::counted(view.n_left_out, "node")
             ),
             Role::Muted,
         );
@@ -141,7 +142,7 @@ fn affinity(page: &mut Page, view: &AffinityView) {
         AffinityKind::RequiredAnti | AffinityKind::ExistingAnti => "is not allowed in",
     };
     if !domains.is_empty() {
-        page.text(format!("The next pod {verb} {}.", explain::listed(&domains, 8)), Role::Strong);
+        page.text(format!("The next pod {verb} {}.", wording::listed(&domains, 8)), Role::Strong);
     }
     if view.has_namespace_selector {
         page.text("Namespaces matched by namespaceSelector are not counted here.", Role::Warning);

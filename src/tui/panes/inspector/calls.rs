@@ -1,6 +1,6 @@
 //! The panel of plugin calls: their numbers by phase, or the calls of the phase that the user has stepped into.
 
-use schedscope_analysis::explain::{amount, counted};
+use schedscope_analysis::wording::{amount, counted};
 use schedscope_debugger::calls::{
     ApiRequest, CallLog, CallResult, FilterPass, PhaseCalls, PluginCall, WrittenPart,
 };

@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::counted;
+use schedscope_analysis::wording::counted;
 use schedscope_debugger::calls::{CallCounts, CallResult};
 use schedscope_scheduler::framework::call_observer::Method;
 use schedscope_scheduler::framework::{StateDescription, StateEntry, StateRow};

@@ -2,7 +2,7 @@
 
 use ratatui::text::Line;
 
-use schedscope_analysis::explain::{counted, listed};
+use schedscope_analysis::wording::{counted, listed};
 use schedscope_cluster::control::Leadership;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::metrics::plugin_latency::{SAMPLE_EVERY, WARMUP_CYCLES};

@@ -1,8 +1,10 @@
 //! The panel that compares each node in the API server, the cache and the snapshot.
 
 use ratatui::text::Line;
+use schedscope_analysis::wording;
 
-use schedscope_analysis::explain::{self, amount, counted};
+use schedscope_analysis::traces;
+use schedscope_analysis::wording::{amount, counted};
 use schedscope_api::Str;
 use schedscope_scheduler::QueueName;
 use schedscope_scheduler::framework::NodeInfo;
@@ -185,8 +187,8 @@ fn cells(node: &NodeVersions<'_>, stores: &NodeStores, cx: &Cx<'_>) -> Vec<Cell>
 
 /// Returns the fields of a `NodeInfo` under their upstream names.
 fn node_info(info: &NodeInfo) -> [(&'static str, String); 6] {
-    let uses = explain::resource_uses(info);
-    let amounts = |of: fn(&explain::ResourceUse) -> i64| {
+    let uses = traces::resource_uses(info);
+    let amounts = |of: fn(&traces::ResourceUse) -> i64| {
         let amounts =
             uses.iter().map(|it| format!("{} {}", it.resource, amount::exact(&it.resource, of(it))));
         amounts.collect::<Vec<_>>().join(", ")
@@ -214,7 +216,7 @@ fn node_info(info: &NodeInfo) -> [(&'static str, String); 6] {
 }
 
 fn list(items: Vec<String>) -> String {
-    Some(items).filter(|it| !it.is_empty()).map(|it| explain::listed(&it, N_NAMED)).unwrap_or_default()
+    Some(items).filter(|it| !it.is_empty()).map(|it| wording::listed(&it, N_NAMED)).unwrap_or_default()
 }
 
 /// Names a watch event, and the structures that its handlers updated.

@@ -2,7 +2,7 @@
 
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::counted;
+use schedscope_analysis::wording::counted;
 use schedscope_api::Str;
 use schedscope_scheduler::framework::Snapshot;
 use schedscope_scheduler::internals::Zone;

@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::DecisionMode;
+use schedscope_analysis::traces::DecisionMode;
 
 use crate::panes::predicted::cycle_decision;
 use crate::panes::{Cx, Subject};

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::{self, counted, listed};
+use schedscope_analysis::traces;
+use schedscope_analysis::wording::{counted, listed};
 use schedscope_api::time::{go_duration, human_duration};
 use schedscope_api::{Duration, Str, Time};
 use schedscope_scheduler::internals::{
@@ -176,7 +177,7 @@ fn stacked(heap: &Heap, entry: &QueueEntry, is_next: bool, width: usize, cx: &Cx
     let mut after = Vec::new();
     match (heap.name, entry.flush_at) {
         (HeapName::Backoff | HeapName::ErrorBackoff, _) => {
-            let end = explain::backoff_end(entry.info.backoff_expiration);
+            let end = traces::backoff_end(entry.info.backoff_expiration);
             if is_wide {
                 let whole = millis(end.saturating_since(entry.info.timestamp));
                 after.push(Span::raw(" "));

@@ -6,7 +6,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 
-use schedscope_analysis::explain::{amount, counted};
+use schedscope_analysis::wording::{amount, counted};
 use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::plugins::helper::demands::amount_of;

@@ -6,9 +6,11 @@ use std::sync::Arc;
 
 use schedscope_analysis::audit::{AuditReport, DisruptionKind};
 use schedscope_analysis::causes::{DiagnosisOutcome, Funnel, FunnelRow, Obstacle, UNTOLERATED_TAINT};
-use schedscope_analysis::explain::{self, DecisionMode, FilterSummary, amount, counted};
 use schedscope_analysis::pending::PendingReason;
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::{DecisionMode, FilterSummary};
 use schedscope_analysis::whatif::{Harm, PodOutcome, WhatIfReport};
+use schedscope_analysis::wording::{amount, counted};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::workload_name::apparent_owner;
 use schedscope_api::{NamespacedName, Str};
@@ -247,7 +249,7 @@ impl Layer {
         }
         self.paint_states();
         for (mark, node) in self.marks.iter_mut().zip(&self.nodes) {
-            let fullest = explain::resource_uses(node).iter().filter_map(|used| used.percent()).max();
+            let fullest = traces::resource_uses(node).iter().filter_map(|used| used.percent()).max();
             mark.level = as_level(fullest.unwrap_or_default());
         }
         self.paint(&self.unpainted(), Class::new(Sign::Load, None, "0 to 100% requested"));
@@ -270,10 +272,10 @@ impl Layer {
             return Some(layer.with_load(view));
         }
 
-        let diagnosis = view.diagnoser.as_ref()?.diagnose(pod).filter(|it| it.funnel.n_nodes > 0)?;
+        let diagnosis = view.diagnoser.as_ref()?.diagnose(pod).filter(|it| it.causes.funnel.n_nodes > 0)?;
         let info = Arc::new(PodInfo::new(Arc::clone(pod)));
         let reason = view.diagnoser.as_ref()?.displacement(&pod.key());
-        if diagnosis.expects_node()
+        if diagnosis.causes.expects_node()
             && let Some(PendingReason::Displaced(displacement)) = reason.as_deref()
         {
             layer.title = format!("why each node rejects {} after the other Pending pods", pod.key());
@@ -285,7 +287,7 @@ impl Layer {
             return Some(Self { pod: Some(info), have_left: true, ..layer });
         }
 
-        layer.title = match diagnosis.funnel.n_feasible {
+        layer.title = match diagnosis.causes.funnel.n_feasible {
             0 => format!("why each node rejects {}", pod.key()),
             _ => format!("where {} fits", pod.key()),
         };
@@ -293,13 +295,13 @@ impl Layer {
             layer.title.push_str("; load with predicted pods");
         }
 
-        if let DiagnosisOutcome::Preempts { node, victims } = &diagnosis.outcome {
+        if let DiagnosisOutcome::Preempts { node, victims } = &diagnosis.causes.outcome {
             let label = format!("would preempt {} on {node}", counted(victims.len(), "pod"));
             layer.paint_winner(node, &label, "would preempt");
             layer.leaving.extend(victims.iter().cloned());
         }
 
-        layer.paint_funnel(&diagnosis.funnel);
+        layer.paint_funnel(&diagnosis.causes.funnel);
         layer.pools = PoolArrivals::new(&diagnosis, |node| layer.index_of(node));
         Some(Self { pod: Some(info), ..layer })
     }

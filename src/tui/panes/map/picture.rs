@@ -8,7 +8,9 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::{self, ResourceUse, counted};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::ResourceUse;
+use schedscope_analysis::wording::counted;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_session::SessionView;
@@ -265,7 +267,7 @@ fn row_note(layer: &Layer, nodes: &[usize]) -> Vec<Phrase> {
 /// Returns the total requests of CPU and memory. Another resource comes first if it is the fullest.
 fn load(nodes: impl IntoIterator<Item = Arc<NodeInfo>>) -> Vec<Phrase> {
     let mut sums: Vec<ResourceUse> = Vec::new();
-    for used in nodes.into_iter().flat_map(|node| explain::resource_uses(&node)) {
+    for used in nodes.into_iter().flat_map(|node| traces::resource_uses(&node)) {
         match sums.iter_mut().find(|sum| sum.resource == used.resource) {
             Some(sum) => {
                 sum.requested = sum.requested.saturating_add(used.requested);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use schedscope_analysis::autoscaling::{Arrival, PoolReason};
-use schedscope_analysis::causes::Diagnosis;
+use schedscope_analysis::diagnosis::Diagnosis;
 use schedscope_api::autoscaling::Fault;
 
 use crate::theme::Role;

@@ -5,7 +5,8 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::{counted, extenders_code};
+use schedscope_analysis::traces::extenders_code;
+use schedscope_analysis::wording::counted;
 use schedscope_api::Str;
 use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::{Code, MAX_NODE_SCORE};

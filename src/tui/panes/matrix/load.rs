@@ -2,7 +2,8 @@
 
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::{FilterSummary, amount};
+use schedscope_analysis::traces::FilterSummary;
+use schedscope_analysis::wording::amount;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::plugins::helper::demands::amount_of;
 use schedscope_scheduler::trace::CycleTrace;

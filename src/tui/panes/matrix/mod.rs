@@ -19,8 +19,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 use rustc_hash::FxHashMap;
+use schedscope_analysis::wording;
 
-use schedscope_analysis::explain::{self, DecisionMode};
+use schedscope_analysis::traces;
+use schedscope_analysis::traces::DecisionMode;
 use schedscope_api::Str;
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
@@ -640,12 +642,12 @@ impl Pane for MatrixPane {
 
             let mut parts = match options.kind {
                 CellKind::Filter => {
-                    let nodes = explain::counted(trace.nodes().len(), "node");
+                    let nodes = wording::counted(trace.nodes().len(), "node");
                     format!(" {dot} filter {dot} {nodes}")
                 }
                 CellKind::Score => {
                     let n_scored = trace.score.as_ref().map_or(0, |score| score.nodes.len());
-                    let nodes = explain::counted(n_scored, "node");
+                    let nodes = wording::counted(n_scored, "node");
                     format!(" {dot} score {dot} {} {dot} {nodes}", self.points.as_str())
                 }
             };
@@ -827,7 +829,7 @@ impl Pane for MatrixPane {
             stats.choice.clone()
         } else {
             let decision = if self.is_predicted { DecisionMode::Predicted } else { DecisionMode::Applied };
-            explain::cycle_status_line(trace, decision)
+            traces::cycle_status_line(trace, decision)
         };
         Some(self.settings.query.error.clone().into_iter().chain([head]).chain(rows).collect())
     }
@@ -918,11 +920,11 @@ fn empty_message(trace: &CycleTrace, options: &ViewOptions, model: &Model, cx: &
     let why = match options.kind {
         CellKind::Score if options.query.is_on() => return Some(String::from("No scored node matches.")),
         _ if options.query.is_on() => return Some(String::from("No node matches: esc clears the filter.")),
-        CellKind::Filter if trace.filter.is_none() => explain::no_filter(trace),
-        CellKind::Score if trace.score.is_none() => explain::no_scores(trace),
+        CellKind::Filter if trace.filter.is_none() => traces::no_filter(trace),
+        CellKind::Score if trace.score.is_none() => traces::no_scores(trace),
         CellKind::Filter | CellKind::Score => return Some(String::from("There are no nodes.")),
     };
-    Some(match explain::next_phase(trace) {
+    Some(match traces::next_phase(trace) {
         Some(next) => format!("{why} Press {} for {next}.", cx.key(Action::StepPhase)),
         None => why,
     })

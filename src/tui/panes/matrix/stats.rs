@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use rustc_hash::FxHashMap;
 
-use schedscope_analysis::explain;
+use schedscope_analysis::traces;
 use schedscope_api::Str;
 use schedscope_scheduler::config::plugin_names::is_in_tree;
 use schedscope_scheduler::framework::NodeInfo;
@@ -53,7 +53,7 @@ struct KindStats {
 impl CycleStats {
     /// Computes the aggregates, reusing unchanged values from the previous cycle.
     pub(super) fn new(trace: &CycleTrace, before: Option<(&CycleTrace, &Self)>) -> Self {
-        let summary = explain::FilterSummary::of_cycle(trace);
+        let summary = traces::FilterSummary::of_cycle(trace);
         let by_plugin = summary.by_plugin();
 
         let mut rejections: Vec<(&'static str, usize)> =
@@ -72,8 +72,8 @@ impl CycleStats {
                 .flat_map(|filter| &filter.verdicts)
                 .filter(|verdict| **verdict == NodeVerdict::NotEvaluated)
                 .count(),
-            choice: explain::selection(trace).unwrap_or_else(|| explain::leader(trace)),
-            margins: explain::margins(trace),
+            choice: traces::selection(trace).unwrap_or_else(|| traces::leader(trace)),
+            margins: traces::margins(trace),
             by_kind: [CellKind::Filter, CellKind::Score].map(|kind| KindStats {
                 width: before
                     .and_then(|before| previous_width(trace, before, kind))

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-use schedscope_analysis::explain::backoff_left;
+use schedscope_analysis::traces::backoff_left;
 use schedscope_api::Time;
 use schedscope_api::objects::Pod;
 use schedscope_api::time::{format_age, human_duration};

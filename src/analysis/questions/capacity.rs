@@ -1,0 +1,383 @@
+//! Capacity analysis: schedules copies of a pod in a cloned sandbox until one is unschedulable.
+//!
+//! This is the approach of the kubernetes-sigs cluster-capacity tool. The result comes from scheduling rather
+//! than arithmetic, so every constraint applies. Pods that are already pending are scheduled first, as they
+//! would be in the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schedscope_api::objects::{Labels, Pod};
+use schedscope_api::{Duration, NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::controllers::pod_replacement::{copy_own_claims, recreated_pod};
+use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::run::run_with_observer;
+use schedscope_sandbox::store::ApiError;
+use schedscope_sandbox::store::denial::Denial;
+use schedscope_scheduler::framework::Reason;
+use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
+
+use crate::analysis::{Analysis, AnalysisError, StopReason, require_profile};
+use crate::causes::unknown_cause;
+use crate::cluster::ClusterState;
+use crate::document::{Column, Document, Table, Tone};
+use crate::rollout::working_copy;
+use crate::traces::{FilterSummary, failure_message};
+use crate::warnings::{Action, Answer, Aspect, StatedOutcome, Warnings};
+use crate::wording::{counted, first_and_more};
+
+/// Maximum number of nodes listed in the text report.
+const N_NODES: usize = 20;
+
+/// Counts how many more copies of a pod fit. Progress is the number of copies scheduled.
+#[derive(Clone, Debug)]
+pub struct CapacityQuery {
+    /// The pod to make copies of.
+    pub pod: Arc<Pod>,
+    /// Whether copies may preempt.
+    pub may_preempt: bool,
+    /// Maximum number of copies to schedule.
+    pub max_replicas: usize,
+}
+
+/// A reason why no more copies fit.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CapacityReason {
+    /// The plugin.
+    pub plugin: String,
+    /// The plugin's reason.
+    pub reason: Reason,
+    /// Number of nodes rejected for this reason.
+    pub n_nodes: usize,
+    /// Number of nodes rejected for this reason only.
+    pub n_alone: usize,
+}
+
+/// The result for one node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CapacityNode {
+    /// The node.
+    pub node: Str,
+    /// Number of copies scheduled on the node.
+    pub n: usize,
+    /// The plugin and reason of each rejection of the next copy.
+    pub stopped_by: Vec<(String, Reason)>,
+}
+
+/// The result of a capacity analysis.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CapacityReport {
+    /// The pod.
+    pub pod: NamespacedName,
+    /// Number of copies scheduled.
+    pub n: usize,
+    /// Whether copies were allowed to preempt.
+    pub may_preempt: bool,
+    /// Why the analysis stopped early, in which case more copies may fit. `None` if it ran to completion.
+    pub stopped_early: Option<StopReason>,
+    /// The scheduler's message for the first unschedulable copy.
+    pub message: String,
+    /// Why admission denies the next copy, if it does. That copy is not scheduled.
+    pub denial: Option<Denial>,
+    /// The rejection reasons, most frequent first. The first is the limiting constraint.
+    pub reasons: Vec<CapacityReason>,
+    /// All nodes, sorted by number of copies, descending.
+    pub nodes: Vec<CapacityNode>,
+    /// Pods preempted by the copies.
+    pub evicted: Vec<NamespacedName>,
+    /// Number of existing pods that were still pending before the first copy was added.
+    pub n_pending_before: usize,
+    /// Why the result may not hold in the cluster.
+    pub warnings: Warnings,
+}
+
+impl CapacityReport {
+    /// Creates a report in which no copy fits.
+    pub fn new(pod: NamespacedName, may_preempt: bool) -> Self {
+        Self {
+            pod,
+            n: 0,
+            may_preempt,
+            stopped_early: None,
+            message: String::new(),
+            denial: None,
+            reasons: Vec::new(),
+            nodes: Vec::new(),
+            evicted: Vec::new(),
+            n_pending_before: 0,
+            warnings: Warnings::default(),
+        }
+    }
+
+    /// Returns the answer in one sentence, which is not sanitized.
+    pub fn headline(&self) -> String {
+        let n = self.n;
+        let fit = if n == 1 { "1 more pod fits".to_owned() } else { format!("{n} more pods fit") };
+
+        match self.stopped_early {
+            Some(reason) => format!("{fit} like {} at least: {reason}.", self.pod),
+            None if self.may_preempt => format!("{fit} like {}, with preemption.", self.pod),
+            None => format!("{fit} like {}.", self.pod),
+        }
+    }
+
+    /// Adds the report to a document.
+    pub fn write(&self, out: &mut Document) {
+        out.answer(self.headline(), Tone::Strong);
+        if self.n_pending_before > 0 {
+            let n = self.n_pending_before;
+            out.paragraph(format!("Pods that were already pending and are still unschedulable: {n}."));
+        }
+        if !self.evicted.is_empty() {
+            out.paragraph(format!("Evicted by preemption: {}.", first_and_more(self.evicted.iter(), 10)));
+        }
+        if !self.message.is_empty() {
+            out.paragraph(format!("The next replica is rejected: {}", self.message));
+        }
+
+        if let Some(denial) = &self.denial {
+            let (kind, key) = denial.policy();
+            out.paragraph(format!("The next replica is forbidden: {denial}"));
+            out.heading(format!("Limiting factor: {kind} {key}"));
+        }
+        self.write_reasons(out);
+        self.write_nodes(out);
+    }
+
+    fn write_reasons(&self, out: &mut Document) {
+        let Some(CapacityReason { plugin, reason, n_nodes, .. }) = self.reasons.first() else { return };
+        let share = format!("{n_nodes} of {} nodes", self.nodes.len());
+        out.heading(format!("Limiting factor: {} ({plugin}), on {share}", reason.as_str()));
+
+        let columns = [
+            Column::number("NODES"),
+            Column::number("ALONE"),
+            Column::word("PLUGIN"),
+            Column::sentences("REASON"),
+        ];
+        let rows = self.reasons.iter().map(|CapacityReason { plugin, reason, n_nodes, n_alone }| {
+            [n_nodes.to_string(), n_alone.to_string(), plugin.to_string(), reason.as_str().to_owned()]
+        });
+        out.table(Table::new(columns, rows).indented());
+    }
+
+    fn write_nodes(&self, out: &mut Document) {
+        if self.nodes.is_empty() {
+            return;
+        }
+
+        let columns = [Column::number("FITS"), Column::word("NODE"), Column::sentences("STOPPED BY")];
+        let rows = self.nodes.iter().take(N_NODES).map(|CapacityNode { node, n, stopped_by }| {
+            let reasons: Vec<&str> = stopped_by.iter().map(|(_, reason)| reason.as_str()).collect();
+            [n.to_string(), node.to_string(), reasons.join(", ")]
+        });
+        out.heading("By node");
+        out.table(Table::new(columns, rows).indented());
+
+        if self.nodes.len() > N_NODES {
+            out.item(1, counted(self.nodes.len() - N_NODES, "more node"));
+        }
+    }
+}
+
+impl Analysis for CapacityQuery {
+    type Report = CapacityReport;
+
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<CapacityReport, AnalysisError> {
+        require_profile(base, &self.pod)?;
+
+        let mut sandbox = working_copy(base);
+        run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true)?;
+        sandbox.suspend_owners(&self.pod);
+
+        let before = sandbox.api().objects().pods.clone();
+        let mut report = CapacityReport::new(self.pod.key(), self.may_preempt);
+        report.n_pending_before = sandbox.scheduler().n_unscheduled();
+
+        let mut copies: Vec<Arc<Pod>> = Vec::new();
+        let mut rejected = None;
+        for name in unused_names(&sandbox, &self.pod) {
+            if copies.len() >= self.max_replicas {
+                report.stopped_early = Some(StopReason::ReplicaLimit);
+                break;
+            }
+            if job.report(copies.len(), 0).is_err() {
+                report.stopped_early = Some(StopReason::Canceled);
+                break;
+            }
+
+            let mut pod = replica(&self.pod, name, self.may_preempt);
+            let key = pod.key();
+            let created = sandbox.apply_external_change(|api, now| {
+                copy_own_claims(api, &self.pod, &mut pod, now)?;
+                api.create(pod.into(), now)
+            });
+            sandbox.api().quota.check()?;
+            if let Err(ApiError::Forbidden { denial, .. }) = created {
+                report.denial = Some(*denial);
+                break;
+            }
+            created.map_err(|error| AnalysisError::CreatePod(error.into()))?;
+
+            if self.may_preempt {
+                run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true)?;
+            } else {
+                settle(&mut sandbox, &key);
+            }
+
+            let Some(pod) = sandbox.api().objects().pods.get(&key) else { break };
+            if !pod.is_assigned() {
+                rejected = Some(Arc::clone(pod));
+                break;
+            }
+            copies.push(Arc::clone(pod));
+        }
+
+        sandbox.api().quota.check()?;
+        if self.may_preempt {
+            let after = &sandbox.api().objects().pods;
+            // Do not count copies that were later preempted.
+            copies.retain(|copy| is_running(after.get(&copy.key())));
+            // The replacement of a StatefulSet's pod has the same name.
+            let stopped = after.changes_since(&before).filter(|it| {
+                let same = it.new.filter(|new| it.old.is_some_and(|old| old.uid() == new.uid()));
+                is_running(it.old) && !is_running(same)
+            });
+            report.evicted = stopped.map(|change| change.key.clone()).collect();
+        }
+
+        report.n = copies.len();
+        let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
+        for copy in copies {
+            *by_node.entry(copy.spec.node_name.clone()).or_default() += 1;
+        }
+        let has_no_copy = report.n == 0 && rejected.is_some();
+        if has_no_copy && let Some(cause) = unknown_cause(ClusterState::of(&sandbox), &self.pod) {
+            report.message = cause.to_string();
+        } else {
+            add_node_results(&sandbox, rejected.as_ref(), by_node, &mut report);
+        }
+
+        report.warnings = warnings(&sandbox, self.pod, &report, rejected);
+        Ok(report)
+    }
+}
+
+/// Returns the warnings for the copies of a pod, given the first copy that was rejected.
+fn warnings(
+    sandbox: &Sandbox,
+    pod: Arc<Pod>,
+    report: &CapacityReport,
+    rejected: Option<Arc<Pod>>,
+) -> Warnings {
+    let subject = match rejected {
+        Some(copy) if report.n == 0 => (copy, StatedOutcome::Unschedulable),
+        _ => (pod, StatedOutcome::Counted),
+    };
+
+    let mut aspects = vec![Aspect::Replicas];
+    if report.n == 0 && report.denial.is_some() {
+        aspects.push(Aspect::Certain);
+    }
+
+    let copy = Arc::clone(&subject.0);
+    let mut actions = vec![Action::CountsPods];
+    if report.n > 0 {
+        actions.extend([Action::Creates(&copy), Action::Binds(&copy)]);
+    }
+    Answer { sandbox, pods: vec![subject], aspects }.warnings_after(&actions)
+}
+
+/// Runs scheduling cycles until the outcome of a pod that does not preempt is decided.
+fn settle(sandbox: &mut Sandbox, key: &NamespacedName) {
+    let uid = sandbox.api().objects().pods.unassigned().get(key).map(|pod| pod.uid().clone());
+    let Some(uid) = uid else { return };
+
+    let mut n_steps = 2 * sandbox.scheduler().n_pending() + 8;
+    let is_decided = |sandbox: &Sandbox| {
+        !sandbox.api().objects().pods.unassigned().contains_key(key)
+            || sandbox.scheduler().last_message(&uid).is_some()
+    };
+    while n_steps > 0 && !is_decided(sandbox) {
+        n_steps -= 1;
+        if sandbox.step_cycle() {
+            continue;
+        }
+        if sandbox.is_settled() || !sandbox.advance_to_next_timeout() {
+            return;
+        }
+    }
+}
+
+fn is_running(pod: Option<&Arc<Pod>>) -> bool {
+    pod.is_some_and(|pod| pod.is_assigned() && !pod.is_terminating())
+}
+
+fn unused_names(sandbox: &Sandbox, pod: &Pod) -> impl Iterator<Item = Str> + use<> {
+    let others = sandbox.api().objects().pods_in(&pod.metadata.namespace);
+    let taken: BTreeSet<Str> = others.map(|other| other.metadata.name.clone()).collect();
+    let base = pod.metadata.name.clone();
+    (1..u64::MAX).map(move |n| Str::from(format!("{base}-{n}"))).filter(move |name| !taken.contains(name))
+}
+
+fn replica(pod: &Pod, name: Str, may_preempt: bool) -> Pod {
+    let mut copy = recreated_pod(pod, name);
+    copy.metadata.annotations = Labels::default();
+    if !may_preempt {
+        copy.spec.preemption_policy = Some("Never".to_owned()).into();
+    }
+    copy
+}
+
+/// Adds the per-node results and rejection reasons to the report.
+fn add_node_results(
+    sandbox: &Sandbox,
+    rejected: Option<&Arc<Pod>>,
+    mut by_node: BTreeMap<Str, usize>,
+    report: &mut CapacityReport,
+) {
+    let evaluation = rejected.and_then(|pod| sandbox.scheduler().evaluate_fully(pod, None));
+    if let Some(evaluation) = &evaluation
+        && let Some(pod) = rejected
+    {
+        report.message = failure_message(sandbox.scheduler(), pod, &evaluation.trace);
+        report.reasons = limiting_reasons(evaluation);
+        for node in &evaluation.nodes {
+            let mut stopped_by = Vec::new();
+            for Rejection { plugin, status, .. } in &node.rejections {
+                stopped_by
+                    .extend(status.reasons().iter().map(|reason| ((*plugin).to_owned(), reason.clone())));
+            }
+            let n = by_node.remove(&node.node).unwrap_or_default();
+            report.nodes.push(CapacityNode { node: node.node.clone(), n, stopped_by });
+        }
+    }
+
+    let rest = by_node.into_iter();
+    report.nodes.extend(rest.map(|(node, n)| CapacityNode { node, n, stopped_by: Vec::new() }));
+    report.nodes.sort_by(|a, b| b.n.cmp(&a.n).then_with(|| a.node.cmp(&b.node)));
+}
+
+/// Returns the reasons for which nodes are rejected, most limiting first.
+fn limiting_reasons(evaluation: &PodEvaluation) -> Vec<CapacityReason> {
+    let has_one_reason = |position: usize| match evaluation.nodes[position].rejections.as_slice() {
+        [only] => only.status.reasons().len() == 1,
+        _ => false,
+    };
+
+    let mut by_reason = FilterSummary::of_evaluation(evaluation).by_reason();
+    by_reason.retain(|it| !it.reason.as_str().is_empty());
+    let reasons = by_reason.into_iter().map(|it| CapacityReason {
+        plugin: it.plugin.to_owned(),
+        n_nodes: it.positions.len(),
+        n_alone: it.positions.iter().filter(|position| has_one_reason(**position)).count(),
+        reason: it.reason,
+    });
+
+    let mut reasons: Vec<CapacityReason> = reasons.collect();
+    reasons.sort_by(|a, b| {
+        b.n_nodes.cmp(&a.n_nodes).then(b.n_alone.cmp(&a.n_alone)).then_with(|| a.reason.cmp(&b.reason))
+    });
+    reasons
+}

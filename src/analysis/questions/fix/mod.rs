@@ -1,0 +1,32 @@
+//! Finds changes that make a workload run or meet its placement rules, and verifies the commands that apply them.
+//!
+//! kube-scheduler has no equivalent. `remedies` proposes [`Change`]s for the pod's diagnosis. `plan` turns them
+//! into [`FixStep`]s against the object that the user owns. A step yields both its kubectl command and its edit of a
+//! sandbox from the same patch document, so `trial` verifies what is printed. `search` combines and ranks.
+//! `next_steps` has what no simulation can verify.
+
+mod change;
+mod consequence;
+pub mod document;
+mod merge_patch;
+mod ownership;
+mod plan;
+mod pool_edit;
+mod profile_edit;
+mod remedies;
+mod report;
+mod search;
+mod step;
+mod template;
+mod text;
+mod trial;
+
+pub use change::{Change, ReplicaSpreadEdit, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
+pub use consequence::{Consequence, Manager, Objection};
+pub use pool_edit::PoolEdit;
+pub use profile_edit::ProfileEdit;
+pub use remedies::Advice;
+pub use report::{Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, RuleResult, Snippet};
+pub use search::find_fixes;
+pub use step::FixStep;
+pub use text::instruction;
