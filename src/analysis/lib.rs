@@ -44,7 +44,7 @@ pub mod cluster;
 pub mod diagnosis;
 pub mod document;
 mod event_log;
-pub mod findings;
+pub mod evidence;
 pub mod instruction;
 pub mod json;
 mod next_steps;

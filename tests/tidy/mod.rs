@@ -24,7 +24,7 @@ const SCHEDULER_LAYERS: &[(&str, &[&str])] = &[
 /// The modules of the analysis crate. Each may import only those before it.
 const ANALYSIS_ORDER: &str = "
     wording document analysis provenance instruction cluster event_log past rerun
-    causes autoscaling findings diagnosis next_steps
+    causes autoscaling evidence diagnosis next_steps
     traces placement rollout warnings subject json
     questions/capacity questions/pending questions/explain questions/whatif questions/compare questions/fix questions/audit";
 

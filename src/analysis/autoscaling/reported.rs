@@ -18,7 +18,7 @@ use super::estimator::Estimator;
 use super::pools::{PROVISION_TIMEOUT, Pool, age, amount, autoscaler_pods};
 use super::requirements::{conflict_with, terms_of};
 use crate::autoscaling::NODE_START;
-use crate::causes::{Cause, ClaimProblem};
+use crate::causes::{Cause, ClaimCause};
 use crate::cluster::ClusterState;
 
 /// The reasons of the Events with which an autoscaler promises a node.
@@ -32,7 +32,7 @@ pub(crate) const NO_CAPACITY: &str = "InsufficientCapacityError";
 pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
     match cause {
         _ if is_controlled_by(pod, "DaemonSet") => false,
-        Cause::Claim { problem, .. } => matches!(problem, ClaimProblem::ClassTopology(_)),
+        Cause::Claim { detail, .. } => matches!(detail, ClaimCause::ClassTopology(_)),
         Cause::Gang { .. }
         | Cause::NodesUnknown { .. }
         | Cause::NotInInput { .. }

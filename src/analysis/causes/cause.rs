@@ -14,7 +14,7 @@ use schedscope_scheduler::plugins::dynamic_resources::evidence::TaintEvidence;
 
 use super::outside::cause::OutsideCause;
 use super::sentence::{
-    MAX_NAMES, Wording, affinity, claim_problem, device_problem, did_you_mean, keys, old_revision, place,
+    MAX_NAMES, Wording, affinity, claim_detail, device_detail, did_you_mean, keys, old_revision, place,
     spread, there, unit, workloads,
 };
 use super::setting::Setting;
@@ -172,7 +172,7 @@ pub enum Cause {
         /// The claim.
         claim: NamespacedName,
         /// What is wrong with it.
-        problem: ClaimProblem,
+        detail: ClaimCause,
     },
     /// The nodes have reached a CSI driver's limit of attached volumes.
     AttachLimit {
@@ -188,7 +188,7 @@ pub enum Cause {
         /// The claim.
         claim: NamespacedName,
         /// What is wrong with it.
-        problem: DeviceProblem,
+        detail: DeviceCause,
     },
     /// The pod's group cannot be scheduled as a whole.
     Gang {
@@ -279,25 +279,24 @@ impl Cause {
     /// Returns the code, which never changes once it is published.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Claim { problem: ClaimProblem::Missing { .. }, .. } => "claim-missing",
-            Self::Claim { problem: ClaimProblem::Terminating, .. } => "claim-terminating",
-            Self::Claim { problem: ClaimProblem::VolumeMissing(_), .. } => "volume-missing",
-            Self::Claim { problem: ClaimProblem::ClassMissing { .. }, .. } => "storage-class-missing",
-            Self::Claim { problem: ClaimProblem::NoClass { .. }, .. } => "no-storage-class",
-            Self::Claim { problem: ClaimProblem::NotProvisioned { .. }, .. } => "claim-not-provisioned",
-            Self::Claim { problem: ClaimProblem::NoVolume { .. }, .. } => "no-matching-volume",
-            Self::Claim { problem: ClaimProblem::SelectedNode(_), .. } => "claim-selected-node",
-            Self::Claim { problem: ClaimProblem::ClassTopology(_), .. } => "storage-class-topology",
-            Self::Claim { problem: ClaimProblem::Capacity { .. }, .. } => "storage-capacity",
-            Self::Claim { problem: ClaimProblem::InUse(_), .. } => "claim-in-use",
-            Self::Devices {
-                problem: DeviceProblem::ClaimMissing | DeviceProblem::TemplateMissing(_),
-                ..
-            } => "resource-claim-missing",
-            Self::Devices { problem: DeviceProblem::ClassMissing(_), .. } => "device-class-missing",
-            Self::Devices { problem: DeviceProblem::NoMatch { .. }, .. } => "no-matching-device",
-            Self::Devices { problem: DeviceProblem::Exhausted { .. }, .. } => "devices-exhausted",
-            Self::Devices { problem: DeviceProblem::Tainted(_), .. } => "devices-tainted",
+            Self::Claim { detail: ClaimCause::Missing { .. }, .. } => "claim-missing",
+            Self::Claim { detail: ClaimCause::Terminating, .. } => "claim-terminating",
+            Self::Claim { detail: ClaimCause::VolumeMissing(_), .. } => "volume-missing",
+            Self::Claim { detail: ClaimCause::ClassMissing { .. }, .. } => "storage-class-missing",
+            Self::Claim { detail: ClaimCause::NoClass { .. }, .. } => "no-storage-class",
+            Self::Claim { detail: ClaimCause::NotProvisioned { .. }, .. } => "claim-not-provisioned",
+            Self::Claim { detail: ClaimCause::NoVolume { .. }, .. } => "no-matching-volume",
+            Self::Claim { detail: ClaimCause::SelectedNode(_), .. } => "claim-selected-node",
+            Self::Claim { detail: ClaimCause::ClassTopology(_), .. } => "storage-class-topology",
+            Self::Claim { detail: ClaimCause::Capacity { .. }, .. } => "storage-capacity",
+            Self::Claim { detail: ClaimCause::InUse(_), .. } => "claim-in-use",
+            Self::Devices { detail: DeviceCause::ClaimMissing | DeviceCause::TemplateMissing(_), .. } => {
+                "resource-claim-missing"
+            }
+            Self::Devices { detail: DeviceCause::ClassMissing(_), .. } => "device-class-missing",
+            Self::Devices { detail: DeviceCause::NoMatch { .. }, .. } => "no-matching-device",
+            Self::Devices { detail: DeviceCause::Exhausted { .. }, .. } => "devices-exhausted",
+            Self::Devices { detail: DeviceCause::Tainted(_), .. } => "devices-tainted",
             Self::Outside(cause) => cause.code(),
             _ => self.into(),
         }
@@ -310,14 +309,14 @@ impl Cause {
 
     /// Whether the cause is that an object does not exist.
     pub(super) const fn is_absence(&self) -> bool {
-        use ClaimProblem::{ClassMissing, Missing, VolumeMissing};
-        use DeviceProblem::{ClaimMissing, TemplateMissing};
+        use ClaimCause::{ClassMissing, Missing, VolumeMissing};
+        use DeviceCause::{ClaimMissing, TemplateMissing};
         matches!(
             self,
             Self::NoNodes
-                | Self::Claim { problem: Missing { .. } | VolumeMissing(_) | ClassMissing { .. }, .. }
+                | Self::Claim { detail: Missing { .. } | VolumeMissing(_) | ClassMissing { .. }, .. }
                 | Self::Devices {
-                    problem: ClaimMissing | TemplateMissing(_) | DeviceProblem::ClassMissing(_),
+                    detail: ClaimMissing | TemplateMissing(_) | DeviceCause::ClassMissing(_),
                     ..
                 }
                 | Self::Gang { min_count: None, .. }
@@ -507,8 +506,8 @@ impl Cause {
                 let places = volumes.iter().map(|it| format!("{} is {}", it.claim.name, place(it)));
                 format!("No node has access to all volumes: claim {}", listed(&places.collect::<Vec<_>>(), 4))
             }
-            Self::Claim { claim, problem } => {
-                format!("PersistentVolumeClaim {} {}", claim.name, claim_problem(problem))
+            Self::Claim { claim, detail } => {
+                format!("PersistentVolumeClaim {} {}", claim.name, claim_detail(detail))
             }
             Self::AttachLimit { nodes, driver, limit } => {
                 format!(
@@ -516,8 +515,8 @@ impl Cause {
                     wording.subject(nodes, "has", "have")
                 )
             }
-            Self::Devices { claim, problem } => {
-                format!("ResourceClaim {} {}", claim.name, device_problem(wording, problem))
+            Self::Devices { claim, detail } => {
+                format!("ResourceClaim {} {}", claim.name, device_detail(wording, detail))
             }
             Self::Gang { group, min_count, n_members } => match min_count {
                 None => format!("PodGroup {} does not exist", group.name),
@@ -798,7 +797,7 @@ pub struct VolumeLocation {
 
 /// Why a PersistentVolumeClaim cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ClaimProblem {
+pub enum ClaimCause {
     /// The claim does not exist.
     Missing {
         /// A claim in the namespace with a similar name.
@@ -888,7 +887,7 @@ pub enum VolumeMismatch {
 
 /// Why a ResourceClaim cannot be allocated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DeviceProblem {
+pub enum DeviceCause {
     /// The claim does not exist.
     ClaimMissing,
     /// The claim was not generated, because this ResourceClaimTemplate does not exist.

@@ -8,7 +8,7 @@ use schedscope_scheduler::plugins::dynamic_resources::evidence::{self, TaintEvid
 use schedscope_scheduler::plugins::helper::devices::DeviceId;
 
 use super::assessment::{Assessment, Nodes};
-use super::cause::{Cause, DeviceProblem};
+use super::cause::{Cause, DeviceCause};
 
 /// What the nodes offer for one request of a claim.
 #[derive(Default)]
@@ -90,23 +90,22 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
     for ((claim, _), supply) in supplies {
         let Supply { class, requested, has_match, is_supported, closest, most_free, holders, taint } = supply;
         if !has_match {
-            let problem =
-                DeviceProblem::NoMatch { class, selector: closest.map(|(_, expression)| expression) };
-            return Some(Cause::Devices { claim, problem });
+            let detail = DeviceCause::NoMatch { class, selector: closest.map(|(_, expression)| expression) };
+            return Some(Cause::Devices { claim, detail });
         }
 
         if usize::try_from(requested).is_ok_and(|requested| most_free < requested) {
-            let problem = match taint {
-                Some(taint) => DeviceProblem::Tainted(Box::new(taint)),
-                None if !is_supported => DeviceProblem::NodeFeatureMissing,
-                None => DeviceProblem::Exhausted {
+            let detail = match taint {
+                Some(taint) => DeviceCause::Tainted(Box::new(taint)),
+                None if !is_supported => DeviceCause::NodeFeatureMissing,
+                None => DeviceCause::Exhausted {
                     class,
                     requested,
                     most_free,
                     holders: holders.into_iter().collect(),
                 },
             };
-            return Some(Cause::Devices { claim, problem });
+            return Some(Cause::Devices { claim, detail });
         }
     }
     None
@@ -121,12 +120,12 @@ fn missing_object(objects: &ObjectStore, pod: &Pod, entry: &PodResourceClaim) ->
     let Some(claim) = entry.resource_claim_name.as_deref().or(generated).map(key) else {
         let template = entry.resource_claim_template_name.as_deref()?;
         let is_missing = !objects.resource_claim_templates.contains_key(&key(template));
-        let problem = DeviceProblem::TemplateMissing(template.into());
-        return is_missing.then(|| Cause::Devices { claim: key(&entry.name), problem });
+        let detail = DeviceCause::TemplateMissing(template.into());
+        return is_missing.then(|| Cause::Devices { claim: key(&entry.name), detail });
     };
 
     let Some(object) = objects.resource_claims.get(&claim) else {
-        return Some(Cause::Devices { claim, problem: DeviceProblem::ClaimMissing });
+        return Some(Cause::Devices { claim, detail: DeviceCause::ClaimMissing });
     };
 
     let mut classes = object.spec.devices.requests.iter().flat_map(|request| {
@@ -135,5 +134,5 @@ fn missing_object(objects: &ObjectStore, pod: &Pod, entry: &PodResourceClaim) ->
     });
     let class =
         classes.find(|it| !objects.device_classes.contains_key(&NamespacedName::cluster(Str::clone(it))))?;
-    Some(Cause::Devices { claim, problem: DeviceProblem::ClassMissing(class.clone()) })
+    Some(Cause::Devices { claim, detail: DeviceCause::ClassMissing(class.clone()) })
 }

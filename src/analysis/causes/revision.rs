@@ -5,7 +5,7 @@ use schedscope_api::objects::{IntOrString, Pod};
 use schedscope_api::workload_name::controller_of;
 use schedscope_api::workloads::WorkloadSpec;
 
-use super::cause::{Cause, ClaimProblem, RevisionConflict, Skew, SkewReason};
+use super::cause::{Cause, ClaimCause, RevisionConflict, Skew, SkewReason};
 use super::describe::Describer;
 use crate::cluster::ClusterState;
 
@@ -46,7 +46,7 @@ pub(super) fn find(describer: Describer<'_>) -> Option<RevisionBlock> {
             (RevisionConflict::AntiAffinity(topology_key), true)
         }
         Cause::HostPort { port, .. } => (RevisionConflict::HostPort(port), true),
-        Cause::Claim { claim, problem: ClaimProblem::InUse(_) } => (RevisionConflict::Claim(claim), true),
+        Cause::Claim { claim, detail: ClaimCause::InUse(_) } => (RevisionConflict::Claim(claim), true),
         // A rollout that may remove old pods makes room by itself, so the cluster is simply full.
         Cause::Full(shortage) | Cause::Fragmented(shortage) => {
             (RevisionConflict::Resource(shortage.resource), is_deadlock != Some(false))

@@ -5,7 +5,7 @@ use schedscope_api::url::mask_urls;
 use schedscope_api::{NamespacedName, Str};
 
 use super::cause::{
-    AffinityTargets, Cause, ClaimProblem, DeviceProblem, Holder, NodeSet, Oversize, Requester, RequesterKind,
+    AffinityTargets, Cause, ClaimCause, DeviceCause, Holder, NodeSet, Oversize, Requester, RequesterKind,
     RevisionConflict, SelectorAuthor, SelectorMismatch, SelectorSource, Shortage, Skew, SkewReason,
     VolumeLocation, VolumeMismatch, WorkloadName,
 };
@@ -314,31 +314,31 @@ pub(super) fn old_revision(
     format!("The rollout of {workload} is blocked by its old revision: {how}{end}")
 }
 
-pub(super) fn claim_problem(problem: &ClaimProblem) -> String {
+pub(super) fn claim_detail(detail: &ClaimCause) -> String {
     let classes = |existing: &[Str]| match existing {
         [] => " (there is no StorageClass)".to_owned(),
         _ => format!(" (found: {})", first_and_more(existing.iter(), MAX_NAMES)),
     };
 
-    match problem {
-        ClaimProblem::Missing { nearest } => format!("does not exist{}", did_you_mean(nearest.as_ref())),
-        ClaimProblem::Terminating => "is being deleted".to_owned(),
-        ClaimProblem::VolumeMissing(volume) => {
+    match detail {
+        ClaimCause::Missing { nearest } => format!("does not exist{}", did_you_mean(nearest.as_ref())),
+        ClaimCause::Terminating => "is being deleted".to_owned(),
+        ClaimCause::VolumeMissing(volume) => {
             format!("refers to PersistentVolume {volume}, which does not exist")
         }
-        ClaimProblem::ClassMissing { class, nearest, existing } => {
+        ClaimCause::ClassMissing { class, nearest, existing } => {
             let hint = if nearest.is_some() { did_you_mean(nearest.as_ref()) } else { classes(existing) };
             format!("uses StorageClass {class}, which does not exist{hint}")
         }
-        ClaimProblem::NoClass { existing, .. } => {
+        ClaimCause::NoClass { existing, .. } => {
             format!("has no storageClassName, and no default StorageClass was applied{}", classes(existing))
         }
-        ClaimProblem::NotProvisioned { class, provisioner, is_driver_missing } => {
+        ClaimCause::NotProvisioned { class, provisioner, is_driver_missing } => {
             let end =
                 if *is_driver_missing { "is not registered on any node" } else { "has not created a volume" };
             format!("is not bound: provisioner {provisioner} of StorageClass {class} {end}")
         }
-        ClaimProblem::NoVolume { class, closest } => {
+        ClaimCause::NoVolume { class, closest } => {
             let of_class =
                 if class.is_empty() { "without a class".to_owned() } else { format!("of class {class}") };
             let end = closest.as_ref().map_or_else(
@@ -347,23 +347,23 @@ pub(super) fn claim_problem(problem: &ClaimProblem) -> String {
             );
             format!("needs an existing PersistentVolume {of_class}, and {end}")
         }
-        ClaimProblem::SelectedNode(node) => format!(
+        ClaimCause::SelectedNode(node) => format!(
             "is being provisioned for node {node} (annotation volume.kubernetes.io/selected-node), where the pod cannot run"
         ),
-        ClaimProblem::ClassTopology(class) => {
+        ClaimCause::ClassTopology(class) => {
             format!("uses StorageClass {class}, whose allowedTopologies include no eligible node")
         }
-        ClaimProblem::Capacity { unregistered_driver: Some(driver), .. } => {
+        ClaimCause::Capacity { unregistered_driver: Some(driver), .. } => {
             format!(
                 "needs the CSI driver {driver}, which is not registered on any node and so reports no capacity"
             )
         }
-        ClaimProblem::Capacity { class, requested, largest, .. } => format!(
+        ClaimCause::Capacity { class, requested, largest, .. } => format!(
             "requests {}, but the driver of StorageClass {class} reports {}",
             requested.unwrap_or_default(),
             largest.map_or_else(|| "no capacity".to_owned(), |largest| format!("at most {largest}"))
         ),
-        ClaimProblem::InUse(pod) => format!("is ReadWriteOncePod and in use by pod {}", pod.name),
+        ClaimCause::InUse(pod) => format!("is ReadWriteOncePod and in use by pod {}", pod.name),
     }
 }
 
@@ -383,24 +383,24 @@ fn volume_mismatch(mismatch: &VolumeMismatch) -> String {
     }
 }
 
-pub(super) fn device_problem(wording: Wording, problem: &DeviceProblem) -> String {
-    match problem {
-        DeviceProblem::ClaimMissing => "does not exist".to_owned(),
-        DeviceProblem::TemplateMissing(name) => {
+pub(super) fn device_detail(wording: Wording, detail: &DeviceCause) -> String {
+    match detail {
+        DeviceCause::ClaimMissing => "does not exist".to_owned(),
+        DeviceCause::TemplateMissing(name) => {
             format!("needs ResourceClaimTemplate {name}, which does not exist")
         }
-        DeviceProblem::ClassMissing(class) => format!("uses DeviceClass {class}, which does not exist"),
-        DeviceProblem::NoMatch { class, .. } => {
+        DeviceCause::ClassMissing(class) => format!("uses DeviceClass {class}, which does not exist"),
+        DeviceCause::NoMatch { class, .. } => {
             format!(
                 "matches no device of class {class} on an eligible node{}",
                 wording.aside("check its selectors and the DRA driver")
             )
         }
-        DeviceProblem::NodeFeatureMissing => {
+        DeviceCause::NodeFeatureMissing => {
             "needs devices whose nodes do not declare the feature DRAOptionalNodeOperations".to_owned()
         }
-        DeviceProblem::Tainted(taint) => format!("needs devices that have the untolerated taint {taint}"),
-        DeviceProblem::Exhausted { class, requested, most_free, holders } => {
+        DeviceCause::Tainted(taint) => format!("needs devices that have the untolerated taint {taint}"),
+        DeviceCause::Exhausted { class, requested, most_free, holders } => {
             let held = if holders.is_empty() {
                 String::new()
             } else {

@@ -15,7 +15,7 @@ use schedscope_scheduler::plugins::volume_restrictions::exclusive_claims;
 use schedscope_scheduler::plugins::volume_zone::explain_zones;
 
 use super::assessment::{Assessment, Nodes};
-use super::cause::{Cause, ClaimProblem, NodeSet, VolumeLocation, VolumeMismatch};
+use super::cause::{Cause, ClaimCause, NodeSet, VolumeLocation, VolumeMismatch};
 use super::labels::nearest;
 use super::outside::provisioner::{is_driver_missing, provisioner_of};
 use crate::cluster::dependencies::claim_keys;
@@ -35,27 +35,25 @@ fn volume_of<'o>(
 pub(super) fn unusable_claim(objects: &ObjectStore, evaluation: &PodEvaluation) -> Option<Cause> {
     let unbound = explain_unbound(&evaluation.trace.filter_state);
     claim_keys(&evaluation.trace.pod_info.pod).find_map(|key| {
-        let problem = match objects.persistent_volume_claims.get(&key) {
+        let detail = match objects.persistent_volume_claims.get(&key) {
             None => {
                 let others =
                     objects.persistent_volume_claims.keys().filter(|it| it.namespace == key.namespace);
-                ClaimProblem::Missing {
-                    nearest: nearest(&key.name, others.map(|it| &*it.name)).map(Str::from),
-                }
+                ClaimCause::Missing { nearest: nearest(&key.name, others.map(|it| &*it.name)).map(Str::from) }
             }
-            Some(claim) if claim.metadata.deletion_timestamp.is_some() => ClaimProblem::Terminating,
+            Some(claim) if claim.metadata.deletion_timestamp.is_some() => ClaimCause::Terminating,
             Some(claim) if !claim.spec.volume_name.is_empty() && volume_of(objects, claim).is_none() => {
-                ClaimProblem::VolumeMissing(claim.spec.volume_name.clone())
+                ClaimCause::VolumeMissing(claim.spec.volume_name.clone())
             }
             Some(claim) if unbound.iter().any(|it| it.claim == key) => why_unbound(objects, claim),
             Some(_) => return None,
         };
-        Some(Cause::Claim { claim: key, problem })
+        Some(Cause::Claim { claim: key, detail })
     })
 }
 
 /// Returns why a claim that binds immediately has no volume.
-fn why_unbound(objects: &ObjectStore, claim: &PersistentVolumeClaim) -> ClaimProblem {
+fn why_unbound(objects: &ObjectStore, claim: &PersistentVolumeClaim) -> ClaimCause {
     let class = Str::from(claim.class());
     let mut classes: Vec<_> = objects.storage_classes.values().collect();
     classes
@@ -70,14 +68,14 @@ fn why_unbound(objects: &ObjectStore, claim: &PersistentVolumeClaim) -> ClaimPro
         Some(found) if &*found.provisioner != NO_PROVISIONER && claim.spec.volume_name.is_empty() => {
             let provisioner = provisioner_of(objects, claim).unwrap_or_else(|| found.provisioner.clone());
             let is_driver_missing = is_driver_missing(objects, &provisioner);
-            ClaimProblem::NotProvisioned { class, provisioner, is_driver_missing }
+            ClaimCause::NotProvisioned { class, provisioner, is_driver_missing }
         }
         None if !is_static && class.is_empty() => {
-            ClaimProblem::NoClass { existing, is_opted_out: claim.spec.storage_class_name.is_some() }
+            ClaimCause::NoClass { existing, is_opted_out: claim.spec.storage_class_name.is_some() }
         }
         None if !is_static => {
             let nearest = nearest(&class, existing.iter().map(|it| &**it)).map(Str::from);
-            ClaimProblem::ClassMissing { class, nearest, existing }
+            ClaimCause::ClassMissing { class, nearest, existing }
         }
         _ => no_volume(objects, claim, None),
     }
@@ -88,10 +86,10 @@ fn no_volume(
     objects: &ObjectStore,
     claim: &PersistentVolumeClaim,
     if_matching: Option<&VolumeMismatch>,
-) -> ClaimProblem {
+) -> ClaimCause {
     let class = Str::from(claim.class());
     let Ok(requirements) = ClaimRequirements::new(claim) else {
-        return ClaimProblem::NoVolume { class, closest: None };
+        return ClaimCause::NoVolume { class, closest: None };
     };
 
     let named = &claim.spec.volume_name;
@@ -102,7 +100,7 @@ fn no_volume(
         .filter_map(|volume| Some((mismatch(&requirements, &class, volume, if_matching)?, volume.name())))
         .min();
 
-    ClaimProblem::NoVolume { closest: closest.map(|(mismatch, name)| (name.clone(), mismatch)), class }
+    ClaimCause::NoVolume { closest: closest.map(|(mismatch, name)| (name.clone(), mismatch)), class }
 }
 
 /// Returns what keeps a volume from matching a claim, or `None` if the volume is not worth mentioning.
@@ -143,21 +141,21 @@ pub(super) fn not_bindable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> Op
         |explanation| {
             let claim = objects.persistent_volume_claims.get(&explanation.claim)?;
             let class = Str::from(claim.class());
-            let problem = match explanation.outcome {
-                ClaimOutcome::OtherNode(node) => ClaimProblem::SelectedNode(node),
+            let detail = match explanation.outcome {
+                ClaimOutcome::OtherNode(node) => ClaimCause::SelectedNode(node),
                 ClaimOutcome::Unmatched(NotProvisioned::NoProvisioner) => {
                     no_volume(objects, claim, Some(&VolumeMismatch::NodeAffinity))
                 }
-                ClaimOutcome::Unmatched(NotProvisioned::WrongTopology) => ClaimProblem::ClassTopology(class),
+                ClaimOutcome::Unmatched(NotProvisioned::WrongTopology) => ClaimCause::ClassTopology(class),
                 ClaimOutcome::Unmatched(NotProvisioned::NoCapacity) => {
                     let largest = largest_capacity(assessment, nodes, &explanation);
                     let unregistered_driver =
                         provisioner_of(objects, claim).filter(|it| is_driver_missing(objects, it));
-                    ClaimProblem::Capacity { class, requested: claim.request(), largest, unregistered_driver }
+                    ClaimCause::Capacity { class, requested: claim.request(), largest, unregistered_driver }
                 }
                 _ => return None,
             };
-            Some(Cause::Claim { claim: explanation.claim, problem })
+            Some(Cause::Claim { claim: explanation.claim, detail })
         },
     )
 }
@@ -200,7 +198,7 @@ pub(super) fn in_use(assessment: &Assessment<'_>) -> Option<Cause> {
         let claim = NamespacedName::new(assessment.pod.metadata.namespace.clone(), name);
         let node = assessment.nodes.iter().find(|node| node.info.claims().any(|used| *used == claim))?;
         let user = node.info.pods().iter().find(|pod| pod.claims.contains(&claim))?;
-        Some(Cause::Claim { claim, problem: ClaimProblem::InUse(user.pod.key()) })
+        Some(Cause::Claim { claim, detail: ClaimCause::InUse(user.pod.key()) })
     })
 }
 

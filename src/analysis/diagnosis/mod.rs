@@ -12,7 +12,7 @@ use schedscope_scheduler::full_evaluation::PodEvaluation;
 use crate::autoscaling::{self, Estimator, PoolAnswer};
 use crate::causes::{Cause, Causes, causes_from, evaluate};
 use crate::cluster::ClusterState;
-use crate::findings::{ClusterReport, Finding, findings, pod_reports};
+use crate::evidence::{ClusterReport, Evidence, find_evidence, pod_reports};
 
 pub(crate) use stuck::{Stuck, is_stuck_terminating};
 pub use stuck::{delays_replacement, is_stuck_running};
@@ -23,7 +23,7 @@ pub struct Diagnosis {
     /// The root cause or the pod's node, and the other causes.
     pub causes: Causes,
     /// What other objects of the cluster show about the origin of the root cause.
-    pub findings: Vec<Finding>,
+    pub evidence: Vec<Evidence>,
     /// What the cluster's own components report, if the pod stays Pending.
     pub reports: Vec<ClusterReport>,
     /// Whether each autoscaled pool adds a node, best first. Empty if no node would help.
@@ -74,6 +74,6 @@ pub fn diagnose_evaluated(
         pool_nodes = estimator.pools().iter().map(|it| (it.group.id(), it.members.clone())).collect();
     }
 
-    let findings = findings(cluster, pod, &causes, &reports);
-    Diagnosis { causes, findings, reports, pools, pool_nodes }
+    let evidence = find_evidence(cluster, pod, &causes, &reports);
+    Diagnosis { causes, evidence, reports, pools, pool_nodes }
 }

@@ -3,9 +3,9 @@
 use schedscope_api::objects::NO_PROVISIONER;
 use schedscope_api::{NamespacedName, Str};
 
-use super::evidence::Evidence;
+use super::context::Context;
 use super::nodes;
-use crate::causes::{ClaimProblem, DeviceProblem, HolderRole, VolumeInUse, VolumeLocation, VolumeMismatch};
+use crate::causes::{ClaimCause, DeviceCause, HolderRole, VolumeInUse, VolumeLocation, VolumeMismatch};
 use crate::instruction::Instruction;
 use crate::wording::listed;
 
@@ -26,47 +26,41 @@ const PROVISIONING_ERRORS: [(&[&str], &str); 3] = [
     (&["parameter"], "Recreate the StorageClass with parameters that its provisioner accepts."),
 ];
 
-pub(super) fn for_claim(
-    evidence: Evidence<'_>,
-    key: &NamespacedName,
-    problem: &ClaimProblem,
-) -> Option<Instruction> {
+pub(super) fn for_claim(cx: Context<'_>, key: &NamespacedName, detail: &ClaimCause) -> Option<Instruction> {
     let claim = &key.name;
 
-    Some(match problem {
-        ClaimProblem::Missing { nearest } => for_missing_claim(evidence, key, nearest.is_some()),
-        ClaimProblem::Terminating => Instruction::owner(format!(
+    Some(match detail {
+        ClaimCause::Missing { nearest } => for_missing_claim(cx, key, nearest.is_some()),
+        ClaimCause::Terminating => Instruction::owner(format!(
             "The claim {claim} is removed when no pod uses it. Back up its data, let the deletion finish, and \
              create the claim again. A StatefulSet does that when its Pending pod is deleted."
         )),
-        ClaimProblem::InUse(pod) => Instruction::owner(format!(
+        ClaimCause::InUse(pod) => Instruction::owner(format!(
             "Only one pod at a time can use the claim {claim}. Wait until {pod} has finished, or give each pod its \
              own claim."
         )),
-        ClaimProblem::VolumeMissing(volume) => Instruction::administrator(format!(
+        ClaimCause::VolumeMissing(volume) => Instruction::administrator(format!(
             "Recreate the PersistentVolume {volume} if its disk still exists. Otherwise restore the claim {claim} \
              from a backup."
         )),
-        ClaimProblem::ClassMissing { class, nearest: None, .. } => Instruction::administrator(format!(
+        ClaimCause::ClassMissing { class, nearest: None, .. } => Instruction::administrator(format!(
             "To keep the claim as it is, create the StorageClass {class} and install its provisioner."
         )),
-        ClaimProblem::NoClass { existing, is_opted_out } => {
-            return for_no_class(evidence, claim, existing, *is_opted_out);
+        ClaimCause::NoClass { existing, is_opted_out } => {
+            return for_no_class(cx, claim, existing, *is_opted_out);
         }
-        ClaimProblem::NotProvisioned { provisioner, is_driver_missing: true, .. }
-        | ClaimProblem::Capacity { unregistered_driver: Some(provisioner), .. } => {
-            install_driver(provisioner)
-        }
-        ClaimProblem::NotProvisioned { .. } => return for_provisioning(evidence, key),
-        ClaimProblem::NoVolume { closest: Some((volume, mismatch)), .. } => {
+        ClaimCause::NotProvisioned { provisioner, is_driver_missing: true, .. }
+        | ClaimCause::Capacity { unregistered_driver: Some(provisioner), .. } => install_driver(provisioner),
+        ClaimCause::NotProvisioned { .. } => return for_provisioning(cx, key),
+        ClaimCause::NoVolume { closest: Some((volume, mismatch)), .. } => {
             return for_volume(claim, volume, mismatch);
         }
-        ClaimProblem::NoVolume { closest: None, .. } => create_volume(claim),
+        ClaimCause::NoVolume { closest: None, .. } => create_volume(claim),
         // What resolves these is tried in the simulation, or does not follow from the input.
-        ClaimProblem::SelectedNode(_)
-        | ClaimProblem::ClassMissing { .. }
-        | ClaimProblem::ClassTopology(_)
-        | ClaimProblem::Capacity { .. } => return None,
+        ClaimCause::SelectedNode(_)
+        | ClaimCause::ClassMissing { .. }
+        | ClaimCause::ClassTopology(_)
+        | ClaimCause::Capacity { .. } => return None,
     })
 }
 
@@ -77,16 +71,15 @@ pub(super) fn create_volume(claim: &str) -> Instruction {
     ))
 }
 
-fn for_missing_claim(evidence: Evidence<'_>, key: &NamespacedName, has_similar_name: bool) -> Instruction {
+fn for_missing_claim(cx: Context<'_>, key: &NamespacedName, has_similar_name: bool) -> Instruction {
     let claim = &key.name;
-    let is_from_template =
-        evidence.pod.is_some_and(|pod| evidence.cluster.claim_template(pod, key).is_some());
+    let is_from_template = cx.pod.is_some_and(|pod| cx.cluster.claim_template(pod, key).is_some());
 
     Instruction::owner(if is_from_template {
         format!(
             "Delete the pod {}, and its StatefulSet creates it with a new, empty claim. To keep the data of a \
              retained volume, create the claim for that volume instead.",
-            evidence.key.name
+            cx.key.name
         )
     } else if has_similar_name {
         format!("If the name {claim} is right, create that PersistentVolumeClaim.")
@@ -96,15 +89,9 @@ fn for_missing_claim(evidence: Evidence<'_>, key: &NamespacedName, has_similar_n
 }
 
 /// A class that creates volumes is tried in the simulation.
-fn for_no_class(
-    evidence: Evidence<'_>,
-    claim: &str,
-    classes: &[Str],
-    is_opted_out: bool,
-) -> Option<Instruction> {
+fn for_no_class(cx: Context<'_>, claim: &str, classes: &[Str], is_opted_out: bool) -> Option<Instruction> {
     let provisions = |name: &&Str| {
-        let class =
-            evidence.cluster.objects().storage_classes.get(&NamespacedName::cluster(Str::clone(name)));
+        let class = cx.cluster.objects().storage_classes.get(&NamespacedName::cluster(Str::clone(name)));
         class.is_some_and(|class| &*class.provisioner != NO_PROVISIONER)
     };
 
@@ -122,17 +109,17 @@ fn for_no_class(
 }
 
 /// Returns the error with which the provisioner of a claim has failed, in lower case. Such a provisioner runs.
-fn provisioning_error(evidence: Evidence<'_>) -> Option<String> {
-    let report = evidence.reports.iter().find(|it| it.reason == "ProvisioningFailed")?;
+fn provisioning_error(cx: Context<'_>) -> Option<String> {
+    let report = cx.reports.iter().find(|it| it.reason == "ProvisioningFailed")?;
     Some(report.message.to_lowercase())
 }
 
 /// Returns what to do about a claim for which its provisioner has created no volume.
-pub(super) fn for_provisioning(evidence: Evidence<'_>, key: &NamespacedName) -> Option<Instruction> {
-    let error = provisioning_error(evidence)?;
+pub(super) fn for_provisioning(cx: Context<'_>, key: &NamespacedName) -> Option<Instruction> {
+    let error = provisioning_error(cx)?;
     let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| error.contains(phrase));
 
-    let modes = &evidence.cluster.objects().persistent_volume_claims.get(key)?.spec.access_modes;
+    let modes = &cx.cluster.objects().persistent_volume_claims.get(key)?.spec.access_modes;
     if let Some(mode) = modes.iter().find(|mode| *mode != "ReadWriteOnce")
         && has_any(&ACCESS_MODE_PHRASES)
     {
@@ -211,23 +198,23 @@ pub(super) fn for_volume_in_use(in_use: &VolumeInUse) -> Option<Instruction> {
     })
 }
 
-pub(super) fn for_devices(problem: &DeviceProblem) -> Option<Instruction> {
-    Some(match problem {
-        DeviceProblem::ClaimMissing => Instruction::owner("Create the ResourceClaim in the pod's namespace."),
-        DeviceProblem::TemplateMissing(name) => {
+pub(super) fn for_devices(detail: &DeviceCause) -> Option<Instruction> {
+    Some(match detail {
+        DeviceCause::ClaimMissing => Instruction::owner("Create the ResourceClaim in the pod's namespace."),
+        DeviceCause::TemplateMissing(name) => {
             Instruction::owner(format!("Create the ResourceClaimTemplate {name} in the pod's namespace."))
         }
-        DeviceProblem::ClassMissing(class) => Instruction::administrator(format!(
+        DeviceCause::ClassMissing(class) => Instruction::administrator(format!(
             "Install the DRA driver that provides the DeviceClass {class}, or correct the class name."
         )),
-        DeviceProblem::NodeFeatureMissing => Instruction::administrator(
+        DeviceCause::NodeFeatureMissing => Instruction::administrator(
             "Upgrade the kubelets of these nodes, or configure the DRA driver not to set skipNodeOperations."
                 .to_owned(),
         ),
-        DeviceProblem::Tainted(taint) => Instruction::administrator(format!(
+        DeviceCause::Tainted(taint) => Instruction::administrator(format!(
             "Delete the DeviceTaintRule {} if the devices can be used again, or recreate the claim with a toleration.",
             taint.rule.as_ref()?
         )),
-        DeviceProblem::NoMatch { .. } | DeviceProblem::Exhausted { .. } => return None,
+        DeviceCause::NoMatch { .. } | DeviceCause::Exhausted { .. } => return None,
     })
 }

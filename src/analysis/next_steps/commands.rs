@@ -6,7 +6,7 @@ use schedscope_api::inventory::ContainerProgress;
 use schedscope_api::shell::ShellCommand;
 
 use crate::causes::{
-    AffinityTargets, Cause, ClaimProblem, CreateFailureKind, DeviceProblem, NodeSet, OutsideCause,
+    AffinityTargets, Cause, ClaimCause, CreateFailureKind, DeviceCause, NodeSet, OutsideCause,
     TerminationBlock, Unreadiness,
 };
 
@@ -72,9 +72,9 @@ pub(super) fn for_cause(cause: &Cause, subject: &NamespacedName) -> ShellCommand
             ShellCommand::kubectl("describe").object("persistentvolume", &volume.volume)
         }
         Cause::VolumeConflict { .. } => get("persistentvolumeclaims").namespace(&subject.namespace),
-        Cause::Claim { claim, problem } => for_claim(claim, problem),
+        Cause::Claim { claim, detail } => for_claim(claim, detail),
         Cause::AttachLimit { .. } => get("volumeattachments"),
-        Cause::Devices { claim, problem } => for_devices(claim, problem),
+        Cause::Devices { claim, detail } => for_devices(claim, detail),
         Cause::Gang { group, .. } => get("podgroups").namespace(&group.namespace),
         Cause::AwaitsTermination { stuck: Some((other, cause)), .. } => for_outside(cause, other),
         Cause::AwaitsTermination { pods, stuck: None } => describe("pod", pods.first().unwrap_or(subject)),
@@ -83,32 +83,32 @@ pub(super) fn for_cause(cause: &Cause, subject: &NamespacedName) -> ShellCommand
     }
 }
 
-fn for_claim(claim: &NamespacedName, problem: &ClaimProblem) -> ShellCommand {
-    match problem {
-        ClaimProblem::Missing { .. } => get("persistentvolumeclaims").namespace(&claim.namespace),
-        ClaimProblem::ClassMissing { .. } | ClaimProblem::NoClass { .. } | ClaimProblem::ClassTopology(_) => {
+fn for_claim(claim: &NamespacedName, detail: &ClaimCause) -> ShellCommand {
+    match detail {
+        ClaimCause::Missing { .. } => get("persistentvolumeclaims").namespace(&claim.namespace),
+        ClaimCause::ClassMissing { .. } | ClaimCause::NoClass { .. } | ClaimCause::ClassTopology(_) => {
             get("storageclasses")
         }
-        ClaimProblem::VolumeMissing(_) | ClaimProblem::NoVolume { .. } => get("persistentvolumes"),
-        ClaimProblem::Capacity { unregistered_driver: Some(_), .. } => get("csinodes"),
-        ClaimProblem::Capacity { .. } => get("csistoragecapacities").switch("-A"),
-        ClaimProblem::Terminating
-        | ClaimProblem::SelectedNode(_)
-        | ClaimProblem::InUse(_)
-        | ClaimProblem::NotProvisioned { .. } => describe("persistentvolumeclaim", claim),
+        ClaimCause::VolumeMissing(_) | ClaimCause::NoVolume { .. } => get("persistentvolumes"),
+        ClaimCause::Capacity { unregistered_driver: Some(_), .. } => get("csinodes"),
+        ClaimCause::Capacity { .. } => get("csistoragecapacities").switch("-A"),
+        ClaimCause::Terminating
+        | ClaimCause::SelectedNode(_)
+        | ClaimCause::InUse(_)
+        | ClaimCause::NotProvisioned { .. } => describe("persistentvolumeclaim", claim),
     }
 }
 
-fn for_devices(claim: &NamespacedName, problem: &DeviceProblem) -> ShellCommand {
-    match problem {
-        DeviceProblem::ClaimMissing | DeviceProblem::TemplateMissing(_) => {
+fn for_devices(claim: &NamespacedName, detail: &DeviceCause) -> ShellCommand {
+    match detail {
+        DeviceCause::ClaimMissing | DeviceCause::TemplateMissing(_) => {
             get("resourceclaims,resourceclaimtemplates").namespace(&claim.namespace)
         }
-        DeviceProblem::ClassMissing(_) => get("deviceclasses"),
-        DeviceProblem::NoMatch { .. } | DeviceProblem::Tainted(_) | DeviceProblem::NodeFeatureMissing => {
+        DeviceCause::ClassMissing(_) => get("deviceclasses"),
+        DeviceCause::NoMatch { .. } | DeviceCause::Tainted(_) | DeviceCause::NodeFeatureMissing => {
             get("resourceslices").flag("-o", "yaml")
         }
-        DeviceProblem::Exhausted { .. } => get("resourceclaims").switch("-A"),
+        DeviceCause::Exhausted { .. } => get("resourceclaims").switch("-A"),
     }
 }
 

@@ -3,7 +3,7 @@
 use schedscope_api::shell::ShellCommand;
 
 use super::commands::{describe, get};
-use crate::findings::{Cycle, Need, SilentWebhook};
+use crate::evidence::{Cycle, Need, SilentWebhook};
 use crate::instruction::Instruction;
 
 /// Returns the instruction and the command that remove the need that is cheapest to do without.

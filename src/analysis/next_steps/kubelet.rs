@@ -6,10 +6,10 @@ use schedscope_api::Str;
 use schedscope_api::inventory::UnreadyContainer;
 use schedscope_api::startup::StartupError;
 
-use super::evidence::Evidence;
+use super::context::Context;
 use super::nodes;
 use crate::causes::TerminationBlock;
-use crate::findings::Finding;
+use crate::evidence::Evidence;
 use crate::instruction::Instruction;
 use crate::wording::counted;
 
@@ -80,15 +80,11 @@ pub(super) fn for_configuration(error: &StartupError) -> Option<Instruction> {
     }))
 }
 
-pub(super) fn for_pod_sandbox(
-    evidence: Evidence<'_>,
-    node: &Str,
-    error: &StartupError,
-) -> Option<Instruction> {
+pub(super) fn for_pod_sandbox(cx: Context<'_>, node: &Str, error: &StartupError) -> Option<Instruction> {
     Some(Instruction::administrator(match error {
         StartupError::NoSpace => return Some(nodes::repair("DiskPressure")),
         StartupError::NoAddress => {
-            let pods = evidence.cluster.objects().pods.on_node(node).into_iter();
+            let pods = cx.cluster.objects().pods.on_node(node).into_iter();
             let n_users = pods.filter(|it| !it.spec.host_network && it.status.phase == "Running").count();
 
             format!(
@@ -130,9 +126,8 @@ pub(super) fn for_init_container(container: &UnreadyContainer) -> Instruction {
 }
 
 /// Returns what to do about a pod that shows no error, and has not started in the normal time.
-pub(super) fn for_starting(evidence: Evidence<'_>, node: &str) -> Option<Instruction> {
-    let is_overdue =
-        evidence.findings.iter().any(|it| matches!(it, Finding::Wait(wait) if wait.is_overdue()));
+pub(super) fn for_starting(cx: Context<'_>, node: &str) -> Option<Instruction> {
+    let is_overdue = cx.evidence.iter().any(|it| matches!(it, Evidence::Wait(wait) if wait.is_overdue()));
 
     is_overdue.then(|| {
         Instruction::administrator(format!(

@@ -6,9 +6,9 @@ use schedscope_api::objects::{NodeCondition, Taint};
 use schedscope_api::startup::StartupError;
 use schedscope_scheduler::framework::resource::names::HUGEPAGES_PREFIX;
 
-use super::evidence::Evidence;
+use super::context::Context;
 use crate::causes::{SelectorAuthor, SelectorMismatch, SelectorSource, known_taint};
-use crate::findings::has_sign_of_device;
+use crate::evidence::has_sign_of_device;
 use crate::instruction::Instruction;
 use crate::wording::listed;
 
@@ -16,9 +16,8 @@ use crate::wording::listed;
 const MAX_NAMES: usize = 3;
 
 /// Returns what to do about a selector that its author did not choose, or that names a node.
-pub(super) fn for_selector(evidence: Evidence<'_>, mismatch: &SelectorMismatch) -> Option<Instruction> {
-    let is_daemon =
-        evidence.pod.and_then(|it| it.metadata.controller()).is_some_and(|it| it.kind == "DaemonSet");
+pub(super) fn for_selector(cx: Context<'_>, mismatch: &SelectorMismatch) -> Option<Instruction> {
+    let is_daemon = cx.pod.and_then(|it| it.metadata.controller()).is_some_and(|it| it.kind == "DaemonSet");
     let is_by_name = mismatch.source == SelectorSource::Field || mismatch.requirement.key == HOSTNAME;
 
     Some(match mismatch.author {
@@ -122,7 +121,7 @@ pub(super) fn for_missing_label(topology_key: &str) -> Instruction {
 }
 
 /// Returns what to do about a resource that no eligible node has, and that `zero_on` list with an amount of 0.
-pub(super) fn for_missing_resource(evidence: Evidence<'_>, resource: &str, zero_on: &[Str]) -> Instruction {
+pub(super) fn for_missing_resource(cx: Context<'_>, resource: &str, zero_on: &[Str]) -> Instruction {
     Instruction::administrator(if resource.starts_with(HUGEPAGES_PREFIX) {
         format!(
             "Preallocate {resource} on a node with kernel parameters and restart its kubelet, or request a page \
@@ -133,7 +132,7 @@ pub(super) fn for_missing_resource(evidence: Evidence<'_>, resource: &str, zero_
             "The device plugin for {resource} reports no healthy device on {}. Check its pods and the driver there.",
             listed(zero_on, MAX_NAMES)
         )
-    } else if has_sign_of_device(evidence.cluster, resource) {
+    } else if has_sign_of_device(cx.cluster, resource) {
         format!(
             "Install the device plugin for {resource}, with tolerations for the nodes that have the device."
         )

@@ -3,7 +3,7 @@
 use schedscope_api::NamespacedName;
 
 use crate::causes::{AffinityTargets, Holder, WorkloadName};
-use crate::findings::Finding;
+use crate::evidence::Evidence;
 use crate::instruction::Instruction;
 use crate::wording::listed;
 
@@ -18,11 +18,11 @@ fn other_workloads(holders: &[Holder]) -> Option<String> {
     (!names.is_empty()).then(|| listed(&names, MAX_NAMES))
 }
 
-/// A generated workload comes back if it is removed, and a finding names its source.
-pub(super) fn for_anti_affinity(holders: &[Holder], findings: &[Finding]) -> Option<Instruction> {
+/// A generated workload comes back if it is removed, and the evidence names its source.
+pub(super) fn for_anti_affinity(holders: &[Holder], evidence: &[Evidence]) -> Option<Instruction> {
     let is_holder =
         |workload: &WorkloadName| holders.iter().any(|holder| !holder.is_own && holder.workload == *workload);
-    if findings.iter().any(|it| matches!(it, Finding::Generated(object, _) if is_holder(object))) {
+    if evidence.iter().any(|it| matches!(it, Evidence::Generated(object, _) if is_holder(object))) {
         return None;
     }
 

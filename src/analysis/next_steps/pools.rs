@@ -6,9 +6,9 @@ use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, STATUS_CONFIG_MAP}
 use schedscope_api::shell::ShellCommand;
 
 use super::commands::{describe, describe_node, get, logs};
-use super::evidence::Evidence;
+use super::context::Context;
 use crate::autoscaling::{NO_CAPACITY, NODE_POOLS, PoolAnswer, PoolReason, autoscaler_pods};
-use crate::findings::has_sign_of_device;
+use crate::evidence::has_sign_of_device;
 use crate::instruction::{Instruction, NextStep};
 
 /// The labels with which charts name the pods of an application.
@@ -17,15 +17,11 @@ const JOIN_FAILURE: &str = "The instance has not joined the cluster. Check its b
                             role's access to the cluster and its route to the API server.";
 
 /// Returns the step for the best answer of any pool.
-pub(crate) fn for_pool(evidence: Evidence<'_>, answer: &PoolAnswer) -> NextStep {
-    NextStep {
-        code: answer.reason.code(),
-        action: instruction(evidence, answer),
-        command: command(evidence, answer),
-    }
+pub(crate) fn for_pool(cx: Context<'_>, answer: &PoolAnswer) -> NextStep {
+    NextStep { code: answer.reason.code(), action: instruction(cx, answer), command: command(cx, answer) }
 }
 
-fn instruction(evidence: Evidence<'_>, answer: &PoolAnswer) -> Option<Instruction> {
+fn instruction(cx: Context<'_>, answer: &PoolAnswer) -> Option<Instruction> {
     let pool = &answer.pool;
     let autoscaler = pool.autoscaler;
 
@@ -50,7 +46,7 @@ fn instruction(evidence: Evidence<'_>, answer: &PoolAnswer) -> Option<Instructio
             "Remove what keeps the pod off {node}. Karpenter adds no node while it expects the pod there."
         )),
         PoolReason::Fault(fault) => return for_fault(pool, fault),
-        PoolReason::Refused(text) => return for_refusal(evidence, pool, text),
+        PoolReason::Refused(text) => return for_refusal(cx, pool, text),
         PoolReason::Expendable => {
             Instruction::owner("If the pod should cause a scale-up, give it a priority of at least -10.")
         }
@@ -60,7 +56,7 @@ fn instruction(evidence: Evidence<'_>, answer: &PoolAnswer) -> Option<Instructio
         PoolReason::Misread(_) => Instruction::owner("Select nodes only by labels that a NodePool offers."),
         // The pool's template is a copy of a node on which the device is not advertised yet.
         PoolReason::TooSmall { resource, available, .. }
-            if available.is_zero() && has_sign_of_device(evidence.cluster, resource) =>
+            if available.is_zero() && has_sign_of_device(cx.cluster, resource) =>
         {
             return None;
         }
@@ -91,8 +87,8 @@ fn for_fault(pool: &GroupId, fault: &Fault) -> Option<Instruction> {
 }
 
 /// Returns what to do about a refusal that nothing else in the input explains. `text` starts with the Event's reason.
-fn for_refusal(evidence: Evidence<'_>, pool: &GroupId, text: &str) -> Option<Instruction> {
-    let group = evidence.cluster.inventory.autoscaling.groups.get(pool);
+fn for_refusal(cx: Context<'_>, pool: &GroupId, text: &str) -> Option<Instruction> {
+    let group = cx.cluster.inventory.autoscaling.groups.get(pool);
     let is_empty = group.is_some_and(|it| it.status.n_registered == 0) && !pool.name.is_empty();
 
     let action = if text.starts_with("NotTriggerScaleUp") && is_empty {
@@ -121,7 +117,7 @@ fn unknown_pool(autoscaler: Autoscaler) -> Instruction {
     ))
 }
 
-fn command(evidence: Evidence<'_>, answer: &PoolAnswer) -> ShellCommand {
+fn command(cx: Context<'_>, answer: &PoolAnswer) -> ShellCommand {
     match &answer.reason {
         PoolReason::Stuck(claim, _) => {
             ShellCommand::kubectl("describe").arg("nodeclaims.karpenter.sh").name(claim)
@@ -132,7 +128,7 @@ fn command(evidence: Evidence<'_>, answer: &PoolAnswer) -> ShellCommand {
         | PoolReason::AutoscalerDown
         | PoolReason::Stale(_)
         | PoolReason::Fault(Fault::NoStatus) => {
-            autoscaler_log(evidence, answer.pool.autoscaler).unwrap_or_else(|| describe_pool(&answer.pool))
+            autoscaler_log(cx, answer.pool.autoscaler).unwrap_or_else(|| describe_pool(&answer.pool))
         }
         // The Event is on a NodeClaim that Karpenter has deleted.
         PoolReason::Refused(reason) if **reason == *NO_CAPACITY => {
@@ -143,15 +139,15 @@ fn command(evidence: Evidence<'_>, answer: &PoolAnswer) -> ShellCommand {
         | PoolReason::Refused(_)
         | PoolReason::Expendable
         | PoolReason::SelectsByName
-        | PoolReason::Misread(_) => describe("pod", evidence.key),
-        _ if !answer.is_informative() => describe("pod", evidence.key),
+        | PoolReason::Misread(_) => describe("pod", cx.key),
+        _ if !answer.is_informative() => describe("pod", cx.key),
         _ => describe_pool(&answer.pool),
     }
 }
 
 /// Returns the command for the log of an autoscaler, or for its pod if that has not started.
-fn autoscaler_log(evidence: Evidence<'_>, autoscaler: Autoscaler) -> Option<ShellCommand> {
-    let pods = autoscaler_pods(evidence.cluster.objects(), autoscaler);
+fn autoscaler_log(cx: Context<'_>, autoscaler: Autoscaler) -> Option<ShellCommand> {
+    let pods = autoscaler_pods(cx.cluster.objects(), autoscaler);
     let Some(pod) = pods.iter().find(|it| it.status.phase == "Running") else {
         return Some(describe("pod", &pods.first()?.key()));
     };

@@ -35,7 +35,7 @@ fn findings(report: &AuditReport) -> Vec<String> {
     let lines = exposures.map(|it| {
         let (problem, occasions) = (&it.problem, text::occasions(it));
         let name = problem.workload.as_ref().map_or("cluster", |it| &it.key.name);
-        format!("{} {} {name}: {occasions}", problem.harm.code(), problem.weakness.code())
+        format!("{} {} {name}: {occasions}", problem.harm.code(), problem.cause.code())
     });
     lines.collect()
 }

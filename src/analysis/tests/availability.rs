@@ -4,7 +4,7 @@
 //! evicted 300 s later, and a pod has 30 s to stop.
 
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::whatif::{Impact, Setback, Verdict, WhatIfQuery, WhatIfReport, text};
+use schedscope_analysis::whatif::{Impact, ProblemCause, Verdict, WhatIfQuery, WhatIfReport, text};
 use schedscope_sandbox::edit::parse::parse;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::testkit::sandboxes::{node, pod};
@@ -74,7 +74,7 @@ fn an_outage_lasts_as_long_as_the_pod_tolerates_its_node() {
             "down a",
         );
         assert_eq!(rows(&report), [row]);
-        assert_eq!(report.pods[0].setback, row.ends_with('0').then_some(Setback::NotEvicted));
+        assert_eq!(report.pods[0].other_cause, row.ends_with('0').then_some(ProblemCause::NotEvicted));
     }
 }
 
@@ -175,12 +175,12 @@ fn a_quota_stops_charging_the_pods_of_a_dead_node() {
 #[test]
 fn a_simulated_outage_is_not_reported_as_a_fault_of_the_cluster() {
     let pinned = owned("ReplicaSet", "web-0", "a", "", ", nodeSelector: {kubernetes.io/hostname: a}");
-    for (cluster, setback) in [
-        (nodes(&["4", "4"]) + &pinned, Setback::NoSelectedNode),
-        (nodes(&["4"]) + &web(&["a"]), Setback::NoNode),
+    for (cluster, other_cause) in [
+        (nodes(&["4", "4"]) + &pinned, ProblemCause::NoSelectedNode),
+        (nodes(&["4"]) + &web(&["a"]), ProblemCause::NoNode),
     ] {
         let report = what_if(&[&cluster], "down a");
-        assert_eq!(report.pods[0].setback, Some(setback));
+        assert_eq!(report.pods[0].other_cause, Some(other_cause));
         let details = text::details(&report.pods[0]).join(" ");
         assert!(details.contains("change") && !details.contains("Cause"), "{details}");
     }
@@ -213,7 +213,7 @@ fn a_replacement_that_arrives_before_a_more_important_one_is_preempted() {
     let pods = old + &important("api-0", "a") + &important("api-1", "b");
     let report = what_if(&[&nodes(&["2", "3"]), &pods], "drain a");
     assert_eq!((report.verdict(), report.is_certain()), (Verdict::Unsafe, false));
-    let victim = report.pods.iter().find(|it| it.setback == Some(Setback::ScheduledFirst)).unwrap();
+    let victim = report.pods.iter().find(|it| it.other_cause == Some(ProblemCause::ScheduledFirst)).unwrap();
     assert_eq!(&*victim.known_name().name, "web-*");
 }
 

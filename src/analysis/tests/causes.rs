@@ -478,7 +478,7 @@ fn unbound_claim_is_followed_to_its_class() {
     let storage = class("fast", "disk.example.com", "Immediate")
         + &class("local", "kubernetes.io/no-provisioner", "WaitForFirstConsumer")
         + &object("v1", "PersistentVolume", "small", small);
-    for (claims, code, problem) in [
+    for (claims, code, detail) in [
         (claim("dtaa", ""), "claim-missing", "does not exist (did you mean \"dtaa\"?)"),
         (
             claim("data", ""),
@@ -505,7 +505,7 @@ fn unbound_claim_is_followed_to_its_class() {
         let claims = claims.replace("metadata: {", "metadata: {resourceVersion: '1', ");
         assert_causes(
             &[node("a"), storage.clone(), claims, mounting(&["data"])],
-            &[&format!("{code}: PersistentVolumeClaim data {problem}")],
+            &[&format!("{code}: PersistentVolumeClaim data {detail}")],
         );
     }
 }

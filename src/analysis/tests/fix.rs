@@ -2,7 +2,7 @@
 
 use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::fix::{
-    Advice, Change, Consequence, Fix, FixQuery, FixReport, FixStep, Objection, Risk,
+    Advice, Change, Consequence, Fix, FixFailure, FixQuery, FixReport, FixStep, Risk,
 };
 use schedscope_analysis::rollout::{roll_out, working_copy};
 use schedscope_analysis::{Analysis, AnalysisError, StopReason};
@@ -387,7 +387,7 @@ fn preemption_past_a_budget_is_not_a_fix() {
     let report = report(&(daemon_on_full_node() + budget));
     assert!(!kinds(&report).concat().contains(&"set-priority-class"));
     assert!(
-        report.rejected.iter().any(|it| it.objection == Objection::Budget(key("db"))),
+        report.rejected.iter().any(|it| it.failure == FixFailure::Budget(key("db"))),
         "{:#?}",
         report.rejected
     );

@@ -7,7 +7,7 @@ use schedscope_analysis::Analysis as _;
 use schedscope_analysis::cluster::recorded::{VerdictAgreement, VerdictDifference};
 use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::warnings::{
-    Answer, Checked, LikelyReason, Severity, WarningSubject, Warnings, cluster_warnings, write_doubt,
+    Answer, Checked, LikelyReason, Severity, WarningSubject, Warnings, cluster_warnings, write_inconclusive,
     write_verdicts,
 };
 use schedscope_analysis::whatif::WhatIfQuery;
@@ -258,7 +258,7 @@ fn age_is_that_of_the_event_and_relative_to_the_snapshot() {
 fn without_readable_nodes_the_answer_is_the_verdict_of_the_cluster() {
     let warnings = run(snapshot(&rejected("web", "1", "", NO_CPU), &[(Kind::Node, Coverage::Forbidden)]));
     assert_eq!(
-        Document::build(Detail::Normal, |out| write_doubt(out, &warnings)).to_text(None),
+        Document::build(Detail::Normal, |out| write_inconclusive(out, &warnings)).to_text(None),
         format!(
             "INCONCLUSIVE: Nodes forbidden. The result below may not hold in the cluster.\n\
              Cluster's message for default/web (not compared): {NO_CPU}\n"

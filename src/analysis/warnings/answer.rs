@@ -18,10 +18,10 @@ use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::{Scheduler, hold};
 
 use super::assumption::{Action, Assumption, PodSource};
-use super::doubt::{Doubt, doubts};
-use super::evidence::Evidence;
+use super::doubted_assumption::{DoubtedAssumption, doubts};
 use super::features::Feature;
-use super::list::{Findings, Warnings};
+use super::list::{Warnings, WarningsBuilder};
+use super::premises::PremiseCheck;
 use super::unknown_value::UnknownValue;
 use super::unread::Unwatched;
 use super::warning::{GapEffect, LikelyReason, Severity, WarningSubject};
@@ -127,7 +127,7 @@ impl<'a> Answer<'a> {
 
     /// Returns the warnings for an answer whose verdict depends on these actions of the simulation.
     pub(crate) fn warnings_after(&self, actions: &[Action<'_>]) -> Warnings {
-        let Evidence { mut warnings, unschedulable, .. } = self.evidence(actions);
+        let PremiseCheck { mut warnings, unschedulable, .. } = self.evidence(actions);
 
         if self.has(Aspect::Expectations) {
             warnings.set_conclusive_except(|subject| {
@@ -141,7 +141,7 @@ impl<'a> Answer<'a> {
     }
 
     /// Returns what the input shows against the outcomes of the pods, and against these actions of the simulation.
-    pub(crate) fn evidence(&self, actions: &[Action<'_>]) -> Evidence<'a> {
+    pub(crate) fn evidence(&self, actions: &[Action<'_>]) -> PremiseCheck<'a> {
         let inventory = self.sandbox.inventory();
         let snapshot = self.sandbox.as_loaded();
         let scheduler = snapshot.as_ref().map(|snapshot| &snapshot.scheduler);
@@ -162,7 +162,7 @@ impl<'a> Answer<'a> {
             comparisons: BTreeMap::new(),
             last_evaluation: None,
             is_contradicted: false,
-            findings: Findings::default(),
+            builder: WarningsBuilder::default(),
         };
         review.confirm_missing_pods();
 
@@ -173,7 +173,7 @@ impl<'a> Answer<'a> {
         // Handwritten manifests define the whole cluster, so there is no evidence against them.
         if let Some(snapshot) = &snapshot {
             doubted = doubts(&assumptions, snapshot, self.sandbox);
-            review.findings.assumptions = assumptions;
+            review.builder.assumptions = assumptions;
         }
 
         let mut unschedulable = BTreeSet::new();
@@ -187,38 +187,38 @@ impl<'a> Answer<'a> {
         review.check_aspects();
         review.check_eviction_policies();
 
-        let mut findings = review.findings;
-        findings.add_unread(&unwatched, inventory);
+        let mut builder = review.builder;
+        builder.add_unread(&unwatched, inventory);
         if self.has(Aspect::Certain)
             || self.has(Aspect::Expectations)
             || !has_cluster_state(loaded, inventory)
         {
-            findings.remove_suspicions();
+            builder.remove_suspicions();
         }
-        findings.add_omissions(inventory);
-        invalid_objects::add(&mut findings, inventory, Some(self));
+        builder.add_omissions(inventory);
+        invalid_objects::add(&mut builder, inventory, Some(self));
         for aspect in &self.aspects {
             if let Aspect::Version(target) = aspect {
-                findings.add_unsupported(Severity::Inconclusive, inventory.version);
-                findings.add_unsupported(Severity::Inconclusive, Some(*target));
+                builder.add_unsupported(Severity::Inconclusive, inventory.version);
+                builder.add_unsupported(Severity::Inconclusive, Some(*target));
             }
             if let Aspect::MissingFix(target, fix) = *aspect {
-                findings.add_general(Severity::Inconclusive, WarningSubject::UnknownPatch(target, fix));
+                builder.add_general(Severity::Inconclusive, WarningSubject::UnknownPatch(target, fix));
             }
         }
         if self.has(Aspect::AllPods) {
-            findings.add_unapplied(Severity::Inconclusive, inventory);
+            builder.add_unapplied(Severity::Inconclusive, inventory);
             // The pods of the objects in a snapshot are in the snapshot too.
             let known = snapshot.as_ref().map(|snapshot| &snapshot.inventory.not_simulated);
             let types = inventory.not_simulated.iter();
             let added = types.filter(|(name, n)| known.and_then(|known| known.get(*name)) != Some(*n));
             let added: Vec<String> = added.map(|(name, _)| name.clone()).collect();
             if !added.is_empty() {
-                findings.add_general(Severity::Inconclusive, WarningSubject::NotSimulated(added));
+                builder.add_general(Severity::Inconclusive, WarningSubject::NotSimulated(added));
             }
         }
 
-        Evidence { sandbox: self.sandbox, warnings: findings.finish(), doubted, unschedulable }
+        PremiseCheck { sandbox: self.sandbox, warnings: builder.finish(), doubted, unschedulable }
     }
 
     /// Returns what an answer takes for granted by stating that a pod without a node gets one, whatever its actions.
@@ -308,7 +308,7 @@ struct Review<'a> {
     last_evaluation: Option<(OwnerKey<'a>, Rc<PodEvaluation>)>,
     /// Whether the cluster's verdict for a pod of the answer has made it inconclusive.
     is_contradicted: bool,
-    findings: Findings,
+    builder: WarningsBuilder,
 }
 
 impl<'a> Review<'a> {
@@ -384,19 +384,19 @@ impl<'a> Review<'a> {
         is_new && self.answer.sandbox.inventory().changing_controllers.contains(&id)
     }
 
-    /// Adds the doubts, except for those that another finding reports or explains.
-    fn add_doubts(&mut self, doubts: BTreeSet<Doubt>) {
+    /// Adds the doubts, except for those that another warning reports or explains.
+    fn add_doubts(&mut self, doubts: BTreeSet<DoubtedAssumption>) {
         let lacks_pods = self.gaps.of_kind(Kind::Pod, None).is_some_and(GapEvidence::is_strong);
         let is_explained = self.is_contradicted || lacks_pods;
-        let is_reported = |doubt: &Doubt| {
+        let is_reported = |doubt: &DoubtedAssumption| {
             (is_explained && doubt.is_disagreement()) || (lacks_pods && doubt.is_about_missing_pods())
         };
         for doubt in doubts.into_iter().filter(|doubt| !is_reported(doubt)) {
-            self.findings.add_general(Severity::Inconclusive, WarningSubject::Doubt(doubt));
+            self.builder.add_general(Severity::Inconclusive, WarningSubject::Assumption(doubt));
         }
     }
 
-    /// Adds the findings for a pod. Returns whether it is unschedulable whatever the input lacks.
+    /// Adds the warnings for a pod. Returns whether it is unschedulable whatever the input lacks.
     fn check_pod(&mut self, pod: &'a Arc<Pod>, outcome: StatedOutcome) -> bool {
         let sandbox = self.answer.sandbox;
 
@@ -406,7 +406,7 @@ impl<'a> Review<'a> {
         if !sandbox.scheduler().has_profile(scheduler_name) {
             if outcome != StatedOutcome::Unchanged {
                 let subject = WarningSubject::NotEvaluated(sandbox.scheduler().not_evaluated(scheduler_name));
-                self.findings.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
+                self.builder.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
             }
             return false;
         }
@@ -415,18 +415,18 @@ impl<'a> Review<'a> {
         let unsimulated = if is_open { self.unsimulated(pod) } else { None };
         let is_simulated = unsimulated.is_none();
         if let Some(subject) = unsimulated {
-            self.findings.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
+            self.builder.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
         }
 
         if outcome == StatedOutcome::Scheduled
             && let Some(message) = extenders::rejection(sandbox, pod)
         {
             let subject = WarningSubject::ExtenderRejects(message);
-            self.findings.add(Severity::Inconclusive, subject, GapEffect::MayNotFit, Some(pod.key()));
+            self.builder.add(Severity::Inconclusive, subject, GapEffect::MayNotFit, Some(pod.key()));
         }
 
         if let Some(how) = sandbox.inventory().approximations.get(scheduler_name) {
-            self.findings.add_approximation(scheduler_name, how, Some(pod.key()));
+            self.builder.add_approximation(scheduler_name, how, Some(pod.key()));
         }
 
         for gap in &gaps {
@@ -505,14 +505,14 @@ impl<'a> Review<'a> {
             let is_covered = covers(budget);
             let mut pods = self.loaded.pods_in(&budget.metadata.namespace);
             if pods.any(|pod| is_covered(pod) && pod.readiness() == PodReadiness::NotReady) {
-                self.findings.add_general(Severity::Inconclusive, WarningSubject::UnknownValue(value));
+                self.builder.add_general(Severity::Inconclusive, WarningSubject::UnknownValue(value));
             }
         }
     }
 
     fn add(&mut self, pod: &Pod, gap: &Gap, severity: Severity, effect: GapEffect) {
         let subject = WarningSubject::Missing(gap.dependency.kind, gap.evidence.clone());
-        self.findings.add(severity, subject, effect, Some(pod.key()));
+        self.builder.add(severity, subject, effect, Some(pod.key()));
     }
 
     /// Returns the dependencies of a pod on kinds that are missing.
@@ -641,7 +641,7 @@ impl<'a> Review<'a> {
             self.is_contradicted |= is_decisive;
             let severity = if is_decisive { Severity::Inconclusive } else { Severity::Warning };
             let reasons = self.likely_reasons(&recorded, &comparison, gaps);
-            self.findings.add(
+            self.builder.add(
                 severity,
                 WarningSubject::Disagreement(difference, reasons),
                 GapEffect::MayDiffer,
@@ -650,7 +650,7 @@ impl<'a> Review<'a> {
         }
 
         if self.answer.has(Aspect::RecordedVerdicts) || comparison.agreement != VerdictAgreement::Agrees {
-            self.findings.verdicts.push(ComparedVerdict {
+            self.builder.verdicts.push(ComparedVerdict {
                 pod: pod.key(),
                 recorded,
                 agreement: comparison.agreement,
@@ -817,7 +817,7 @@ impl<'a> Review<'a> {
 
         let subject = WarningSubject::InferredOwners(kinds.into_iter().collect());
         for pod in pods {
-            self.findings.add(Severity::Detail, subject.clone(), GapEffect::MayDiffer, Some(pod));
+            self.builder.add(Severity::Detail, subject.clone(), GapEffect::MayDiffer, Some(pod));
         }
     }
 
@@ -855,7 +855,7 @@ impl<'a> Review<'a> {
             let is_vacuous = kind == Kind::Pod && self.loaded.pods.is_empty() && self.answer.pods.is_empty();
             let severity =
                 if evidence.is_strong() || is_vacuous { Severity::Inconclusive } else { Severity::Note };
-            self.findings.add_general(severity, WarningSubject::Missing(kind, evidence.clone()));
+            self.builder.add_general(severity, WarningSubject::Missing(kind, evidence.clone()));
         }
     }
 }

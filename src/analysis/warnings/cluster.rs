@@ -6,14 +6,14 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::{Kind, ObjectStore};
 
 use super::invalid_objects;
-use super::list::{Findings, Warnings};
+use super::list::{Warnings, WarningsBuilder};
 use super::unread::Unwatched;
 use super::warning::{Severity, WarningSubject};
 use crate::cluster::gaps::{GapEvidence, Gaps};
 
 /// Returns the warnings about a cluster as it was loaded, regardless of any query. Reads every pod once.
 pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warnings {
-    let mut findings = Findings::default();
+    let mut builder = WarningsBuilder::default();
     for (kind, evidence) in Gaps::find(objects, inventory, &BTreeSet::new()).iter() {
         let is_class =
             matches!(kind, Kind::PriorityClass | Kind::RuntimeClass | Kind::StorageClass | Kind::DeviceClass);
@@ -24,28 +24,28 @@ pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warning
             _ if evidence.is_strong() => Severity::Warning,
             _ => Severity::Note,
         };
-        findings.add_general(severity, WarningSubject::Missing(kind, evidence.clone()));
+        builder.add_general(severity, WarningSubject::Missing(kind, evidence.clone()));
     }
 
-    findings.add_omissions(inventory);
-    invalid_objects::add(&mut findings, inventory, None);
+    builder.add_omissions(inventory);
+    invalid_objects::add(&mut builder, inventory, None);
     for (scheduler, approximation) in &inventory.approximations {
-        findings.add_approximation(scheduler, approximation, None);
+        builder.add_approximation(scheduler, approximation, None);
     }
     if !inventory.not_simulated.is_empty() {
         let severity = if inventory.is_snapshot { Severity::Note } else { Severity::Warning };
-        findings.add_general(
+        builder.add_general(
             severity,
             WarningSubject::NotSimulated(inventory.not_simulated.keys().cloned().collect()),
         );
     }
 
-    findings.finish()
+    builder.finish()
 }
 
 /// Returns the warnings that the source has not read the workloads. There are none if it has.
 pub(crate) fn unread_workloads(inventory: &Inventory) -> Warnings {
-    let mut findings = Findings::default();
-    findings.add_unread(&BTreeSet::from([Unwatched::Workloads]), inventory);
-    findings.finish()
+    let mut builder = WarningsBuilder::default();
+    builder.add_unread(&BTreeSet::from([Unwatched::Workloads]), inventory);
+    builder.finish()
 }

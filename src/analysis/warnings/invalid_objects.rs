@@ -8,7 +8,7 @@ use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName};
 
 use super::answer::{Answer, Aspect};
-use super::list::Findings;
+use super::list::WarningsBuilder;
 use super::warning::{Severity, WarningSubject};
 use crate::cluster::dependencies::claim_keys;
 
@@ -61,7 +61,7 @@ impl InvalidObjects {
 }
 
 /// Adds the invalid objects. Those that can change `answer` make it inconclusive.
-pub(super) fn add(findings: &mut Findings, inventory: &Inventory, answer: Option<&Answer<'_>>) {
+pub(super) fn add(builder: &mut WarningsBuilder, inventory: &Inventory, answer: Option<&Answer<'_>>) {
     let rated = inventory.invalid_objects.iter().map(|((kind, key), invalid)| {
         let matters = invalid.is_decisive && answer.is_some_and(|answer| depends_on(answer, kind, key));
         (if matters { Severity::Inconclusive } else { Severity::Warning }, kind, key, invalid)
@@ -70,10 +70,10 @@ pub(super) fn add(findings: &mut Findings, inventory: &Inventory, answer: Option
     rated.sort_by_key(|(severity, .., invalid)| (*severity, !invalid.is_decisive));
 
     for (severity, kind, key, invalid) in rated.iter().take(MAX_LISTED) {
-        findings.add_general(*severity, WarningSubject::Invalid(InvalidObjects::listed(kind, key, invalid)));
+        builder.add_general(*severity, WarningSubject::Invalid(InvalidObjects::listed(kind, key, invalid)));
     }
     if let Some((severity, ..)) = rated.get(MAX_LISTED) {
-        findings
+        builder
             .add_general(*severity, WarningSubject::Invalid(InvalidObjects::More(rated.len() - MAX_LISTED)));
     }
 }

@@ -1,4 +1,4 @@
-//! The warnings of one answer, and the builder that merges findings into them.
+//! The warnings of one answer, and the builder that merges warnings into them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -155,16 +155,16 @@ struct Occurrence {
     pod: Option<NamespacedName>,
 }
 
-/// Collects findings and merges those with the same subject.
+/// Collects warnings and merges those with the same subject.
 #[derive(Debug, Default)]
-pub(super) struct Findings {
+pub(super) struct WarningsBuilder {
     found: BTreeMap<WarningSubject, Vec<Occurrence>>,
     pub verdicts: Vec<ComparedVerdict>,
     pub assumptions: BTreeSet<Assumption>,
 }
 
-impl Findings {
-    /// Adds a finding about a pod, or about the answer as a whole.
+impl WarningsBuilder {
+    /// Adds a warning about a pod, or about the answer as a whole.
     pub fn add(
         &mut self,
         severity: Severity,
@@ -175,12 +175,12 @@ impl Findings {
         self.found.entry(subject).or_default().push(Occurrence { severity, effect, pod });
     }
 
-    /// Adds a finding about the answer as a whole.
+    /// Adds a warning about the answer as a whole.
     pub(crate) fn add_general(&mut self, severity: Severity, subject: WarningSubject) {
         self.add(severity, subject, GapEffect::MayDiffer, None);
     }
 
-    /// Adds the findings that affect every answer.
+    /// Adds the warnings that affect every answer.
     pub(crate) fn add_omissions(&mut self, inventory: &Inventory) {
         if let Some(outage) = inventory.outage {
             self.add_general(Severity::Inconclusive, WarningSubject::Outage(outage));
@@ -229,13 +229,14 @@ impl Findings {
         }
     }
 
-    /// Adds the kinds that the verdict depends on and the source has not read, unless a finding already says so.
+    /// Adds the kinds that the verdict depends on and the source has not read, unless a warning already says so.
     pub(super) fn add_unread(&mut self, needed: &BTreeSet<Unwatched>, inventory: &Inventory) {
         let mut by_reason: BTreeMap<UnreadReason, Vec<UnreadKind>> = BTreeMap::new();
         for (reason, unread) in needed.iter().flat_map(|group| group.unread_in(inventory)) {
             let is_same = |subject: &WarningSubject| matches!(subject, WarningSubject::Missing(kind, _) if kind.as_str() == unread.kind);
-            self.found.retain(|subject, findings| {
-                !is_same(subject) || findings.iter().any(|finding| finding.severity == Severity::Inconclusive)
+            self.found.retain(|subject, occurrences| {
+                !is_same(subject)
+                    || occurrences.iter().any(|occurrence| occurrence.severity == Severity::Inconclusive)
             });
             if !self.found.keys().any(is_same) {
                 by_reason.entry(reason).or_default().push(unread);
@@ -285,20 +286,22 @@ impl Findings {
 
     /// Removes the notes about what only may be missing.
     pub(crate) fn remove_suspicions(&mut self) {
-        self.found.retain(|subject, findings| {
+        self.found.retain(|subject, occurrences| {
             !matches!(subject, WarningSubject::Missing(..) | WarningSubject::InferredOwners(_))
-                || findings.iter().any(|finding| finding.severity < Severity::Note)
+                || occurrences.iter().any(|occurrence| occurrence.severity < Severity::Note)
         });
     }
 
-    /// Merges the findings.
+    /// Merges the warnings.
     pub fn finish(self) -> Warnings {
         let mut warnings = Vec::new();
         let mut absent: BTreeMap<Severity, (Vec<Kind>, BTreeSet<NamespacedName>)> = BTreeMap::new();
-        for (subject, mut findings) in self.found {
-            let Some(severity) = findings.iter().map(|finding| finding.severity).min() else { continue };
-            findings.retain(|finding| finding.severity == severity);
-            let pods: BTreeSet<NamespacedName> = findings.iter().filter_map(|it| it.pod.clone()).collect();
+        for (subject, mut occurrences) in self.found {
+            let Some(severity) = occurrences.iter().map(|occurrence| occurrence.severity).min() else {
+                continue;
+            };
+            occurrences.retain(|occurrence| occurrence.severity == severity);
+            let pods: BTreeSet<NamespacedName> = occurrences.iter().filter_map(|it| it.pod.clone()).collect();
 
             if let Severity::Note | Severity::Detail = severity
                 && let WarningSubject::Missing(kind, GapEvidence::Absent) = &subject
@@ -309,8 +312,10 @@ impl Findings {
                 continue;
             }
 
-            let effects =
-                findings.iter().filter(|finding| finding.pod.is_some()).map(|finding| finding.effect);
+            let effects = occurrences
+                .iter()
+                .filter(|occurrence| occurrence.pod.is_some())
+                .map(|occurrence| occurrence.effect);
             let effect = effects.reduce(|a, b| if a == b { a } else { GapEffect::MayDiffer });
             let effect = effect.unwrap_or(GapEffect::MayDiffer);
             warnings.push(Warning {
@@ -335,9 +340,9 @@ impl Findings {
         }
 
         // A note repeats a disagreement or a doubt that has its kind as the reason.
-        let others = warnings
-            .iter()
-            .filter(|it| matches!(it.subject, WarningSubject::Disagreement(..) | WarningSubject::Doubt(_)));
+        let others = warnings.iter().filter(|it| {
+            matches!(it.subject, WarningSubject::Disagreement(..) | WarningSubject::Assumption(_))
+        });
         let named: BTreeSet<String> = others.flat_map(Warning::kinds).map(str::to_owned).collect();
         warnings.retain(|it| {
             !matches!((it.severity, &it.subject), (Severity::Note, WarningSubject::Missing(kind, _)) if named.contains(kind.as_str()))

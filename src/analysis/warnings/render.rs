@@ -57,7 +57,7 @@ pub fn write_qualified(out: &mut Document, report: Document, warnings: &Warnings
         return write_verdicts(out, warnings);
     }
 
-    write_doubt(out, warnings);
+    write_inconclusive(out, warnings);
     out.gap();
     out.append(report);
     out.gap();
@@ -65,7 +65,7 @@ pub fn write_qualified(out: &mut Document, report: Document, warnings: &Warnings
 }
 
 /// Adds that a result is inconclusive, if it is, with the cluster's messages that the simulation does not reproduce.
-pub fn write_doubt(out: &mut Document, warnings: &Warnings) {
+pub fn write_inconclusive(out: &mut Document, warnings: &Warnings) {
     if let Some(headline) = warnings.headline()
         && warnings.is_inconclusive()
     {

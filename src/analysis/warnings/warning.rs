@@ -6,7 +6,7 @@ use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 use schedscope_scheduler::config::{Behavior, NotEvaluated, Release};
 
 use super::code::WarningCode;
-use super::doubt::Doubt;
+use super::doubted_assumption::DoubtedAssumption;
 use super::features::Feature;
 use super::ignored;
 use super::invalid_objects::InvalidObjects;
@@ -77,7 +77,7 @@ pub enum WarningSubject {
     /// A part of the user's files has no effect.
     Ignored(IgnoredInput),
     /// The input has evidence against an assumption of the simulation.
-    Doubt(Doubt),
+    Assumption(DoubtedAssumption),
     /// Objects of a kind are missing.
     Missing(Kind, GapEvidence),
     /// The source has not read kinds that no scheduler watches.
@@ -158,7 +158,7 @@ impl Warning {
             WarningSubject::Outage(_) => WarningCode::WatchOutage,
             WarningSubject::Invalid(_) => WarningCode::ObjectInvalid,
             WarningSubject::Ignored(ignored) => ignored::code(ignored.part),
-            WarningSubject::Doubt(_) => WarningCode::AssumptionDoubted,
+            WarningSubject::Assumption(_) => WarningCode::AssumptionDoubted,
             WarningSubject::Unread(unread) => unread.code(),
             WarningSubject::Missing(_, GapEvidence::Forbidden) => WarningCode::KindForbidden,
             WarningSubject::Missing(_, GapEvidence::Unavailable) => WarningCode::KindUnavailable,
@@ -202,7 +202,7 @@ impl Warning {
         match &self.subject {
             WarningSubject::Missing(kind, _) => vec![*kind],
             WarningSubject::Absent(kinds) => kinds.clone(),
-            WarningSubject::Doubt(doubt) if doubt.is_about_missing_pods() => vec![Kind::Pod],
+            WarningSubject::Assumption(doubt) if doubt.is_about_missing_pods() => vec![Kind::Pod],
             WarningSubject::Disagreement(_, reasons) => {
                 let kind = |reason: &LikelyReason| match reason {
                     LikelyReason::Missing(kind, _) => Some(*kind),
@@ -220,7 +220,7 @@ impl Warning {
         match &self.subject {
             WarningSubject::Disagreement(..) => "the cluster's scheduler disagrees".to_owned(),
             WarningSubject::Outage(_) => "the state is stale".to_owned(),
-            WarningSubject::Doubt(doubt) => doubt.summary().to_owned(),
+            WarningSubject::Assumption(doubt) => doubt.summary().to_owned(),
             WarningSubject::Unread(unread) => unread.summary(),
             WarningSubject::Invalid(invalid) => invalid.summary(),
             WarningSubject::Ignored(ignored) => ignored::summary(ignored),
@@ -298,7 +298,7 @@ impl Warning {
             WarningSubject::Outage(outage) => format!(
                 "The state at this time is unknown: the watch has a gap {outage}. The objects are from before it."
             ),
-            WarningSubject::Doubt(doubt) => doubt.message(),
+            WarningSubject::Assumption(doubt) => doubt.message(),
             WarningSubject::Unread(unread) => unread.message(),
             WarningSubject::Invalid(invalid) => invalid.message(),
             WarningSubject::Ignored(ignored) => ignored::message(ignored),
@@ -427,7 +427,7 @@ impl Warning {
                  the state of its time."
                     .to_owned()
             }
-            WarningSubject::Doubt(doubt) => doubt.remedy().to_owned(),
+            WarningSubject::Assumption(doubt) => doubt.remedy().to_owned(),
             WarningSubject::Unread(unread) => unread.remedy(),
             WarningSubject::UnknownValue(value) => format!(
                 "The known values are {}. Check that the cluster accepts this one: kubectl apply --dry-run=server",

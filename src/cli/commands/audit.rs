@@ -156,7 +156,7 @@ fn finding_document(finding: &AuditFinding, line: CommandLine<'_>) -> Value {
     let problem = &finding.example().problem;
     json!({
         "harm": problem.harm.code(),
-        "cause": problem.weakness.code(),
+        "cause": problem.cause.code(),
         "title": text::title(finding),
         "workloads": workloads.collect::<Value>(),
     })

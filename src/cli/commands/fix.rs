@@ -145,7 +145,7 @@ fn document(report: &FixReport, kubectl: &ConnectionFlags) -> Value {
         (Some(true), true) => "no-safe-fix",
     };
     let rejected =
-        report.rejected.iter().map(|it| json!({"title": it.title(), "reason": it.objection.to_string()}));
+        report.rejected.iter().map(|it| json!({"title": it.title(), "reason": it.failure.to_string()}));
 
     json!({
         "schema": SCHEMA,

@@ -9,7 +9,7 @@ use schedscope_analysis::json::JsonReport;
 use schedscope_analysis::placement::UnmetRule;
 use schedscope_analysis::provenance::{ClusterSource, ConfigurationSource, Provenance};
 use schedscope_analysis::warnings::{self, Answer, StatedOutcome, Warnings};
-use schedscope_analysis::whatif::{Certainty, Harm, Problem, Weakness};
+use schedscope_analysis::whatif::{Certainty, Harm, Problem, ProblemCause};
 use schedscope_api::SelectedVersion;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
@@ -149,7 +149,7 @@ pub(crate) fn print_context(warnings: &Warnings, provenance: &Provenance, is_ver
 
     let mut context = Document::new(Detail::from_verbose(is_verbose));
     warnings::write_caveats(&mut context, warnings);
-    warnings::write_doubt(&mut context, warnings);
+    warnings::write_inconclusive(&mut context, warnings);
     write_source(&mut context, provenance);
     print_after_report(&context.to_text(columns_of(stderr())));
 }
@@ -226,14 +226,14 @@ pub(crate) fn print_not_evaluated(
 /// Returns a problem of a what-if or an audit as JSON.
 pub(crate) fn problem_document(problem: &Problem) -> Value {
     let budgets =
-        if let Weakness::Blocker(blocker) = &problem.weakness { blocker.budgets() } else { Vec::new() };
+        if let ProblemCause::Blocker(blocker) = &problem.cause { blocker.budgets() } else { Vec::new() };
     json!({
         "namespace": problem.workload.as_ref().map(|it| &it.key.namespace),
         "workload": problem.workload.as_ref().map(ToString::to_string),
         "harm": problem.harm.code(),
-        "cause": problem.weakness.code(),
+        "cause": problem.cause.code(),
         "certain": problem.certainty == Certainty::Certain && problem.harm != Harm::Unknown,
-        "doubt": problem.doubt().map(|warning| warning.message()),
+        "doubt": problem.warning().map(|warning| warning.message()),
     "losesMajority": problem.loses_majority,
         "endsIfReplaced": problem.ends_with_repair,
         "budgets": budgets.iter().map(ToString::to_string).collect::<Value>(),

@@ -50,7 +50,7 @@ impl Item for Row<'_> {
         let cells = [
             (problem.harm.code(), role),
             (&workload, Role::Name),
-            (problem.weakness.code(), Role::Text),
+            (problem.cause.code(), Role::Text),
             (&occasions, Role::Text),
         ];
         grid::Row::new(cells.map(|(text, role)| cell(text, cx.theme.style(role))).into())

@@ -178,7 +178,7 @@ impl OverlayStack {
                 if report.summary.deciding.is_none()
                     && report.cause().is_none()
                     && report.summary.placement.is_none()
-                    && report.diagnosis.findings.is_empty()
+                    && report.diagnosis.evidence.is_empty()
                     && report.warnings.headline().is_none() =>
             {
                 return;

@@ -7,7 +7,7 @@ use schedscope_sandbox::Sandbox;
 use super::disruption::Disruption;
 use super::importance::Importance;
 use crate::causes::WorkloadName;
-use crate::whatif::{Bearing, Harm, Impact, Limit, Problem, Runs, Verdict, Weakness, WhatIfReport, text};
+use crate::whatif::{Bearing, Harm, Impact, Limit, Problem, ProblemCause, Runs, Verdict, WhatIfReport, text};
 
 /// The result of the what-if for one disruption.
 #[derive(Clone, Debug, PartialEq)]
@@ -29,7 +29,7 @@ pub struct Check {
     /// The limits that qualify the verdict, and are no problem.
     pub(super) limits: Vec<Limit>,
     /// Why the result is unknown even if no problem counts.
-    pub(super) doubt: Option<String>,
+    pub(super) warning: Option<String>,
     /// The importance of the workloads that have a problem.
     pub(super) importance: BTreeMap<WorkloadName, Importance>,
 }
@@ -48,20 +48,20 @@ impl Check {
             waiting: report.growth.waiting.keys().cloned().collect(),
             restarting: restarting.map(|it| it.workload.clone()).collect(),
             limits: limits.cloned().collect(),
-            doubt: report.other_doubt.as_ref().map(|doubt| doubt.summary()),
+            warning: report.other_warning.as_ref().map(|warning| warning.summary()),
             importance: importance_of_harmed(report, cluster),
         }
     }
 
     /// Returns the worst harm that is not in doubt, or `None` if the check passes.
     pub fn harm(&self) -> Option<Harm> {
-        self.problems.iter().map(|it| if it.doubt().is_some() { Harm::Unknown } else { it.harm }).min()
+        self.problems.iter().map(|it| if it.warning().is_some() { Harm::Unknown } else { it.harm }).min()
     }
 
     /// Returns the verdict that follows from the problems that count.
     pub(super) fn verdict_in_scope(&self) -> Verdict {
         let verdicts =
-            self.problems.iter().map(|it| if it.doubt().is_some() { Verdict::Unknown } else { it.verdict });
+            self.problems.iter().map(|it| if it.warning().is_some() { Verdict::Unknown } else { it.verdict });
         let without_problems =
             if self.restarting.is_empty() { Verdict::Safe } else { Verdict::BriefDowntime };
         verdicts.min().unwrap_or(without_problems)
@@ -70,7 +70,7 @@ impl Check {
 
 /// Returns the problem of a what-if that has no verdict for this reason.
 pub(super) fn inconclusive(reason: String) -> Problem {
-    Problem::new(Harm::Unknown, None, Weakness::Inconclusive(reason))
+    Problem::new(Harm::Unknown, None, ProblemCause::Inconclusive(reason))
 }
 
 /// Returns the problems in a report, worst first. There are some unless its answer is yes.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::check::Check;
 use super::disruption::{Disruption, DisruptionKind};
 use super::importance::Importance;
-use crate::whatif::{Harm, Problem, Weakness};
+use crate::whatif::{Harm, Problem, ProblemCause};
 
 /// How many tiers the further problems of a workload are ranked below its worst, so that it does not fill the top.
 const REPETITION: usize = 2;
@@ -18,7 +18,7 @@ pub struct Exposure {
     pub problem: Problem,
     /// The disruptions, of which the first is one where the problem is most certain. There is at least one.
     pub disruptions: Vec<Disruption>,
-    /// Whether the details of the weakness, such as its counts, are different in another disruption.
+    /// Whether the details of the cause, such as its counts, are different in another disruption.
     pub details_vary: bool,
     /// How much the workload matters.
     pub importance: Importance,
@@ -28,13 +28,13 @@ impl Exposure {
     fn all(checks: &[Check]) -> Vec<Self> {
         let mut exposures = BTreeMap::new();
         for check in checks {
-            for problem in check.problems.iter().filter(|it| !it.weakness.is_due_to_control_plane()) {
+            for problem in check.problems.iter().filter(|it| !it.cause.is_due_to_control_plane()) {
                 let workload = problem.workload.as_ref();
                 let key = (
                     workload.map(|it| &it.key.namespace),
                     workload,
                     problem.harm,
-                    problem.weakness.code(),
+                    problem.cause.code(),
                     problem.loses_majority,
                 );
                 let exposure = exposures.entry(key).or_insert_with(|| Self {
@@ -50,7 +50,7 @@ impl Exposure {
     }
 
     fn add(&mut self, problem: &Problem, disruption: &Disruption) {
-        self.details_vary |= problem.weakness != self.problem.weakness;
+        self.details_vary |= problem.cause != self.problem.cause;
         if [self.disruptions.first(), self.disruptions.last()].contains(&Some(disruption)) {
             return;
         }
@@ -84,14 +84,14 @@ impl Exposure {
         let of_harm = match problem.harm {
             Harm::Unknown => return usize::MAX,
             // One replica is often a choice. Several in one place are an accident.
-            Harm::Downtime if problem.weakness == Weakness::SingleReplica => 1,
+            Harm::Downtime if problem.cause == ProblemCause::SingleReplica => 1,
             Harm::Down if problem.ends_with_repair => 1,
             Harm::Blocked | Harm::Down | Harm::Downtime => 0,
             Harm::Degraded if problem.loses_majority => 0,
             Harm::Disrupted => 2,
             Harm::Degraded => 3,
         };
-        of_workload + of_harm + usize::from(self.needs_zone()) + usize::from(problem.doubt().is_some())
+        of_workload + of_harm + usize::from(self.needs_zone()) + usize::from(problem.warning().is_some())
     }
 
     fn needs_zone(&self) -> bool {
@@ -99,7 +99,7 @@ impl Exposure {
     }
 }
 
-/// The workloads of similar importance that suffer the same harm for the same kind of weakness.
+/// The workloads of similar importance that suffer the same harm for the same kind of cause.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AuditFinding {
     /// The workloads, the most important first. There is at least one.
@@ -128,14 +128,14 @@ impl AuditFinding {
             let is_first = seen.insert((problem.workload.clone(), problem.harm == Harm::Blocked));
             let tier = exposure.tier().saturating_add(if is_first { 0 } else { REPETITION });
 
-            let is_single = problem.weakness == Weakness::SingleReplica;
+            let is_single = problem.cause == ProblemCause::SingleReplica;
             let key = (
                 tier,
                 exposure.needs_zone(),
                 problem.harm,
                 is_single,
                 problem.ends_with_repair,
-                problem.weakness.code(),
+                problem.cause.code(),
             );
             groups.entry(key).or_default().push(exposure);
         }

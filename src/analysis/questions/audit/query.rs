@@ -18,7 +18,7 @@ use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 use crate::cluster::ClusterState;
 use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
-use crate::whatif::{MAX_BACKLOG, Run, Sampling, Verdict, Weakness};
+use crate::whatif::{MAX_BACKLOG, ProblemCause, Run, Sampling, Verdict};
 
 /// Simulates every [`Disruption`] from the same state. Progress is in percent, of the checks and then of the search.
 #[derive(Clone, Debug)]
@@ -63,7 +63,7 @@ impl AuditQuery {
         let (mut checks, warnings) = run_checks(&start.sandbox, &runner)?;
         let unmet_rules = UnmetRule::all(ClusterState::of(base), |workload| self.scope.includes(workload));
         for problem in checks.iter_mut().flat_map(|check| &mut check.problems) {
-            if let Weakness::Colocated { has_unmet_rule, .. } = &mut problem.weakness {
+            if let ProblemCause::Colocated { has_unmet_rule, .. } = &mut problem.cause {
                 *has_unmet_rule =
                     unmet_rules.iter().any(|rule| problem.workload.as_ref() == Some(&rule.workload));
             }

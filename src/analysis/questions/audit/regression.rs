@@ -69,7 +69,7 @@ impl<'a> KnownProblems<'a> {
         let (Check { disruption, mut problems, .. }, _) =
             runner.check(cluster, &before.disruption, sampling)?;
 
-        // A workload takes its weakness along to its new node.
+        // A workload takes its cause along to its new node.
         if !has_passed {
             problems
                 .retain(|problem| problem.harm != Harm::Unknown && !self.contains(disruption.kind, problem));

@@ -18,7 +18,7 @@ use super::runner::{Runner, prepared};
 use crate::autoscaling::{Estimator, Pool, ScaleDownBlocker};
 use crate::cluster::ClusterState;
 use crate::traces::resource_uses;
-use crate::whatif::{Harm, PodOutcome, Problem, Sampling, Verdict, Weakness, WhatIfReport};
+use crate::whatif::{Harm, PodOutcome, Problem, ProblemCause, Sampling, Verdict, WhatIfReport};
 
 /// Up to this many simulations, every check is repeated for every candidate.
 const MAX_THOROUGH_CHECKS: usize = 1500;
@@ -134,7 +134,7 @@ impl Search<'_> {
             }
 
             let removal = Removal::simulate(&rest, std::slice::from_ref(node), Sampling::Once, self.runner)?;
-            if let Some(pin) = self.objection(node, &removal)? {
+            if let Some(pin) = self.find_pin(node, &removal)? {
                 pins.insert(node.clone(), pin);
             } else {
                 selected.push(node.clone());
@@ -144,7 +144,7 @@ impl Search<'_> {
         Ok((selected, pins))
     }
 
-    fn objection(&self, name: &Str, removal: &Removal) -> Result<Option<Pin>, Canceled> {
+    fn find_pin(&self, name: &Str, removal: &Removal) -> Result<Option<Pin>, Canceled> {
         if let Some(problem) = removal.problems.first() {
             return Ok(Some(Pin::Needed(problem.clone())));
         }
@@ -261,11 +261,11 @@ impl Removal {
 /// Returns the problems of a report, and what its verdict tolerates only because a node usually returns.
 fn needs(report: &WhatIfReport) -> Vec<Problem> {
     let mut problems = problems_of(report);
-    let mut add = |workload, weakness| problems.push(Problem::new(Harm::Disrupted, Some(workload), weakness));
+    let mut add = |workload, cause| problems.push(Problem::new(Harm::Disrupted, Some(workload), cause));
 
     // A node is not spare if another has to replace it.
     for (workload, pool) in &report.growth.waiting {
-        add(workload, Weakness::NewNode(pool.clone()));
+        add(workload, ProblemCause::NewNode(pool.clone()));
     }
 
     // Placeholders stand for room that their owner wants to keep.
@@ -273,7 +273,7 @@ fn needs(report: &WhatIfReport) -> Vec<Problem> {
         report.pods.iter().filter(|it| matches!(it.outcome, PodOutcome::Displaced | PodOutcome::Yields))
     {
         if effect.to.is_none() {
-            add(&effect.workload, Weakness::Unschedulable(effect.cause.clone().map(Box::new)));
+            add(&effect.workload, ProblemCause::Unschedulable(effect.cause.clone().map(Box::new)));
         }
     }
     problems

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::check::{Check, inconclusive};
 use crate::analysis::AnalysisError;
 use crate::causes::WorkloadName;
-use crate::whatif::{Harm, Problem, Weakness};
+use crate::whatif::{Harm, Problem, ProblemCause};
 
 /// An entry of a file of accepted findings. It matches the problems that have all of its fields, as JSON output
 /// spells them. `Display` lists those fields, and is not sanitized.
@@ -74,7 +74,7 @@ impl AcceptedFinding {
 
         self.namespace.as_ref().is_none_or(|name| workload.is_some_and(|it| it.key.namespace == *name))
             && self.harm.is_none_or(|harm| harm == problem.harm)
-            && self.cause.as_ref().is_none_or(|cause| cause == problem.weakness.code())
+            && self.cause.as_ref().is_none_or(|cause| cause == problem.cause.code())
             && self.workload.as_ref().is_none_or(|name| workload.is_some_and(|it| it.to_string() == *name))
     }
 }
@@ -156,7 +156,7 @@ impl AuditScope {
                 self.retain_counting(&mut check.problems, &mut counts);
             }
             if check.problems.is_empty() {
-                check.problems.extend(check.doubt.take().map(inconclusive).filter(&mut counts));
+                check.problems.extend(check.warning.take().map(inconclusive).filter(&mut counts));
             }
         }
 
@@ -175,17 +175,17 @@ impl AuditScope {
         problems.retain(|it| it.workload.as_ref().is_none_or(|workload| self.includes(workload)));
 
         // The control plane concerns a namespace only if one of its pods is not replaced without it.
-        if !self.namespaces.is_empty() && !problems.iter().any(|it| it.weakness.is_due_to_control_plane()) {
+        if !self.namespaces.is_empty() && !problems.iter().any(|it| it.cause.is_due_to_control_plane()) {
             problems.retain(|it| !is_of_control_plane(it));
         }
 
-        problems.retain(|it| it.weakness.is_due_to_control_plane() || counts(it));
+        problems.retain(|it| it.cause.is_due_to_control_plane() || counts(it));
         if !problems.iter().any(is_of_control_plane) {
-            problems.retain(|it| !it.weakness.is_due_to_control_plane());
+            problems.retain(|it| !it.cause.is_due_to_control_plane());
         }
     }
 }
 
 const fn is_of_control_plane(problem: &Problem) -> bool {
-    matches!(problem.weakness, Weakness::ControlPlane(_))
+    matches!(problem.cause, ProblemCause::ControlPlane(_))
 }

@@ -10,8 +10,8 @@ use super::removal::RemovalPlan;
 use super::report::AuditReport;
 use crate::causes::Cause;
 use crate::cluster::control_plane::Outage;
-use crate::whatif::text::{blocker_advice, blocker_message, component_message, setback_message};
-use crate::whatif::{Blocker, Certainty, Harm, Problem, Verdict, Weakness};
+use crate::whatif::text::{blocker_advice, cause_message};
+use crate::whatif::{Blocker, Certainty, Harm, Problem, ProblemCause, Verdict};
 use crate::wording::{counted, listed};
 
 /// Maximum number of nodes or zones in a sentence.
@@ -76,7 +76,7 @@ fn headline(finding: &AuditFinding) -> String {
     let node = &disruptions[0].target;
 
     let clause = match problem.harm {
-        Harm::Blocked if let Weakness::Blocker(Blocker::EvictionWebhook(webhook)) = &problem.weakness => {
+        Harm::Blocked if let ProblemCause::Blocker(Blocker::EvictionWebhook(webhook)) = &problem.cause => {
             format!("webhook {} blocks the drain of {node}", webhook.name)
         }
         Harm::Blocked => format!("{subject} blocks the drain of {node}"),
@@ -87,10 +87,10 @@ fn headline(finding: &AuditFinding) -> String {
         Harm::Disrupted => format!("a pod of {subject} is disrupted if {condition}"),
         Harm::Degraded if problem.loses_majority => format!("{subject} may lose its quorum if {condition}"),
         Harm::Degraded => format!("{subject} has fewer replicas if {condition}"),
-        Harm::Unknown if let Weakness::Inconclusive(reason) = &problem.weakness => {
+        Harm::Unknown if let ProblemCause::Inconclusive(reason) = &problem.cause => {
             format!("the result is unknown if {condition} ({})", reason.trim_end_matches('.'))
         }
-        Harm::Unknown if let Weakness::Limit(limit) = &problem.weakness => {
+        Harm::Unknown if let ProblemCause::Limit(limit) = &problem.cause => {
             format!("{} if {condition}", limit.row().summary)
         }
         Harm::Unknown => format!("the result for {subject} is unknown if {condition}"),
@@ -157,7 +157,7 @@ const fn harm_title(problem: &Problem) -> &'static str {
         }
         Harm::Down => "Down until someone acts",
         Harm::Disrupted => "A pod is disrupted",
-        Harm::Downtime if matches!(problem.weakness, Weakness::NewNode(_)) => {
+        Harm::Downtime if matches!(problem.cause, ProblemCause::NewNode(_)) => {
             "Down until a new node is ready"
         }
         Harm::Downtime => "Down for more than a minute",
@@ -176,9 +176,9 @@ pub fn title(finding: &AuditFinding) -> String {
 
     match problem.workload {
         Some(_) => {
-            format!("{harm} ({}, {})", problem.weakness.code(), counted(finding.exposures.len(), "workload"))
+            format!("{harm} ({}, {})", problem.cause.code(), counted(finding.exposures.len(), "workload"))
         }
-        None => format!("{harm} ({})", problem.weakness.code()),
+        None => format!("{harm} ({})", problem.cause.code()),
     }
 }
 
@@ -243,46 +243,27 @@ pub fn evidence(exposure: &Exposure) -> String {
 
 /// Returns why a problem occurs.
 pub fn explanation(problem: &Problem) -> String {
-    let sentence = match &problem.weakness {
-        Weakness::Blocker(blocker) => blocker_message(blocker),
-        Weakness::ControlPlane(state) => component_message(state),
-        Weakness::SingleReplica => "The workload has one ready pod.".to_owned(),
-        Weakness::Colocated { n_pods, .. } if problem.harm == Harm::Down => {
+    let sentence = match &problem.cause {
+        ProblemCause::Colocated { n_pods, .. } if problem.harm == Harm::Down => {
             format!("All {n_pods} ready pods are there, and none is replaced without the control plane.")
         }
-        Weakness::Colocated { n_pods, .. } => format!("All {n_pods} ready pods are there."),
-        Weakness::NotReplaced => "No controller creates a replacement on another node.".to_owned(),
-        Weakness::Unschedulable(Some(cause)) => format!("A pod stays Pending: {}.", cause.brief()),
-        Weakness::Unschedulable(None) => {
-            "A pod stays Pending. whatif -v shows the scheduler's message.".to_owned()
-        }
-        Weakness::NewNode(pool) => format!("A pod waits for a new node from {pool}."),
-        Weakness::Setback(setback) => setback_message(setback),
-        Weakness::Rejected(error) => format!("Admission rejects a replacement: {error}."),
-        Weakness::Preempted => "A pod of higher priority preempts one of its pods.".to_owned(),
-        Weakness::Returns => {
-            "A replacement tolerates the cordon or names the node, and returns to it.".to_owned()
-        }
-        Weakness::RolloutStalls => "The rollout does not finish.".to_owned(),
-        Weakness::NotSimulated => "The pod's controller or scheduler is not simulated.".to_owned(),
-        Weakness::Limit(limit) => limit.to_string(),
-        Weakness::Inconclusive(reason) => format!("Inconclusive: {}.", reason.trim_end_matches('.')),
+        cause => cause_message(cause),
     };
     sentence + if problem.loses_majority { " It may lose its quorum." } else { "" }
 }
 
-/// Returns what prevents a problem, if that does not depend on more than the weakness.
+/// Returns what prevents a problem, if that does not depend on more than the cause.
 pub fn advice(problem: &Problem) -> Option<String> {
     let is_bare_pod = problem.workload.as_ref().is_some_and(|it| &*it.kind == "Pod");
-    let advice = match &problem.weakness {
-        Weakness::Blocker(blocker) if blocker.is_independent_of_scheduling() => {
+    let advice = match &problem.cause {
+        ProblemCause::Blocker(blocker) if blocker.is_independent_of_scheduling() => {
             return Some(blocker_advice(blocker));
         }
-        Weakness::Blocker(_) => "Let a replacement run on another node. The what-if shows why none does.",
-        Weakness::ControlPlane(state) if state.outage == Some(Outage::LosesInstances) => {
+        ProblemCause::Blocker(_) => "Let a replacement run on another node. The what-if shows why none does.",
+        ProblemCause::ControlPlane(state) if state.outage == Some(Outage::LosesInstances) => {
             "Run three control plane nodes in different places, or keep a backup of etcd outside the cluster."
         }
-        Weakness::Unschedulable(Some(cause)) => match **cause {
+        ProblemCause::Unschedulable(Some(cause)) => match **cause {
             Cause::Full { .. } | Cause::Fragmented { .. } => {
                 "Add a node, or lower requests that exceed the usage."
             }
@@ -291,17 +272,17 @@ pub fn advice(problem: &Problem) -> Option<String> {
             }
             _ => return None,
         },
-        Weakness::SingleReplica => {
+        ProblemCause::SingleReplica => {
             "If the application supports it, run at least two replicas in different places."
         }
-        Weakness::NewNode(_) => {
+        ProblemCause::NewNode(_) => {
             "Run replicas on different nodes, or keep room with placeholder pods of low priority."
         }
-        Weakness::Colocated { has_unmet_rule: true, .. } => {
+        ProblemCause::Colocated { has_unmet_rule: true, .. } => {
             "The pods have a placement rule that is not met. Run fix for the workload."
         }
-        Weakness::Colocated { .. } => "Spread the pods with topologySpreadConstraints.",
-        Weakness::NotReplaced if is_bare_pod => {
+        ProblemCause::Colocated { .. } => "Spread the pods with topologySpreadConstraints.",
+        ProblemCause::NotReplaced if is_bare_pod => {
             "If the pod is needed, run it from a Deployment, a StatefulSet or a Job."
         }
         _ => return None,
@@ -333,11 +314,11 @@ pub fn pin_message(pin: &Pin) -> String {
         Pin::Drain(problem) | Pin::Needed(problem) if problem.harm == Harm::Unknown => {
             format!("The result of the drain is unknown. {}", explanation(problem))
         }
-        Pin::Drain(problem) if problem.doubt().is_some() => {
+        Pin::Drain(problem) if problem.warning().is_some() => {
             format!("The drain may fail for {}{}.", subject(problem), certainty_suffix(problem))
         }
         Pin::Drain(problem) => {
-            format!("The simulated drain fails for {} ({}).", subject(problem), problem.weakness.code())
+            format!("The simulated drain fails for {} ({}).", subject(problem), problem.cause.code())
         }
         Pin::Needed(problem) => format!(
             "Needed by {} once the removable nodes are gone. {}",

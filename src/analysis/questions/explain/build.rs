@@ -16,15 +16,15 @@ use super::codes::{AttemptOutcome, FilterVerdict, PodStatus, PreemptionOutcome, 
 use super::comparison::{choice, compare_with_node};
 use super::model::{
     AttemptReport, CandidateReport, Explanation, NodeReport, OneChangeReport, PreFilterReport,
-    PreemptionObstacle, PreemptionReport, QueueReport, ReasonCount, RejectionReport, RejectorReport, SCHEMA,
-    Shortfall, VictimReport,
+    PreemptionReasonCount, PreemptionReport, QueueReport, ReasonCount, RejectionReport, RejectorReport,
+    SCHEMA, Shortfall, VictimReport,
 };
 use super::summary::Summary;
 use crate::analysis::AnalysisError;
 use crate::causes::Cause;
 use crate::cluster::ClusterState;
 use crate::diagnosis::diagnose_evaluated;
-use crate::findings::Finding;
+use crate::evidence::Evidence;
 use crate::traces::filter_summary::{FilterSummary, pre_filter_rejection};
 use crate::traces::plugin_result::explain_evaluated;
 use crate::traces::preemption_victims::reprieve_order;
@@ -75,7 +75,7 @@ pub(super) fn explain_with_trace(
     let mut diagnosis = diagnose_evaluated(cluster, object, evaluation.as_ref());
     if recorded.is_some() {
         // No pod is ahead of one whose cycle has run.
-        diagnosis.findings.retain(|finding| !matches!(finding, Finding::RoomTaken(_)));
+        diagnosis.evidence.retain(|evidence| !matches!(evidence, Evidence::RoomTaken(_)));
     }
 
     let is_unknown = diagnosis.cause().is_some_and(Cause::is_unknown);
@@ -443,11 +443,11 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
     };
 
     let selected = evidence.selected_candidate();
-    let mut no_help: Vec<PreemptionObstacle> = Vec::new();
+    let mut no_help: Vec<PreemptionReasonCount> = Vec::new();
     let mut count =
         |reason: &str, n: usize| match no_help.iter_mut().find(|existing| existing.reason == reason) {
             Some(existing) => existing.nodes += n,
-            None => no_help.push(PreemptionObstacle { reason: reason.to_owned(), nodes: n }),
+            None => no_help.push(PreemptionReasonCount { reason: reason.to_owned(), nodes: n }),
         };
     for (_, reason) in &evidence.rejected {
         count(reason, 1);

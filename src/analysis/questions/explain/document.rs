@@ -16,7 +16,7 @@ use super::model::{
 use super::summary::{FunnelReport, Summary, sentence};
 use crate::autoscaling::PoolReport;
 use crate::document::{Block, Column, Count, Detail, Document, Paragraph, Rank, Table, Tone};
-use crate::findings::ClusterReport;
+use crate::evidence::ClusterReport;
 use crate::traces::{DecisionMode, cycle_status_line};
 use crate::wording::{as_clause, counted, first_and_more, listed};
 

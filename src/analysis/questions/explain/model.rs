@@ -495,7 +495,7 @@ pub struct PreemptionReport {
     /// The nodes on which preemption would help, each with its number of victims.
     pub candidates: Vec<CandidateReport>,
     /// The reasons why preemption does not help, each with its number of nodes.
-    pub no_help: Vec<PreemptionObstacle>,
+    pub no_help: Vec<PreemptionReasonCount>,
 }
 
 /// A pod that would be evicted.
@@ -525,7 +525,7 @@ pub struct CandidateReport {
 /// A reason why preemption does not help.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct PreemptionObstacle {
+pub struct PreemptionReasonCount {
     /// The reason.
     pub reason: String,
     /// Number of nodes to which the reason applies.

@@ -9,7 +9,7 @@ use crate::autoscaling::{PoolAnswer, PoolReport, leading_answer};
 use crate::causes::{Cause, DiagnosisOutcome, FunnelRow, MissingPods, NoPreemption, Obstacle, WorkloadName};
 use crate::cluster::ClusterState;
 use crate::diagnosis::{Diagnosis, diagnose};
-use crate::findings::{ClusterReport, workload_findings, workload_reports};
+use crate::evidence::{ClusterReport, workload_evidence, workload_reports};
 use crate::pending::{PendingReason, PendingReport};
 use crate::placement::PlacementReport;
 use crate::warnings;
@@ -216,7 +216,7 @@ impl Summary {
             cause: diagnosis.cause().map(CauseReport::from),
             further: diagnosis.causes.further.iter().map(CauseReport::from).collect(),
             elsewhere: diagnosis.causes.elsewhere.iter().map(CauseReport::from).collect(),
-            remarks: preemption.chain(diagnosis.findings.iter().map(|it| format!("{it}."))).collect(),
+            remarks: preemption.chain(diagnosis.evidence.iter().map(|it| format!("{it}."))).collect(),
             pools: diagnosis.pools.iter().map(PoolReport::from).collect(),
             is_led_by_pool: leading.is_some(),
             reports: diagnosis.reports.clone(),
@@ -368,7 +368,7 @@ impl Summary {
         let cause = Cause::Outside(cause);
         let reports = workload_reports(cluster, &workload, &cause);
         let remarks =
-            workload_findings(cluster, &workload, &cause).iter().map(|it| format!("{it}.")).collect();
+            workload_evidence(cluster, &workload, &cause).iter().map(|it| format!("{it}.")).collect();
 
         let cause = CauseReport::from(&cause);
         let headline = sentence(format!("{workload} lacks {}. {}", counted(count, "pod"), cause.message));

@@ -157,7 +157,7 @@ pub enum Manager {
 
 /// Why a set of changes is not a fix. `Display` gives a clause, which is not sanitized.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Objection {
+pub enum FixFailure {
     /// The template does not have what the change refers to, such as an injected container.
     NotInTemplate,
     /// Two elements of this list have the same merge key, so that no patch can address them.
@@ -180,6 +180,6 @@ pub enum Objection {
     Degrades(WorkloadName),
     /// All pods run, but miss a placement rule in the way that this clause states.
     Misplaced(String),
-    /// The objection applies only with some orders and timings.
+    /// The failure applies only with some orders and timings.
     InSomeRuns(Box<Self>),
 }

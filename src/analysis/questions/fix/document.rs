@@ -6,14 +6,14 @@ use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::workloads::WorkloadKind;
 
 use super::change::{Change, Risk};
-use super::consequence::{Consequence, Objection};
+use super::consequence::{Consequence, FixFailure};
 use super::report::{Fix, FixAction, FixReport, Snippet};
 use super::step::FixStep;
 use super::text::instruction;
 use crate::causes::DiagnosisOutcome;
 use crate::document::{Block, Detail, Document, Paragraph, Rank, Tone};
+use crate::evidence::Evidence;
 use crate::explain::{MissingPodsReport, write_cluster_reports, write_headline, write_pools};
-use crate::findings::Finding;
 use crate::instruction::NextStep;
 
 /// The indentation of a fix below its number.
@@ -121,9 +121,9 @@ fn write_evidence(out: &mut Document, report: &FixReport) {
     }
 
     // Each fix names the object to change.
-    let is_news = |it: &&Finding| report.fixes.is_empty() || !matches!(it, Finding::Generated(..));
-    for finding in report.diagnosis.findings.iter().filter(is_news) {
-        out.item(1, format!("{finding}."));
+    let is_news = |it: &&Evidence| report.fixes.is_empty() || !matches!(it, Evidence::Generated(..));
+    for evidence in report.diagnosis.evidence.iter().filter(is_news) {
+        out.item(1, format!("{evidence}."));
     }
 }
 
@@ -287,11 +287,11 @@ fn write_background(out: &mut Document, report: &FixReport) {
 
 fn write_rejected(out: &mut Document, report: &FixReport) {
     let cause = report.diagnosis.causes.outcome.to_string();
-    let lines = report.rejected.iter().take(MAX_REJECTED).map(|rejected| match &rejected.objection {
-        Objection::StillPending(it) if it.to_string() == cause => {
+    let lines = report.rejected.iter().take(MAX_REJECTED).map(|rejected| match &rejected.failure {
+        FixFailure::StillPending(it) if it.to_string() == cause => {
             format!("{}: the cause remains.", rejected.title())
         }
-        objection => format!("{}: {objection}.", rejected.title()),
+        failure => format!("{}: {failure}.", rejected.title()),
     });
 
     out.list("Tried without success:", lines);

@@ -22,7 +22,7 @@ mod text;
 mod trial;
 
 pub use change::{Change, ReplicaSpreadEdit, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
-pub use consequence::{Consequence, Manager, Objection};
+pub use consequence::{Consequence, FixFailure, Manager};
 pub use pool_edit::PoolEdit;
 pub use profile_edit::ProfileEdit;
 pub use remedies::Advice;

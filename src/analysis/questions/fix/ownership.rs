@@ -11,7 +11,7 @@ use schedscope_sandbox::workloads::{Owner, WorkloadOrigin, WorkloadRef};
 
 use super::consequence::Manager;
 use crate::causes::WorkloadName;
-use crate::findings::labeled_source;
+use crate::evidence::labeled_source;
 
 const ARGO_ROLLOUT_HASH: &str = "rollouts-pod-template-hash";
 

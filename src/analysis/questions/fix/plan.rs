@@ -16,7 +16,7 @@ use schedscope_sandbox::workloads::{WorkloadOrigin, WorkloadRef};
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
 use super::change::{Change, TemplateEdit, UpdateStrategy};
-use super::consequence::{Consequence, Objection};
+use super::consequence::{Consequence, FixFailure};
 use super::merge_patch::{self, nested};
 use super::ownership::{Access, Ownership};
 use super::profile_edit::ProfileEdit;
@@ -47,12 +47,12 @@ pub(super) fn plan(
     cluster: &Sandbox,
     owner: &Ownership<'_>,
     changes: &[Change],
-) -> Result<Plan, Objection> {
+) -> Result<Plan, FixFailure> {
     for change in changes {
         if let Change::Evict(key) = change
             && !is_as_loaded(loaded, cluster, key)
         {
-            return Err(Objection::Unsupported(named("Pod", key)));
+            return Err(FixFailure::Unsupported(named("Pod", key)));
         }
     }
 
@@ -108,7 +108,7 @@ struct Planner<'a> {
 }
 
 impl Planner<'_> {
-    fn change_cluster(&mut self, change: &Change) -> Result<(), Objection> {
+    fn change_cluster(&mut self, change: &Change) -> Result<(), FixFailure> {
         let objects = self.cluster.api().objects();
         let next = match change {
             Change::Template(_) | Change::Strategy(_) | Change::ReplacePendingPods => return Ok(()),
@@ -133,7 +133,7 @@ impl Planner<'_> {
             Change::Uncordon(node) => FixStep::Uncordon(node.clone()),
             Change::LabelNode { node, key, value } => {
                 if objects.node(node).is_some_and(|node| node.label(key).is_some()) {
-                    return Err(Objection::LabelExists(key.clone()));
+                    return Err(FixFailure::LabelExists(key.clone()));
                 }
                 FixStep::Label(node.clone(), key.clone(), value.clone())
             }
@@ -141,7 +141,7 @@ impl Planner<'_> {
             Change::CreatePriorityClass { name, value } => {
                 let key = NamespacedName::cluster(name.clone());
                 if objects.priority_classes.contains_key(&key) {
-                    return Err(Objection::Unsupported(named("PriorityClass", &key)));
+                    return Err(FixFailure::Unsupported(named("PriorityClass", &key)));
                 }
                 FixStep::CreatePriorityClass(name.clone(), *value)
             }
@@ -152,7 +152,7 @@ impl Planner<'_> {
                 let scalable =
                     [WorkloadKind::Deployment, WorkloadKind::StatefulSet, WorkloadKind::ReplicaSet];
                 let kind = scalable.into_iter().find(|kind| *kind.as_str() == *workload.kind);
-                let kind = kind.ok_or_else(|| Objection::Unsupported(workload.clone()))?;
+                let kind = kind.ok_or_else(|| FixFailure::Unsupported(workload.clone()))?;
                 self.add_snippet(workload.clone(), json!({"spec": {"replicas": replicas}}));
                 FixStep::Scale(kind, workload.key.clone(), *replicas)
             }
@@ -161,10 +161,10 @@ impl Planner<'_> {
                     |text: &str| text.bytes().all(|c| c.is_ascii_alphanumeric() || b"-.".contains(&c));
                 let pod = match objects.pods.get(key) {
                     Some(pod) if is_url_safe(&key.namespace) && is_url_safe(&key.name) => pod,
-                    _ => return Err(Objection::Unsupported(named("Pod", key))),
+                    _ => return Err(FixFailure::Unsupported(named("Pod", key))),
                 };
                 if eviction_outcome(pod) != EvictionOutcome::Recreated {
-                    return Err(Objection::NotReplaced(key.clone()));
+                    return Err(FixFailure::NotReplaced(key.clone()));
                 }
                 FixStep::Evict(key.clone())
             }
@@ -174,15 +174,15 @@ impl Planner<'_> {
         Ok(())
     }
 
-    fn change_profile(&mut self, edit: ProfileEdit) -> Result<FixStep, Objection> {
+    fn change_profile(&mut self, edit: ProfileEdit) -> Result<FixStep, FixFailure> {
         let name = &self.owner.pod.spec.scheduler_name;
         let profile = named("Profile", &NamespacedName::cluster(name.clone()));
 
         self.add_snippet(profile.clone(), edit.fields());
-        edit.edit(self.cluster, name).map(FixStep::Reconfigure).ok_or(Objection::Unsupported(profile))
+        edit.edit(self.cluster, name).map(FixStep::Reconfigure).ok_or(FixFailure::Unsupported(profile))
     }
 
-    fn roll_back(&mut self, revision: i64, replica_set: &Str) -> Result<(), Objection> {
+    fn roll_back(&mut self, revision: i64, replica_set: &Str) -> Result<(), FixFailure> {
         // An operator would revert the rollback.
         if !matches!(self.owner.access, Access::Workload) {
             return Err(self.unsupported());
@@ -202,7 +202,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    fn change_owner(&mut self) -> Result<(), Objection> {
+    fn change_owner(&mut self) -> Result<(), FixFailure> {
         let is_job = self.owner.workload.is_some_and(|it| it.workload.kind() == WorkloadKind::Job);
         let only_removes_gates = self.strategy.is_none()
             && self.edits.iter().all(|edit| matches!(edit, TemplateEdit::RemoveGate(_)));
@@ -225,19 +225,19 @@ impl Planner<'_> {
     }
 
     /// Returns `spec` with the template edits.
-    fn edited(&self, spec: &PodSpec) -> Result<PodSpec, Objection> {
+    fn edited(&self, spec: &PodSpec) -> Result<PodSpec, FixFailure> {
         let mut spec = spec.clone();
         let label = self.owner.revision_label();
         let has_applied = self.edits.iter().all(|edit| template::apply(&mut spec, edit, label));
-        has_applied.then_some(spec).ok_or(Objection::NotInTemplate)
+        has_applied.then_some(spec).ok_or(FixFailure::NotInTemplate)
     }
 
-    fn spec_patch(&self, spec: &PodSpec) -> Result<Value, Objection> {
+    fn spec_patch(&self, spec: &PodSpec) -> Result<Value, FixFailure> {
         between(spec, &self.edited(spec)?)
     }
 
     /// Returns the patch for the template and the strategy of a workload.
-    fn workload_patch(&self, it: WorkloadRef<'_>) -> Result<Value, Objection> {
+    fn workload_patch(&self, it: WorkloadRef<'_>) -> Result<Value, FixFailure> {
         let mut spec = json!({});
         if !self.edits.is_empty() {
             spec["template"] = json!({"spec": self.spec_patch(&declared_spec(it))?});
@@ -260,7 +260,7 @@ impl Planner<'_> {
         Ok(json!({"spec": spec}))
     }
 
-    fn change_workload(&mut self, it: WorkloadRef<'_>) -> Result<(), Objection> {
+    fn change_workload(&mut self, it: WorkloadRef<'_>) -> Result<(), FixFailure> {
         let workload = it.workload;
         let document = self.workload_patch(it)?;
         self.add_snippet(self.owner.top.clone(), document.clone());
@@ -316,11 +316,11 @@ impl Planner<'_> {
         &mut self,
         cron_job: Option<WorkloadRef<'_>>,
         job: WorkloadRef<'_>,
-    ) -> Result<(), Objection> {
+    ) -> Result<(), FixFailure> {
         let top = self.owner.top.clone();
         match self.spec_patch(&declared_spec(cron_job.unwrap_or(job))) {
             // The CronJob has been corrected since it created the Job.
-            Err(Objection::NotInTemplate) if cron_job.is_some() => {}
+            Err(FixFailure::NotInTemplate) if cron_job.is_some() => {}
             fields => {
                 let document = nested(CRON_JOB_POD_SPEC, fields?);
                 self.add_snippet(top.clone(), document.clone());
@@ -355,7 +355,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    fn recreate_job(&mut self, it: WorkloadRef<'_>) -> Result<(), Objection> {
+    fn recreate_job(&mut self, it: WorkloadRef<'_>) -> Result<(), FixFailure> {
         let job = it.workload;
         let mut document = self.workload_patch(it)?;
         if !matches!(&job.spec, WorkloadSpec::Job(spec) if spec.manual_selector) {
@@ -379,7 +379,7 @@ impl Planner<'_> {
     }
 
     /// Returns the patch of each Pending pod.
-    fn pod_patches(&self) -> Result<Vec<Patch>, Objection> {
+    fn pod_patches(&self) -> Result<Vec<Patch>, FixFailure> {
         if self.strategy.is_some() {
             return Err(self.unsupported());
         }
@@ -404,7 +404,7 @@ impl Planner<'_> {
         self.pending.iter().map(patch).collect()
     }
 
-    fn change_pods(&mut self) -> Result<(), Objection> {
+    fn change_pods(&mut self) -> Result<(), FixFailure> {
         for patch in self.pod_patches()? {
             if patch.mode == PatchMode::Recreate {
                 self.plan.consequences.push(Consequence::Recreates(named("Pod", &patch.key)));
@@ -418,7 +418,7 @@ impl Planner<'_> {
     }
 
     /// Describes the change, and simulates it on the highest object whose behavior is known.
-    fn change_unknown_owner(&mut self) -> Result<(), Objection> {
+    fn change_unknown_owner(&mut self) -> Result<(), FixFailure> {
         let object = self.owner.top.clone();
         let first = self.plan.steps.len();
         let spec = match self.owner.workload {
@@ -465,7 +465,7 @@ impl Planner<'_> {
 
     /// Sets the class of a claim. For a claim of a StatefulSet, also corrects its template and the claims of the
     /// other Pending pods.
-    fn set_class(&mut self, key: &NamespacedName, class: &Str) -> Result<(), Objection> {
+    fn set_class(&mut self, key: &NamespacedName, class: &Str) -> Result<(), FixFailure> {
         let mut keys = vec![key.clone()];
         let template = self.claim_template(key);
         if let Some((set, index, name)) = &template {
@@ -483,7 +483,7 @@ impl Planner<'_> {
         let unbound =
             |key: &NamespacedName| claims.get(key).filter(|claim| claim.spec.volume_name.is_empty());
         // Recreating a bound claim would lose its data.
-        unbound(key).ok_or_else(|| Objection::Unsupported(named("PersistentVolumeClaim", key)))?;
+        unbound(key).ok_or_else(|| FixFailure::Unsupported(named("PersistentVolumeClaim", key)))?;
 
         let mut stale_pods = Vec::new();
         for patch in keys.iter().filter_map(unbound).map(|claim| class_patch(claim, class)) {
@@ -510,12 +510,12 @@ impl Planner<'_> {
         Ok(())
     }
 
-    fn recreate_claim(&mut self, key: &NamespacedName) -> Result<(), Objection> {
+    fn recreate_claim(&mut self, key: &NamespacedName) -> Result<(), FixFailure> {
         let name = named("PersistentVolumeClaim", key);
         let claim = self.cluster.api().objects().persistent_volume_claims.get(key);
         let pod = self.pending.iter().find(|pod| claim_keys(pod).any(|it| it == *key));
-        let Some(claim) = claim else { return Err(Objection::Unsupported(name)) };
-        let Some(pod) = pod else { return Err(Objection::Unsupported(name)) };
+        let Some(claim) = claim else { return Err(FixFailure::Unsupported(name)) };
+        let Some(pod) = pod else { return Err(FixFailure::Unsupported(name)) };
 
         let volume = claim.spec.volume_name.clone();
         let pod = pod.key();
@@ -584,8 +584,8 @@ impl Planner<'_> {
         });
     }
 
-    fn unsupported(&self) -> Objection {
-        Objection::Unsupported(self.owner.top.clone())
+    fn unsupported(&self) -> FixFailure {
+        FixFailure::Unsupported(self.owner.top.clone())
     }
 
     fn add_patch(&mut self, kind: &str, patch: Patch) {
@@ -605,8 +605,8 @@ fn named(kind: &str, key: &NamespacedName) -> WorkloadName {
     WorkloadName { kind: kind.into(), key: key.clone() }
 }
 
-fn between(old: &PodSpec, new: &PodSpec) -> Result<Value, Objection> {
-    merge_patch::between(old, new).map_err(|list| Objection::AmbiguousList(list.0))
+fn between(old: &PodSpec, new: &PodSpec) -> Result<Value, FixFailure> {
+    merge_patch::between(old, new).map_err(|list| FixFailure::AmbiguousList(list.0))
 }
 
 fn step(kind: &str, patch: Patch) -> FixStep {

@@ -10,15 +10,15 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
 
 use super::change::{Change, Risk};
-use super::consequence::{Consequence, Objection};
+use super::consequence::{Consequence, FixFailure};
 use super::remedies::Advice;
 use super::step::FixStep;
 use crate::analysis::StopReason;
 use crate::autoscaling::PoolAnswer;
 use crate::causes::{Cause, MissingPods, WorkloadName};
 use crate::diagnosis::Diagnosis;
+use crate::evidence::Evidence;
 use crate::explain::Summary;
-use crate::findings::Finding;
 use crate::instruction::NextStep;
 use crate::subject::Subject;
 use crate::warnings::{Checked, Warnings};
@@ -192,7 +192,7 @@ pub struct RejectedFix {
     /// The changes.
     pub changes: Vec<Change>,
     /// The reason.
-    pub objection: Objection,
+    pub failure: FixFailure,
 }
 
 impl RejectedFix {
@@ -253,7 +253,7 @@ impl FixReport {
     pub fn only_waits(&self) -> bool {
         self.awaits_node()
             || self.cause().is_some_and(Cause::ends_with_termination)
-            || self.diagnosis.findings.iter().any(Finding::is_normal_wait)
+            || self.diagnosis.evidence.iter().any(Evidence::is_normal_wait)
     }
 
     /// Returns whether the pod needs a fix in the cluster, or `None` if that is unknown.

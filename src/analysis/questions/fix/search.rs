@@ -11,7 +11,7 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::extender_policy::ExtenderPolicy;
 
 use super::change::{Change, Risk, SpreadEdit, TemplateEdit};
-use super::consequence::{Consequence, Objection};
+use super::consequence::{Consequence, FixFailure};
 use super::ownership::Ownership;
 use super::plan::{Plan, plan};
 use super::remedies::{self, Advice, Proposal, Remedies, Situation};
@@ -23,8 +23,8 @@ use crate::causes;
 use crate::causes::{Cause, OutsideCause, find_causes, missing_pods};
 use crate::cluster::ClusterState;
 use crate::diagnosis::{Diagnosis, Stuck, diagnose};
+use crate::evidence::{Evidence, workload_evidence, workload_reports};
 use crate::explain::{Summary, add_decision};
-use crate::findings::{Finding, workload_findings, workload_reports};
 use crate::past::Past;
 use crate::placement::{Placement, PlacementReport};
 use crate::rollout::{roll_out, working_copy};
@@ -92,7 +92,7 @@ pub fn find_fixes(
     let owner = Ownership::of(&cluster, &pod, query.is_hypothetical);
     let mut diagnosis = diagnose(ClusterState::of(&cluster), &pod);
     if pod.is_assigned() && !is_bound {
-        diagnosis.findings.extend(resize_reservation(base, &loaded, &pod.spec.node_name));
+        diagnosis.evidence.extend(resize_reservation(base, &loaded, &pod.spec.node_name));
     }
 
     let mut lacks_pods = false;
@@ -102,7 +102,7 @@ pub fn find_fixes(
         if let Some(missing) = missing.find(|it| it.workload == owner.top) {
             let cause = Cause::Outside(missing.cause);
             diagnosis.reports = workload_reports(ClusterState::of(base), &missing.workload, &cause);
-            diagnosis.findings = workload_findings(ClusterState::of(base), &missing.workload, &cause);
+            diagnosis.evidence = workload_evidence(ClusterState::of(base), &missing.workload, &cause);
             diagnosis.causes.outcome = causes::DiagnosisOutcome::Blocked(cause);
             lacks_pods = true;
         }
@@ -226,15 +226,15 @@ fn depends_on_other_pods(base: &Sandbox, settled: &Sandbox, pod: &Pod, diagnosis
 }
 
 /// Returns the resize that keeps a pod from a node now. The pod gets that node only after the resize has preempted.
-fn resize_reservation(base: &Sandbox, pod: &Arc<Pod>, node: &Str) -> Option<Finding> {
+fn resize_reservation(base: &Sandbox, pod: &Arc<Pod>, node: &Str) -> Option<Evidence> {
     let cluster = ClusterState::of(base);
     if !cluster.objects().pods.on_node(node).into_iter().any(|other| other.has_deferred_resize()) {
         return None;
     }
     diagnose(cluster, pod)
-        .findings
+        .evidence
         .into_iter()
-        .find(|finding| matches!(finding, Finding::ResizeReservation(_)))
+        .find(|evidence| matches!(evidence, Evidence::ResizeReservation(_)))
 }
 
 /// Returns the report for a pod that is stuck only in the cluster, so that no simulation can verify a fix.
@@ -291,11 +291,11 @@ struct Candidate {
     /// The proposals that `changes` combines, each with its position in the list that it came from.
     parts: Vec<(usize, Proposal)>,
     /// What the last proposal was meant to resolve. `None` for a fix without one of its parts, which is not extended.
-    problem: Option<Problem>,
+    target: Option<Target>,
 }
 
 /// A cause, the number of Pending pods, and the answers of the pools.
-type Problem = (Cause, usize, Vec<PoolAnswer>);
+type Target = (Cause, usize, Vec<PoolAnswer>);
 
 struct Search<'a> {
     /// The cluster as it was loaded, against which the user runs the commands.
@@ -367,13 +367,13 @@ impl Search<'_> {
     }
 
     /// Queues the combination of `parts` with each proposal.
-    fn extend(&mut self, parts: &[(usize, Proposal)], proposals: Vec<Proposal>, problem: &Problem) {
+    fn extend(&mut self, parts: &[(usize, Proposal)], proposals: Vec<Proposal>, target: &Target) {
         for part in proposals.into_iter().enumerate() {
-            self.enqueue([parts, &[part]].concat(), Some(problem.clone()));
+            self.enqueue([parts, &[part]].concat(), Some(target.clone()));
         }
     }
 
-    fn enqueue(&mut self, parts: Vec<(usize, Proposal)>, problem: Option<Problem>) {
+    fn enqueue(&mut self, parts: Vec<(usize, Proposal)>, target: Option<Target>) {
         let mut changes = Vec::new();
         for change in parts.iter().flat_map(|(_, part)| &part.changes) {
             self.combine(&mut changes, change.clone());
@@ -399,7 +399,7 @@ impl Search<'_> {
             depth: parts.len(),
             order: parts.iter().map(|(position, _)| *position).collect(),
         };
-        self.queue.push(Candidate { rank, changes, parts, problem });
+        self.queue.push(Candidate { rank, changes, parts, target });
         self.queue.sort_by(|a, b| b.rank.cmp(&a.rank));
     }
 
@@ -465,7 +465,7 @@ impl Search<'_> {
                 continue;
             }
 
-            if n_trials >= MAX_TRIALS && candidate.problem.is_some() {
+            if n_trials >= MAX_TRIALS && candidate.target.is_some() {
                 return Ok(Some(StopReason::SimulationLimit));
             }
 
@@ -477,20 +477,20 @@ impl Search<'_> {
     }
 
     fn verify(&mut self, candidate: Candidate, job: &JobHandle) -> Result<(), AnalysisError> {
-        let objection =
-            match plan(self.loaded, self.baseline.cluster, self.baseline.owner, &candidate.changes) {
-                Err(objection) => objection,
-                Ok(plan) if plan.steps.is_empty() => Objection::Unsupported(self.baseline.owner.top.clone()),
-                Ok(mut plan) => match self.baseline.try_steps(&candidate.changes, &mut plan.steps, job)? {
-                    Verdict::Fails(objection) => objection,
-                    Verdict::Incomplete(blocked) => self.continue_from(&candidate, &blocked),
-                    Verdict::Holds(success) => {
-                        self.add_fix(candidate, plan, *success);
-                        return Ok(());
-                    }
-                },
-            };
-        self.rejected.push(RejectedFix { changes: candidate.changes, objection });
+        let failure = match plan(self.loaded, self.baseline.cluster, self.baseline.owner, &candidate.changes)
+        {
+            Err(failure) => failure,
+            Ok(plan) if plan.steps.is_empty() => FixFailure::Unsupported(self.baseline.owner.top.clone()),
+            Ok(mut plan) => match self.baseline.try_steps(&candidate.changes, &mut plan.steps, job)? {
+                Verdict::Fails(failure) => failure,
+                Verdict::Incomplete(blocked) => self.continue_from(&candidate, &blocked),
+                Verdict::Holds(success) => {
+                    self.add_fix(candidate, plan, *success);
+                    return Ok(());
+                }
+            },
+        };
+        self.rejected.push(RejectedFix { changes: candidate.changes, failure });
         Ok(())
     }
 
@@ -538,16 +538,16 @@ impl Search<'_> {
     }
 
     /// Extends a candidate that has made progress. Returns why it is not a fix by itself.
-    fn continue_from(&mut self, candidate: &Candidate, blocked: &Blocked) -> Objection {
+    fn continue_from(&mut self, candidate: &Candidate, blocked: &Blocked) -> FixFailure {
         let Blocked { cluster, pod, diagnosis, n_pending } = blocked;
-        let Some(cause) = diagnosis.cause() else { return Objection::Stalls(None) };
-        let problem = (cause.clone(), *n_pending, diagnosis.pools.clone());
-        if candidate.problem.as_ref().is_some_and(|it| *it != problem) && candidate.rank.depth < MAX_DEPTH {
+        let Some(cause) = diagnosis.cause() else { return FixFailure::Stalls(None) };
+        let target = (cause.clone(), *n_pending, diagnosis.pools.clone());
+        if candidate.target.as_ref().is_some_and(|it| *it != target) && candidate.rank.depth < MAX_DEPTH {
             let mut proposals = self.propose(cluster, pod, diagnosis, *n_pending).proposals;
             proposals.truncate(MAX_EXTENSIONS);
-            self.extend(&candidate.parts, proposals, &problem);
+            self.extend(&candidate.parts, proposals, &target);
         }
-        Objection::StillPending(Box::new(cause.clone()))
+        FixFailure::StillPending(Box::new(cause.clone()))
     }
 
     /// Adds a fix. Of two fixes that are variants of each other, only the better one is kept.
@@ -586,7 +586,7 @@ const fn affects_only_rollout(change: &Change) -> bool {
 
 /// Returns the advice for a priority class that was rejected because of its victim.
 fn harmful_preemption(rejected: &RejectedFix) -> Option<Advice> {
-    let Objection::Degrades(victim) = &rejected.objection else { return None };
+    let FixFailure::Degrades(victim) = &rejected.failure else { return None };
     let preempts =
         rejected.changes.iter().any(|it| matches!(it, Change::Template(TemplateEdit::SetPriorityClass(_))));
     preempts.then(|| Advice::PreemptionVictim(victim.clone()))

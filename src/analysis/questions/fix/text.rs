@@ -1,4 +1,4 @@
-//! The sentences for changes, their consequences, and the objections to them.
+//! The sentences for changes, their consequences, and why some are not fixes.
 
 use std::fmt::{self, Display, Formatter};
 
@@ -9,7 +9,7 @@ use schedscope_api::time::format_age;
 use schedscope_scheduler::framework::PodTerm;
 
 use super::change::{Change, ReplicaSpreadEdit, SpreadEdit, TemplateEdit, UpdateStrategy};
-use super::consequence::{Consequence, Manager, Objection};
+use super::consequence::{Consequence, FixFailure, Manager};
 use super::report::{FixResult, RuleResult, Snippet};
 use super::step::FixStep;
 use crate::wording::{as_clause, counted, first_and_more, request_text};
@@ -364,7 +364,7 @@ impl Display for Consequence {
     }
 }
 
-impl Display for Objection {
+impl Display for FixFailure {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotInTemplate => f.write_str("the pod template does not have this setting"),
@@ -383,7 +383,7 @@ impl Display for Objection {
             Self::Budget(budget) => write!(f, "it violates the PodDisruptionBudget {budget}"),
             Self::Degrades(workload) => write!(f, "it leaves {workload} with fewer running pods"),
             Self::Misplaced(violation) => write!(f, "afterwards, {violation}"),
-            Self::InSomeRuns(objection) => write!(f, "in some runs, {objection}"),
+            Self::InSomeRuns(failure) => write!(f, "in some runs, {failure}"),
         }
     }
 }

@@ -16,7 +16,7 @@ use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::variation::Variation;
 
 use super::change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
-use super::consequence::{Consequence, Objection};
+use super::consequence::{Consequence, FixFailure};
 use super::ownership::{Access, Ownership};
 use super::report::{FixResult, RuleResult};
 use super::step::FixStep;
@@ -29,7 +29,8 @@ use crate::placement::{Placement, nodes_of, rule_name, violation};
 use crate::rollout::{Hold, Rollout, RolloutState, Stall};
 use crate::warnings::Warnings;
 use crate::whatif::{
-    Availability, Growth, GrowthScope, Impact, Run, Setback, WhatIfReport, effects_since, warnings_on_success,
+    Availability, Growth, GrowthScope, Impact, ProblemCause, Run, WhatIfReport, effects_since,
+    warnings_on_success,
 };
 
 /// The outcome of a trial.
@@ -39,7 +40,7 @@ pub(super) enum Verdict {
     /// A pod of the workload is still Pending, so a further change may complete the fix.
     Incomplete(Box<Blocked>),
     /// The changes are not a fix.
-    Fails(Objection),
+    Fails(FixFailure),
 }
 
 /// A run in which all pods of the workload start.
@@ -96,8 +97,8 @@ impl Baseline<'_> {
                     success.distributions.extend(other.distributions);
                     add_harm(consequences, other.consequences);
                 }
-                Verdict::Fails(harm @ (Objection::Budget(_) | Objection::Degrades(_))) => {
-                    return Ok(Verdict::Fails(Objection::InSomeRuns(Box::new(harm))));
+                Verdict::Fails(harm @ (FixFailure::Budget(_) | FixFailure::Degrades(_))) => {
+                    return Ok(Verdict::Fails(FixFailure::InSomeRuns(Box::new(harm))));
                 }
                 Verdict::Fails(_) | Verdict::Incomplete(_) => {}
             }
@@ -146,7 +147,7 @@ impl Baseline<'_> {
                 step.edits().iter().try_for_each(|edit| run.change(|copy| copy.edit(edit).map(drop)))
             {
                 run.sandbox.api().quota.check()?;
-                return Ok(Verdict::Fails(Objection::Invalid(error.to_string())));
+                return Ok(Verdict::Fails(FixFailure::Invalid(error.to_string())));
             }
             if let FixStep::EditPool(edit) = &step {
                 edit.apply(run.sandbox.inventory_mut());
@@ -184,7 +185,7 @@ impl Baseline<'_> {
             let nodes = nodes_of(&self.owner.pods(&run.sandbox), run.sandbox.api().objects());
             if let Some(goal) = placement.missed_by(&nodes) {
                 let missed = format!("{} ({})", violation(goal, &nodes), goal.distribution(&nodes));
-                return Ok(Verdict::Fails(Objection::Misplaced(missed)));
+                return Ok(Verdict::Fails(FixFailure::Misplaced(missed)));
             }
 
             distributions.extend(placement.target().map(|goal| goal.distribution(&nodes)));
@@ -213,7 +214,7 @@ impl Baseline<'_> {
                     end: run.sandbox,
                 }))
             }
-            Err(objection) => Verdict::Fails(objection),
+            Err(failure) => Verdict::Fails(failure),
         })
     }
 
@@ -317,7 +318,7 @@ impl Baseline<'_> {
         changes: &[Change],
         report: &WhatIfReport,
         copy: &Sandbox,
-    ) -> Result<Vec<Consequence>, Objection> {
+    ) -> Result<Vec<Consequence>, FixFailure> {
         let mut consequences = Vec::new();
         if let Some(rollout) = self.rollout(copy) {
             match &rollout.state {
@@ -333,7 +334,7 @@ impl Baseline<'_> {
                     consequences.push(Consequence::NotReady(pod.clone()));
                 }
                 RolloutState::Stalled(_) | RolloutState::Unknown => {
-                    return Err(Objection::Stalls(rollout.rejection.map(|it| it.error.to_string())));
+                    return Err(FixFailure::Stalls(rollout.rejection.map(|it| it.error.to_string())));
                 }
             }
         }
@@ -364,7 +365,7 @@ impl Baseline<'_> {
             let is_covered = covers(budget);
             let n_disrupted = disrupted.iter().filter(|pod| is_covered(pod)).count();
             if n_disrupted > usize::try_from(budget.status.disruptions_allowed).unwrap_or(0) {
-                return Err(Objection::Budget(budget.metadata.key()));
+                return Err(FixFailure::Budget(budget.metadata.key()));
             }
         }
 
@@ -384,7 +385,7 @@ impl Baseline<'_> {
                 n_pods if (may_preempt && survives()) || changes.iter().any(is_scaled) => {
                     consequences.push(Consequence::Degrades { workload: workload.clone(), n_pods });
                 }
-                _ => return Err(Objection::Degrades(workload.clone())),
+                _ => return Err(FixFailure::Degrades(workload.clone())),
             }
         }
 
@@ -470,7 +471,7 @@ fn turnover(start: &Sandbox, report: &WhatIfReport) -> BTreeMap<WorkloadName, Tu
         }
 
         // A pod that crashed before is no worse off.
-        let starts = effect.to.is_some() && matches!(effect.setback, None | Some(Setback::Crashes));
+        let starts = effect.to.is_some() && matches!(effect.other_cause, None | Some(ProblemCause::Crashes));
         turnover.n_started += usize::from(starts);
     }
     all

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use schedscope_api::Str;
 
 use super::report::{PendingGroup, PendingReason};
-use crate::causes::{Cause, ClaimProblem, OutsideCause, Shortage, TerminationBlock, WorkloadName};
+use crate::causes::{Cause, ClaimCause, OutsideCause, Shortage, TerminationBlock, WorkloadName};
 use crate::wording::{Scale, counted, first_and_more};
 
 /// The groups that one repair resolves, worst first. There is at least one.
@@ -60,7 +60,7 @@ impl<'a> Origin<'a> {
 /// Returns the words with which a cause names a claim, unless the fault is in that claim itself.
 fn claim_names(cause: &Cause) -> Option<String> {
     match cause {
-        Cause::Claim { problem: ClaimProblem::Missing { .. } | ClaimProblem::Terminating, .. } => None,
+        Cause::Claim { detail: ClaimCause::Missing { .. } | ClaimCause::Terminating, .. } => None,
         Cause::Claim { claim, .. } => Some(format!("Claim {} ", claim.name)),
         Cause::VolumeTopology { volume, .. } => {
             Some(format!("claim {} ({}) ", volume.claim.name, volume.volume))

@@ -23,7 +23,7 @@ use crate::cluster::ClusterState;
 use crate::cluster::control_plane::last_attempts;
 use crate::cluster::recorded::RecordedVerdict;
 use crate::diagnosis::is_stuck_terminating;
-use crate::findings::{Need, blocks_stateful_set};
+use crate::evidence::{Need, blocks_stateful_set};
 use crate::warnings;
 use crate::warnings::{Answer, Aspect, Warnings};
 

@@ -56,13 +56,13 @@ pub(super) fn successes<'a>(report: &'a WhatIfReport, start: &Sandbox, end: &'a 
         }
 
         let replaced = start.api().objects().pods.get(&effect.pod);
-        if effect.setback.is_none() && replaced.is_none_or(|old| counts_as_ready(start.api(), old)) {
+        if effect.other_cause.is_none() && replaced.is_none_or(|old| counts_as_ready(start.api(), old)) {
             actions.push(Action::Starts(pod));
         }
 
         let refills_budget =
             budgets_of(end.api(), pod).iter().any(|it| consumed.contains(&it.metadata.key()));
-        if (effect.is_in_rollout || refills_budget) && effect.setback.is_none() {
+        if (effect.is_in_rollout || refills_budget) && effect.other_cause.is_none() {
             actions.push(Action::Awaits(pod));
         }
     }

@@ -9,25 +9,26 @@ use schedscope_sandbox::store::eviction::covers;
 use super::actions::{left_pending, refused_eviction};
 use super::budgets::Blocker;
 use super::effect::{PodEffect, PodOutcome};
-use super::problem::{Certainty, Harm, Problem, Weakness};
+use super::problem::{Certainty, Harm, Problem};
+use super::problem_cause::ProblemCause;
 use super::report::{Units, Verdict, WhatIfReport, unavailable_webhook};
 use crate::causes::WorkloadName;
-use crate::warnings::{Action, Evidence, Premise, Warning};
+use crate::warnings::{Action, Premise, PremiseCheck, Warning};
 
 /// Sets the certainty of each problem and the warnings of a report. `runs` are the problems of all runs, and `end` is
 /// the cluster after the one that the report describes.
 pub(super) fn assess(
     report: &mut WhatIfReport,
     runs: &[Vec<Problem>],
-    evidence: Evidence<'_>,
+    premises: PremiseCheck<'_>,
     end: &Sandbox,
 ) {
-    let doubts = Doubts::new(report, &evidence, end);
+    let search = WarningSearch::new(report, &premises, end);
 
     let mut problems = Problem::all(report);
     for problem in &mut problems {
         let occurs_in = |run: &Vec<Problem>| run.iter().any(|other| problem.is_implied_by(other));
-        problem.certainty = match doubts.about_problem(problem) {
+        problem.certainty = match search.about_problem(problem) {
             Some(warning) => Certainty::Doubted(Arc::new(warning.clone())),
             None if runs.len() > 1 && runs.iter().all(occurs_in) => Certainty::Certain,
             None => Certainty::InSomeRuns,
@@ -35,15 +36,15 @@ pub(super) fn assess(
     }
 
     let known = || problems.iter().filter(|it| it.harm != Harm::Unknown);
-    let is_conclusive = known().any(|it| it.doubt().is_none()) || doubts.has_certainly_no_effect();
-    let other_doubt =
-        evidence.warnings.inconclusive().find(|warning| known().all(|it| it.doubt() != Some(warning)));
+    let is_conclusive = known().any(|it| it.warning().is_none()) || search.has_certainly_no_effect();
+    let other_warning =
+        premises.warnings.inconclusive().find(|warning| known().all(|it| it.warning() != Some(warning)));
 
     let mut others: Vec<Problem> = Vec::new();
     for problem in runs.iter().flatten() {
         let is_same = |it: &Problem| {
-            (&it.workload, it.harm, it.loses_majority, it.weakness.code())
-                == (&problem.workload, problem.harm, problem.loses_majority, problem.weakness.code())
+            (&it.workload, it.harm, it.loses_majority, it.cause.code())
+                == (&problem.workload, problem.harm, problem.loses_majority, problem.cause.code())
         };
         if problem.harm != Harm::Unknown && !problems.iter().chain(&others).any(is_same) {
             others.push(problem.clone());
@@ -52,26 +53,26 @@ pub(super) fn assess(
     others.sort_by_key(|it| it.harm);
 
     report.problems_of_other_runs = others;
-    report.other_doubt = other_doubt.cloned();
+    report.other_warning = other_warning.cloned();
     report.problems = problems;
-    report.warnings = evidence.warnings;
+    report.warnings = premises.warnings;
     if is_conclusive {
         report.warnings.set_conclusive();
     }
 }
 
 /// Finds the evidence against the parts of one report.
-struct Doubts<'a> {
+struct WarningSearch<'a> {
     report: &'a WhatIfReport,
-    evidence: &'a Evidence<'a>,
+    premises: &'a PremiseCheck<'a>,
     end: &'a Sandbox,
     units: Units<'a>,
     /// The pods that do not simply run again, by unit.
     failures: BTreeMap<&'a WorkloadName, Vec<&'a PodEffect>>,
 }
 
-impl<'a> Doubts<'a> {
-    fn new(report: &'a WhatIfReport, evidence: &'a Evidence<'a>, end: &'a Sandbox) -> Self {
+impl<'a> WarningSearch<'a> {
+    fn new(report: &'a WhatIfReport, premises: &'a PremiseCheck<'a>, end: &'a Sandbox) -> Self {
         let units = report.units();
         let mut failures: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for effect in &report.pods {
@@ -85,18 +86,20 @@ impl<'a> Doubts<'a> {
                 failures.entry(units.of(&effect.workload)).or_default().push(effect);
             }
         }
-        Self { report, evidence, end, units, failures }
+        Self { report, premises, end, units, failures }
     }
 
     fn about_problem(&self, problem: &Problem) -> Option<&'a Warning> {
-        let Some(workload) = &problem.workload else { return self.evidence.against(Premise::Objects) };
+        let Some(workload) = &problem.workload else { return self.premises.against(Premise::Objects) };
 
-        match &problem.weakness {
-            _ if problem.harm == Harm::Unknown => self.evidence.against(Premise::Simulation),
-            Weakness::Blocker(blocker) => self.about_blocker(blocker),
+        match &problem.cause {
+            _ if problem.harm == Harm::Unknown => self.premises.against(Premise::Simulation),
+            ProblemCause::Blocker(blocker) => self.about_blocker(blocker),
             // Whatever else goes wrong only makes the downtime longer. A rollout, however, may not even begin.
-            Weakness::SingleReplica | Weakness::Colocated { .. } if self.report.rollouts.is_empty() => {
-                self.evidence.against(Premise::Replicas(&workload.key.namespace))
+            ProblemCause::SingleReplica | ProblemCause::Colocated { .. }
+                if self.report.rollouts.is_empty() =>
+            {
+                self.premises.against(Premise::Replicas(&workload.key.namespace))
             }
             _ if problem.harm == Harm::Down => self.about_all(&self.about_failures_of(workload)),
             _ => self.about_any(&self.about_failures_of(workload)),
@@ -114,23 +117,23 @@ impl<'a> Doubts<'a> {
             });
 
             let workloads: BTreeSet<_> = members.map(|effect| self.units.of(&effect.workload)).collect();
-            let doubts: Vec<_> = workloads.into_iter().flat_map(|it| self.about_failures_of(it)).collect();
-            return self.about_any(&doubts);
+            let warnings: Vec<_> = workloads.into_iter().flat_map(|it| self.about_failures_of(it)).collect();
+            return self.about_any(&warnings);
         }
 
-        self.evidence.against(refused_eviction(blocker).map_or(Premise::Objects, Premise::Action))
+        self.premises.against(refused_eviction(blocker).map_or(Premise::Objects, Premise::Action))
     }
 
-    /// Returns the doubt, if any, about each rejection and each failed pod of a workload.
+    /// Returns the warning, if any, about each rejection and each failed pod of a workload.
     fn about_failures_of(&self, workload: &WorkloadName) -> Vec<Option<&'a Warning>> {
         let pods = self.failures.get(workload).into_iter().flatten();
-        let mut doubts: Vec<_> = pods.map(|effect| self.about_pod(effect)).collect();
+        let mut warnings: Vec<_> = pods.map(|effect| self.about_pod(effect)).collect();
 
         for rejection in self.report.rejected.iter().filter(|it| it.workload.key == workload.key) {
             let call = unavailable_webhook(rejection).map(Action::FailsToCall);
-            doubts.push(self.evidence.against(call.map_or(Premise::Objects, Premise::Action)));
+            warnings.push(self.premises.against(call.map_or(Premise::Objects, Premise::Action)));
         }
-        doubts
+        warnings
     }
 
     fn about_pod(&self, effect: &PodEffect) -> Option<&'a Warning> {
@@ -140,30 +143,30 @@ impl<'a> Doubts<'a> {
             _ => Premise::Simulation,
         };
         let about_new_node =
-            || self.evidence.against(Premise::Action(left_pending(effect, self.report, self.end)?));
+            || self.premises.against(Premise::Action(left_pending(effect, self.report, self.end)?));
 
-        self.evidence.against(premise).or_else(about_new_node)
+        self.premises.against(premise).or_else(about_new_node)
     }
 
-    /// Returns the doubt that at least one of several failures occurs, given the doubt about each.
-    fn about_any(&self, doubts: &[Option<&'a Warning>]) -> Option<&'a Warning> {
-        if doubts.contains(&None) { None } else { self.about_all(doubts) }
+    /// Returns the warning against the statement that at least one of several failures occurs, given the warning about each.
+    fn about_any(&self, warnings: &[Option<&'a Warning>]) -> Option<&'a Warning> {
+        if warnings.contains(&None) { None } else { self.about_all(warnings) }
     }
 
-    /// Returns the doubt that all of several failures occur. A harm that none explains may depend on anything.
-    fn about_all(&self, doubts: &[Option<&'a Warning>]) -> Option<&'a Warning> {
-        if doubts.is_empty() {
-            return self.evidence.against(Premise::Simulation);
+    /// Returns the warning against the statement that all of several failures occur. A harm that none explains may depend on anything.
+    fn about_all(&self, warnings: &[Option<&'a Warning>]) -> Option<&'a Warning> {
+        if warnings.is_empty() {
+            return self.premises.against(Premise::Simulation);
         }
-        doubts.iter().find_map(|doubt| *doubt)
+        warnings.iter().find_map(|warning| *warning)
     }
 
     fn has_certainly_no_effect(&self) -> bool {
         if self.report.simulated_verdict() != Verdict::NoEffect {
             return false;
         }
-        let doubts: Vec<_> =
+        let warnings: Vec<_> =
             self.report.with_outcome(PodOutcome::StillPending).map(|it| self.about_pod(it)).collect();
-        self.about_all(&doubts).is_none()
+        self.about_all(&warnings).is_none()
     }
 }

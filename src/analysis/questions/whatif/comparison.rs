@@ -21,9 +21,10 @@ use schedscope_sandbox::store::node_state::has_lost_node;
 
 use super::availability::{Availability, Impact};
 use super::changes::Changes;
-use super::effect::{PodEffect, PodOutcome, Setback};
+use super::effect::{PodEffect, PodOutcome};
 use super::lineage::{Departure, Lineage};
 use super::peers::services_of;
+use super::problem_cause::ProblemCause;
 use super::readiness::ServingPods;
 use super::simulation::Run;
 use crate::causes::WorkloadName;
@@ -103,7 +104,7 @@ impl Comparison<'_> {
         run.observed.victims.iter().filter(is_new).filter(is_needed).map(|pod| {
             let workload = ClusterState::of(&run.sandbox).replica_owner(pod);
             PodEffect {
-                setback: Some(Setback::ScheduledFirst),
+                other_cause: Some(ProblemCause::ScheduledFirst),
                 has_generated_name: generates_names(&workload),
                 ..PodEffect::new(pod.key(), workload, PodOutcome::Preempted)
             }
@@ -294,7 +295,7 @@ impl Comparison<'_> {
             Some(new) if to.is_none() => self.message(new),
             _ => None,
         };
-        let setback = match replacement {
+        let other_cause = match replacement {
             Some(new) => failure_to_start(&self.changed.sandbox, new),
             None if outcome == PodOutcome::Lost => self.failure_to_replace(pod),
             None => None,
@@ -304,7 +305,7 @@ impl Comparison<'_> {
             replacement: replacement.as_ref().map(|new| new.key()),
             from: node_of(pod),
             message,
-            setback,
+            other_cause,
             to,
             is_in_rollout: !is_victim && !is_evicted && self.has_rollout(workload),
             ..PodEffect::new(pod.key(), workload.clone(), outcome)
@@ -350,13 +351,13 @@ impl Comparison<'_> {
         if is_missed && !may_be_surplus { PodOutcome::Lost } else { PodOutcome::Removed }
     }
 
-    fn failure_to_replace(&self, pod: &Pod) -> Option<Setback> {
+    fn failure_to_replace(&self, pod: &Pod) -> Option<ProblemCause> {
         pod.metadata.controller()?;
         match self.changed.sandbox.api().objects().pods.get(&pod.key()) {
-            _ if self.changed.sandbox.halted().controllers => Some(Setback::NoControllers),
-            Some(remaining) if remaining.is_terminating() => Some(Setback::DeletionUnconfirmed),
-            Some(_) => Some(Setback::NotEvicted),
-            None => is_controlled_by(pod, "StatefulSet").then_some(Setback::LowerOrdinals),
+            _ if self.changed.sandbox.halted().controllers => Some(ProblemCause::NoControllers),
+            Some(remaining) if remaining.is_terminating() => Some(ProblemCause::DeletionUnconfirmed),
+            Some(_) => Some(ProblemCause::NotEvicted),
+            None => is_controlled_by(pod, "StatefulSet").then_some(ProblemCause::LowerOrdinals),
         }
     }
 
@@ -388,10 +389,11 @@ impl Comparison<'_> {
                 _ => continue,
             };
 
-            let setback = self.changed.sandbox.start_failure(&pod.key()).cloned().map(Setback::CannotStart);
-            let outcome = if setback.is_some() { PodOutcome::NotReady } else { outcome };
+            let other_cause =
+                self.changed.sandbox.start_failure(&pod.key()).cloned().map(ProblemCause::CannotStart);
+            let outcome = if other_cause.is_some() { PodOutcome::NotReady } else { outcome };
             effects.push(PodEffect {
-                setback,
+                other_cause,
                 from: from.cloned().flatten(),
                 to,
                 message: self.message(pod),
@@ -447,15 +449,15 @@ fn generates_names(workload: &WorkloadName) -> bool {
     !matches!(&*workload.kind, "Pod" | "StatefulSet")
 }
 
-fn failure_to_start(end: &Sandbox, pod: &Pod) -> Option<Setback> {
+fn failure_to_start(end: &Sandbox, pod: &Pod) -> Option<ProblemCause> {
     if let Some(failure) = end.start_failure(&pod.key()) {
-        Some(Setback::CannotStart(failure.clone()))
+        Some(ProblemCause::CannotStart(failure.clone()))
     } else if waits_for_volume(pod) {
-        Some(Setback::VolumeAttached)
+        Some(ProblemCause::VolumeAttached)
     } else if crashes(pod) {
-        Some(Setback::Crashes)
+        Some(ProblemCause::Crashes)
     } else {
-        has_lost_node(pod).then_some(Setback::NodeUnreachable)
+        has_lost_node(pod).then_some(ProblemCause::NodeUnreachable)
     }
 }
 

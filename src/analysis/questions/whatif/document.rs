@@ -6,7 +6,8 @@ use schedscope_api::shell::ConnectionFlags;
 
 use super::availability::{Availability, Impact};
 use super::drain::DrainReport;
-use super::effect::{PodEffect, PodOutcome, Setback};
+use super::effect::{PodEffect, PodOutcome};
+use super::problem_cause::ProblemCause;
 use super::report::{Verdict, WhatIfReport};
 use super::text;
 use crate::causes::Cause;
@@ -94,7 +95,7 @@ pub fn notes(report: &WhatIfReport, detail: Detail, n_refusals: usize) -> Vec<St
 
     let needs_old_node = |effect: &PodEffect| {
         effect.outcome == PodOutcome::StopsWithNode
-            || effect.setback == Some(Setback::NoSelectedNode)
+            || effect.other_cause == Some(ProblemCause::NoSelectedNode)
             || matches!(effect.cause, Some(Cause::VolumeTopology { .. }))
     };
     if report.upgrade().is_some_and(|it| !it.is_in_place) && report.pods.iter().any(needs_old_node) {

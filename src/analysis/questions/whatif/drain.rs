@@ -16,7 +16,8 @@ use schedscope_sandbox::store::grace_period;
 use schedscope_sandbox::store::node_state::is_out_of_service;
 
 use super::budgets::{Blocker, budgets_of, refusal};
-use super::effect::{PodEffect, PodOutcome, Setback};
+use super::effect::{PodEffect, PodOutcome};
+use super::problem_cause::ProblemCause;
 use super::readiness::whole_seconds;
 use crate::autoscaling::ScaleDownBlocker;
 use crate::cluster::ClusterState;
@@ -386,7 +387,10 @@ impl DrainPlan {
     fn blocked(&self, start: &Sandbox, end: &Sandbox, effects: &[PodEffect]) -> Vec<BlockedPods> {
         let unavailable = effects.iter().filter(|effect| {
             effect.to.is_none()
-                || matches!(effect.setback, Some(Setback::VolumeAttached | Setback::CannotStart(_)))
+                || matches!(
+                    effect.other_cause,
+                    Some(ProblemCause::VolumeAttached | ProblemCause::CannotStart(_))
+                )
         });
         let unavailable: Vec<&Arc<Pod>> =
             unavailable.filter_map(|effect| start.api().objects().pods.get(&effect.pod)).collect();

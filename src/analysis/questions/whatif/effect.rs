@@ -1,8 +1,8 @@
 //! What a change does to one pod.
 
 use schedscope_api::{NamespacedName, Str};
-use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
 
+use super::problem_cause::ProblemCause;
 use crate::causes::{Cause, WorkloadName};
 
 /// What happens to a pod because of a change. The variants are ordered by severity, worst first.
@@ -54,47 +54,6 @@ impl PodOutcome {
     }
 }
 
-/// Why a pod is not running again, if no [`Cause`] or rejection states that.
-#[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
-#[strum(serialize_all = "kebab-case")]
-pub enum Setback {
-    /// The pod selects only nodes that the changes make unavailable.
-    NoSelectedNode,
-    /// Only the nodes that the changes make unavailable have a resource that the pod requests.
-    NoNodeWithResource,
-    /// The changes make all nodes unavailable.
-    NoNode,
-    /// No controller runs that could replace the pod.
-    NoControllers,
-    /// No scheduler runs that could find a node for it.
-    NoScheduler,
-    /// The pod is created during the change, and takes the room that a later pod of higher priority needs.
-    ScheduledFirst,
-    /// The pod tolerates its unreachable node, so it is never evicted.
-    NotEvicted,
-    /// The controller waits for the pod's deletion, which no kubelet confirms.
-    DeletionUnconfirmed,
-    /// The StatefulSet waits for its pods with lower ordinals.
-    LowerOrdinals,
-    /// The replacement's ReadWriteOnce volume is attached to another node.
-    VolumeAttached,
-    /// This claim is being deleted, and exists only as long as the pod uses it.
-    ClaimDeleted(NamespacedName),
-    /// The pod fails in the input, and so does its identical replacement.
-    Crashes,
-    /// The replacement is scheduled on an unreachable node.
-    NodeUnreachable,
-    /// The kubelet does not start the replacement or the new pod.
-    CannotStart(StartFailure),
-}
-
-impl Setback {
-    /// Returns the stable name in JSON output.
-    pub fn code(&self) -> &'static str {
-        self.into()
-    }
-}
-
 /// A pod that a change affects.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PodEffect {
@@ -115,7 +74,7 @@ pub struct PodEffect {
     /// kube-scheduler's message, if the pod or its replacement is Pending.
     pub message: Option<String>,
     /// What else keeps the pod from running again.
-    pub setback: Option<Setback>,
+    pub other_cause: Option<ProblemCause>,
     /// Whether the simulation made up the name in `pod`.
     pub has_generated_name: bool,
     /// Whether the effect is part of a rollout, whose status accounts for it.
@@ -134,7 +93,7 @@ impl PodEffect {
             to: None,
             cause: None,
             message: None,
-            setback: None,
+            other_cause: None,
             has_generated_name: false,
             is_in_rollout: false,
         }
@@ -161,7 +120,7 @@ impl PodEffect {
         !self.is_in_rollout
             && match self.outcome {
                 Pending | Rejected | Lost | Preempted | Returns => true,
-                NotReady => !matches!(self.setback, Some(Setback::Crashes)),
+                NotReady => !matches!(self.other_cause, Some(ProblemCause::Crashes)),
                 // Whether or not the controller recreates the pod, it does not run.
                 ReplacementUnknown => self.to.is_none(),
                 _ => false,

@@ -1,17 +1,14 @@
-//! The findings of a what-if: the workloads that a change harms, each with one cause and its own certainty.
+//! The problems of a what-if: the workloads that a change harms, each with one cause and its own certainty.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::autoscaling::GroupId;
-
 use super::availability::{Availability, Impact};
-use super::budgets::Blocker;
-use super::effect::{PodEffect, PodOutcome, Setback};
-use super::limits::{Bearing, Limit};
+use super::effect::{PodEffect, PodOutcome};
+use super::limits::Bearing;
+use super::problem_cause::ProblemCause;
 use super::report::{Verdict, WhatIfReport, unavailable_webhook};
-use crate::causes::{Cause, WorkloadName};
-use crate::cluster::control_plane::ComponentState;
+use crate::causes::WorkloadName;
 use crate::rollout::RolloutState;
 use crate::warnings::Warning;
 
@@ -67,78 +64,6 @@ impl Harm {
     }
 }
 
-/// Why a change does harm.
-#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
-#[strum(serialize_all = "kebab-case")]
-pub enum Weakness {
-    /// The drain cannot remove a pod.
-    Blocker(Blocker),
-    /// A component of the control plane is down.
-    ControlPlane(ComponentState),
-    /// The workload has one ready pod.
-    SingleReplica,
-    /// All of its ready pods are on the node or in the zone.
-    Colocated {
-        /// Their number.
-        n_pods: usize,
-        /// Whether they are there against a rule of their own.
-        has_unmet_rule: bool,
-    },
-    /// Nothing recreates the pod.
-    NotReplaced,
-    /// A pod fits on no node. A large report has the cause of only the first pods.
-    Unschedulable(Option<Box<Cause>>),
-    /// A pod waits for a new node of this pool.
-    NewNode(GroupId),
-    /// Something else keeps a pod from running again.
-    Setback(Setback),
-    /// Admission rejects a pod, with this error.
-    Rejected(String),
-    /// A pod of higher priority takes a pod's place.
-    Preempted,
-    /// A replacement goes to the drained node.
-    Returns,
-    /// Its rollout does not finish.
-    RolloutStalls,
-    /// The pod's controller or scheduler is not simulated.
-    NotSimulated,
-    /// Something that is not simulated can turn a pass into a failure.
-    Limit(Limit),
-    /// The what-if has no verdict, with the headline of its warnings or with its error.
-    Inconclusive(String),
-}
-
-impl Weakness {
-    /// Returns the stable name in JSON output, by which findings are grouped.
-    pub fn code(&self) -> &'static str {
-        match self {
-            Self::Blocker(blocker) => blocker.code(),
-            Self::Unschedulable(cause) => cause.as_deref().map_or("unschedulable", Cause::code),
-            Self::Setback(setback) => setback.code(),
-            Self::Limit(limit) => limit.code(),
-            _ => self.into(),
-        }
-    }
-
-    /// Whether it only follows from [`Self::ControlPlane`], which is then the finding.
-    pub(crate) const fn is_due_to_control_plane(&self) -> bool {
-        matches!(self, Self::Setback(Setback::NoControllers | Setback::NoScheduler))
-    }
-
-    /// Returns why a pod does not simply run again. A rejection is about its workload, and is not included.
-    fn of(effect: &PodEffect) -> Option<Self> {
-        Some(match (effect.outcome, effect.setback.clone()) {
-            (PodOutcome::Preempted, _) => Self::Preempted,
-            (PodOutcome::Returns, _) => Self::Returns,
-            _ if !effect.is_harmful() && effect.outcome != PodOutcome::Displaced => return None,
-            (PodOutcome::Rejected, _) => return None,
-            (_, Some(setback)) => Self::Setback(setback),
-            (PodOutcome::Lost, None) => Self::NotReplaced,
-            (_, None) => Self::Unschedulable(effect.cause.clone().map(Box::new)),
-        })
-    }
-}
-
 /// Whether a problem of the simulation also occurs in the cluster. The most certain variant is first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Certainty {
@@ -158,7 +83,7 @@ pub struct Problem {
     /// The workload as its [`Availability`] names it, or `None` for the whole cluster.
     pub workload: Option<WorkloadName>,
     /// Why it happens.
-    pub weakness: Weakness,
+    pub cause: ProblemCause,
     /// Whether the workload [loses the majority](Availability::loses_majority) of its ready pods.
     pub loses_majority: bool,
     /// Whether the workload recovers if a managed group replaces the failed node.
@@ -170,11 +95,11 @@ pub struct Problem {
 }
 
 impl Problem {
-    pub(crate) fn new(harm: Harm, workload: Option<&WorkloadName>, weakness: Weakness) -> Self {
+    pub(crate) fn new(harm: Harm, workload: Option<&WorkloadName>, cause: ProblemCause) -> Self {
         Self {
             harm,
             workload: workload.cloned(),
-            weakness,
+            cause,
             loses_majority: false,
             ends_with_repair: false,
             verdict: harm.verdict(),
@@ -186,7 +111,7 @@ impl Problem {
     pub fn all(report: &WhatIfReport) -> Vec<Self> {
         let down = report.components.iter().find(|state| state.outage.is_some() && report.cannot_recover());
         let mut problems =
-            Vec::from_iter(down.map(|state| Self::new(Harm::Down, None, Weakness::ControlPlane(*state))));
+            Vec::from_iter(down.map(|state| Self::new(Harm::Down, None, ProblemCause::ControlPlane(*state))));
 
         problems.extend(of_drain(report));
         problems.extend(of_rollouts(report));
@@ -197,7 +122,7 @@ impl Problem {
     }
 
     /// Returns the warning that puts the problem in doubt.
-    pub fn doubt(&self) -> Option<&Warning> {
+    pub fn warning(&self) -> Option<&Warning> {
         match &self.certainty {
             Certainty::Doubted(warning) => Some(warning),
             Certainty::Certain | Certainty::InSomeRuns => None,
@@ -210,6 +135,19 @@ impl Problem {
         let severity = |it: &Self| (it.harm, !it.loses_majority);
         is_comparable && severity(other) <= severity(self) && other.workload == self.workload
     }
+}
+
+/// Returns why a pod does not simply run again. A rejection is about its workload, and is not included.
+fn cause_of(effect: &PodEffect) -> Option<ProblemCause> {
+    Some(match (effect.outcome, effect.other_cause.clone()) {
+        (PodOutcome::Preempted, _) => ProblemCause::Preempted,
+        (PodOutcome::Returns, _) => ProblemCause::Returns,
+        _ if !effect.is_harmful() && effect.outcome != PodOutcome::Displaced => return None,
+        (PodOutcome::Rejected, _) => return None,
+        (_, Some(other_cause)) => other_cause,
+        (PodOutcome::Lost, None) => ProblemCause::NotReplaced,
+        (_, None) => ProblemCause::Unschedulable(effect.cause.clone().map(Box::new)),
+    })
 }
 
 fn of_drain(report: &WhatIfReport) -> Vec<Problem> {
@@ -225,7 +163,11 @@ fn of_drain(report: &WhatIfReport) -> Vec<Problem> {
         // Another scheduler may find a node for the replacement that the budget waits for.
         let is_open = has_foreign_pods && !group.blocker.is_independent_of_scheduling();
         let harm = if is_open { Harm::Unknown } else { Harm::Blocked };
-        problems.push(Problem::new(harm, Some(&effect.workload), Weakness::Blocker(group.blocker.clone())));
+        problems.push(Problem::new(
+            harm,
+            Some(&effect.workload),
+            ProblemCause::Blocker(group.blocker.clone()),
+        ));
     }
     problems.dedup();
     problems
@@ -236,10 +178,10 @@ fn of_rollouts(report: &WhatIfReport) -> Vec<Problem> {
     for rollout in &report.rollouts {
         let workload = Some(&rollout.workload);
         if rollout.fails() {
-            let problem = Problem::new(Harm::Disrupted, workload, Weakness::RolloutStalls);
+            let problem = Problem::new(Harm::Disrupted, workload, ProblemCause::RolloutStalls);
             problems.push(Problem { verdict: Verdict::Stalls, ..problem });
         } else if rollout.state == RolloutState::Unknown {
-            problems.push(Problem::new(Harm::Unknown, workload, Weakness::NotSimulated));
+            problems.push(Problem::new(Harm::Unknown, workload, ProblemCause::NotSimulated));
         }
     }
     problems
@@ -247,18 +189,18 @@ fn of_rollouts(report: &WhatIfReport) -> Vec<Problem> {
 
 fn of_limits(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
     let decisive = report.limits.iter().filter(|limit| limit.row().bearing == Bearing::Worse);
-    decisive.map(|limit| Problem::new(Harm::Unknown, limit.workload(), Weakness::Limit(limit.clone())))
+    decisive.map(|limit| Problem::new(Harm::Unknown, limit.workload(), ProblemCause::Limit(limit.clone())))
 }
 
-/// Returns one problem for each harmed workload: its measured impact, with the weakness of its worst pod.
+/// Returns one problem for each harmed workload: its measured impact, with the cause of its worst pod.
 fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
     let mut found = of_pods(report);
     for availability in &report.workloads {
-        let Some((harm, weakness)) = measured_harm(availability, report) else { continue };
+        let Some((harm, cause)) = measured_harm(availability, report) else { continue };
 
         let workload = &availability.workload;
         let problem =
-            found.entry(workload.clone()).or_insert_with(|| Problem::new(harm, Some(workload), weakness));
+            found.entry(workload.clone()).or_insert_with(|| Problem::new(harm, Some(workload), cause));
         problem.harm = harm;
         problem.verdict = problem.verdict.min(harm.verdict());
         problem.loses_majority = availability.loses_majority();
@@ -267,10 +209,10 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
         let n_pods = availability.ready.before;
         if harm == Harm::Down
             && n_pods > 1
-            && problem.weakness.is_due_to_control_plane()
+            && problem.cause.is_due_to_control_plane()
             && report.totals[0].measures.nodes > 1
         {
-            problem.weakness = Weakness::Colocated { n_pods, has_unmet_rule: false };
+            problem.cause = ProblemCause::Colocated { n_pods, has_unmet_rule: false };
         }
     }
 
@@ -290,11 +232,11 @@ fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
 
     let units = report.units();
     let mut found = BTreeMap::new();
-    let mut add = |workload: &WorkloadName, weakness, is_unsafe| {
+    let mut add = |workload: &WorkloadName, cause, is_unsafe| {
         let workload = units.of(workload);
         let problem = found
             .entry(workload.clone())
-            .or_insert_with(|| Problem::new(Harm::Unknown, Some(workload), weakness));
+            .or_insert_with(|| Problem::new(Harm::Unknown, Some(workload), cause));
         if is_unsafe {
             problem.harm = Harm::Disrupted;
             problem.verdict = Verdict::Unsafe;
@@ -305,7 +247,7 @@ fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
         let workload =
             WorkloadName { kind: rejection.workload.kind.clone(), key: rejection.workload.key.clone() };
         let is_unsafe = !short.contains(units.of(&workload)) || unavailable_webhook(rejection).is_some();
-        add(&workload, Weakness::Rejected(rejection.error.cause().to_string()), is_unsafe);
+        add(&workload, ProblemCause::Rejected(rejection.error.cause().to_string()), is_unsafe);
     }
 
     let displaces_pods = report.displaces_pods();
@@ -316,33 +258,33 @@ fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
             _ => !short.contains(units.of(&effect.workload)),
         };
 
-        if let Some(weakness) = Weakness::of(effect) {
-            add(&effect.workload, weakness, is_unsafe);
+        if let Some(cause) = cause_of(effect) {
+            add(&effect.workload, cause, is_unsafe);
         } else if matches!(effect.outcome, PodOutcome::ReplacementUnknown | PodOutcome::NotEvaluated) {
-            add(&effect.workload, Weakness::NotSimulated, false);
+            add(&effect.workload, ProblemCause::NotSimulated, false);
         }
     }
     found
 }
 
-/// Returns the harm that a workload's ready replicas show, with the weakness that applies if no pod has one.
-fn measured_harm(availability: &Availability, report: &WhatIfReport) -> Option<(Harm, Weakness)> {
+/// Returns the harm that a workload's ready replicas show, with the cause that applies if no pod has one.
+fn measured_harm(availability: &Availability, report: &WhatIfReport) -> Option<(Harm, ProblemCause)> {
     let ready = &availability.ready;
     let mut owners = availability.members.iter().chain([&availability.workload]);
 
     Some(match availability.impact() {
-        Impact::Down => (Harm::Down, Weakness::NotReplaced),
+        Impact::Down => (Harm::Down, ProblemCause::NotReplaced),
         Impact::Downtime
             if ready.is_lowest_until_new_node()
                 && let Some(pool) = owners.find_map(|it| report.growth.waiting.get(it)) =>
         {
-            (Harm::Downtime, Weakness::NewNode(pool.clone()))
+            (Harm::Downtime, ProblemCause::NewNode(pool.clone()))
         }
-        Impact::Downtime if ready.before == 1 => (Harm::Downtime, Weakness::SingleReplica),
+        Impact::Downtime if ready.before == 1 => (Harm::Downtime, ProblemCause::SingleReplica),
         Impact::Downtime => {
-            (Harm::Downtime, Weakness::Colocated { n_pods: ready.before, has_unmet_rule: false })
+            (Harm::Downtime, ProblemCause::Colocated { n_pods: ready.before, has_unmet_rule: false })
         }
-        Impact::Degraded => (Harm::Degraded, Weakness::NotReplaced),
+        Impact::Degraded => (Harm::Degraded, ProblemCause::NotReplaced),
         Impact::Unknown | Impact::BriefDowntime | Impact::AlreadyDown | Impact::Serving => return None,
     })
 }

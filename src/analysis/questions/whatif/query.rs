@@ -23,10 +23,11 @@ use super::certainty;
 use super::changes::Changes;
 use super::comparison::Comparison;
 use super::drain::{DrainNote, upgrade_report};
-use super::effect::{PodEffect, PodOutcome, Setback};
+use super::effect::{PodEffect, PodOutcome};
 use super::growth::{Growth, GrowthScope};
 use super::limits::FinishedRun;
-use super::problem::{Problem, Weakness};
+use super::problem::Problem;
+use super::problem_cause::ProblemCause;
 use super::readiness::ServingPods;
 use super::repair::Repair;
 use super::report::{Verdict, WhatIfReport};
@@ -370,7 +371,7 @@ fn add_causes(
         let pod = end.api().objects().pods.get(effect.current());
         let Some(pod) = pod.filter(|pod| !pod.is_assigned()) else { continue };
         if end.halted().scheduling {
-            effect.setback = Some(Setback::NoScheduler);
+            effect.other_cause = Some(ProblemCause::NoScheduler);
             effect.message = None;
             continue;
         }
@@ -384,9 +385,9 @@ fn add_causes(
             known.insert(key.clone(), (relevant_cause(start, end, pod, &causes)?, causes.message));
         }
 
-        if let Some(((cause, setback), message)) = known.get(&key) {
+        if let Some(((cause, other_cause), message)) = known.get(&key) {
             effect.cause.clone_from(cause);
-            effect.setback.clone_from(setback);
+            effect.other_cause.clone_from(other_cause);
             if cause.as_ref().is_some_and(Cause::is_unknown) {
                 effect.message = None;
             }
@@ -402,7 +403,7 @@ fn relevant_cause(
     end: &Sandbox,
     pod: &Arc<Pod>,
     causes: &Causes,
-) -> Result<(Option<Cause>, Option<Setback>), AnalysisError> {
+) -> Result<(Option<Cause>, Option<ProblemCause>), AnalysisError> {
     let root = causes.cause().cloned();
     let before = start.api().objects();
     let after = end.api().objects();
@@ -413,8 +414,8 @@ fn relevant_cause(
             .get(claim)
             .is_some_and(|it| it.metadata.deletion_timestamp.is_some())
     {
-        let setback = Setback::ClaimDeleted(claim.clone());
-        return Ok((root, Some(setback)));
+        let other_cause = ProblemCause::ClaimDeleted(claim.clone());
+        return Ok((root, Some(other_cause)));
     }
 
     let is_changed =
@@ -447,9 +448,9 @@ fn relevant_cause(
         apply_edit(&mut rest, &Edit::DeleteNode(node.clone()))?;
     }
     Ok(match find_causes(ClusterState::of(&rest), pod).cause() {
-        Some(Cause::NoNodes) => (root, Some(Setback::NoNode)),
-        Some(Cause::NodeSelector(_)) => (root, Some(Setback::NoSelectedNode)),
-        Some(Cause::ResourceNotAdvertised { .. }) => (root, Some(Setback::NoNodeWithResource)),
+        Some(Cause::NoNodes) => (root, Some(ProblemCause::NoNode)),
+        Some(Cause::NodeSelector(_)) => (root, Some(ProblemCause::NoSelectedNode)),
+        Some(Cause::ResourceNotAdvertised { .. }) => (root, Some(ProblemCause::NoNodeWithResource)),
         other => (other.cloned().or(root), None),
     })
 }
@@ -495,10 +496,10 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
 }
 
 fn is_independent_of_scheduling(problem: &Problem, report: &WhatIfReport) -> bool {
-    match &problem.weakness {
-        Weakness::Blocker(blocker) => blocker.is_independent_of_scheduling(),
-        Weakness::ControlPlane(_) | Weakness::Rejected(_) | Weakness::Preempted => true,
-        Weakness::RolloutStalls => !report.rejected.is_empty(),
+    match &problem.cause {
+        ProblemCause::Blocker(blocker) => blocker.is_independent_of_scheduling(),
+        ProblemCause::ControlPlane(_) | ProblemCause::Rejected(_) | ProblemCause::Preempted => true,
+        ProblemCause::RolloutStalls => !report.rejected.is_empty(),
         _ => report.with_outcome(PodOutcome::Lost).any(|it| problem.workload.as_ref() == Some(&it.workload)),
     }
 }

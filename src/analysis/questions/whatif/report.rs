@@ -124,7 +124,7 @@ pub struct WhatIfReport {
     /// Why the result may not hold in the cluster.
     pub warnings: Warnings,
     /// Evidence against an assumption on which no problem depends, so that there may be more of them.
-    pub other_doubt: Option<Warning>,
+    pub other_warning: Option<Warning>,
 }
 
 impl WhatIfReport {
@@ -196,8 +196,8 @@ impl WhatIfReport {
     /// workload, the change can take more courses than they cover, so their agreement about the others may be chance.
     pub fn is_certain_about(&self, workload: &Availability) -> bool {
         let is_doubted = match self.problem_of(workload) {
-            Some(problem) => problem.doubt().is_some() || problem.ends_with_repair,
-            None => self.other_doubt.is_some() || self.checked_verdict().is_none(),
+            Some(problem) => problem.warning().is_some() || problem.ends_with_repair,
+            None => self.other_warning.is_some() || self.checked_verdict().is_none(),
         };
         // What keeps all of its pods from being ready may also affect their replacements.
         let recovers_by_assumption = workload.ready.before == 0 && workload.ready.after() > 0;
@@ -241,7 +241,7 @@ impl WhatIfReport {
     /// Returns a doubt about the recovery of the workloads, if the verdict is negative but relies on that.
     pub(super) fn risk_of_worse(&self) -> Option<&Warning> {
         match self.verdict() {
-            Verdict::Downtime | Verdict::Degraded => self.other_doubt.as_ref(),
+            Verdict::Downtime | Verdict::Degraded => self.other_warning.as_ref(),
             _ => None,
         }
     }
@@ -253,7 +253,7 @@ impl WhatIfReport {
 
     /// Returns the worst verdict against which there is no evidence, or `None` if there is none.
     pub fn checked_verdict(&self) -> Option<Verdict> {
-        let undoubted = self.problems.iter().find(|problem| problem.doubt().is_none());
+        let undoubted = self.problems.iter().find(|problem| problem.warning().is_none());
         let verdict = undoubted.map_or_else(|| self.simulated_verdict(), |problem| problem.verdict);
         Checked::new(verdict, &self.warnings).verdict()
     }

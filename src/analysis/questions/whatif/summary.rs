@@ -64,7 +64,8 @@ struct Reasons {
 
 impl Reasons {
     fn of(report: &WhatIfReport, max_names: usize) -> Self {
-        let is_doubted = |problem: &Problem| report.checked_verdict().is_some() && problem.doubt().is_some();
+        let is_doubted =
+            |problem: &Problem| report.checked_verdict().is_some() && problem.warning().is_some();
         let are_all_doubted = |verdict| {
             let first_stated = report.problems.iter().find(|it| it.verdict == verdict && !is_doubted(it));
             first_stated.is_none() && report.problems.iter().any(|it| it.verdict == verdict)
@@ -145,7 +146,7 @@ fn doubt_sentence(report: &WhatIfReport, reasons: &[String]) -> Option<String> {
     }
 
     let problems = report.problems.iter().filter(|it| it.harm != Harm::Unknown);
-    let doubts: BTreeSet<String> = problems.filter_map(Problem::doubt).map(Warning::summary).collect();
+    let doubts: BTreeSet<String> = problems.filter_map(Problem::warning).map(Warning::summary).collect();
     let reasons = if reasons.is_empty() { "a new pod does not run".to_owned() } else { reasons.join("; ") };
     Some(format!("Not certain ({}): {reasons}", Vec::from_iter(doubts).join(", ")))
 }
@@ -157,7 +158,7 @@ fn repair_sentence(report: &WhatIfReport) -> Option<String> {
         _ => "the node groups replace stopped instances".to_owned(),
     };
     if recovered.is_empty() {
-        let is_doubted = report.problems.iter().any(|it| it.doubt().is_some());
+        let is_doubted = report.problems.iter().any(|it| it.warning().is_some());
         return (!is_doubted).then(|| format!("It does not help if {condition}"));
     }
 

@@ -11,9 +11,10 @@ use schedscope_api::{Duration, NamespacedName};
 use super::availability::{Availability, Impact};
 use super::budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
 use super::drain::DrainNote;
-use super::effect::{PodEffect, PodOutcome, Setback};
+use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
 use super::limits::Limit;
+use super::problem_cause::ProblemCause;
 pub use super::summary::summary;
 use crate::causes::Cause;
 use crate::cluster::control_plane::{ComponentState, Outage};
@@ -106,7 +107,7 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
     let workload = &effect.workload;
     let explanation = match effect.outcome {
         PodOutcome::Lost if &*workload.kind == "Pod" => Some("No controller recreates it.".to_owned()),
-        PodOutcome::Preempted if effect.replacement.is_none() && effect.setback.is_none() => Some("It is not recreated.".to_owned()),
+        PodOutcome::Preempted if effect.replacement.is_none() && effect.other_cause.is_none() => Some("It is not recreated.".to_owned()),
         PodOutcome::Returns => Some(
             "The pod template tolerates node.kubernetes.io/unschedulable or sets nodeName, so cordoning does not \
              keep the replacement off the node."
@@ -119,10 +120,13 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
         _ => None,
     };
 
-    let setback = effect.setback.as_ref().map(setback_message);
-    let cause =
-        if setback.is_none() { effect.cause.as_ref().map(|cause| format!("Cause: {cause}.")) } else { None };
-    [explanation, setback, cause, local_volume_advice(effect)].into_iter().flatten().collect()
+    let other_cause = effect.other_cause.as_ref().map(cause_message);
+    let cause = if other_cause.is_none() {
+        effect.cause.as_ref().map(|cause| format!("Cause: {cause}."))
+    } else {
+        None
+    };
+    [explanation, other_cause, cause, local_volume_advice(effect)].into_iter().flatten().collect()
 }
 
 /// Returns the scheduler's message for a pod, with its source.
@@ -131,45 +135,63 @@ pub fn scheduler_message(effect: &PodEffect) -> Option<String> {
     effect.message.as_ref().map(|message| format!("{source}: {message}"))
 }
 
-/// Returns why a pod is not running again.
-pub fn setback_message(setback: &Setback) -> String {
-    let message = match setback {
-        Setback::CannotStart(failure) => return format!("The new pod cannot start: {failure}."),
-        Setback::ClaimDeleted(claim) => {
-            return format!(
+/// Returns why a change does harm, as sentences.
+pub fn cause_message(cause: &ProblemCause) -> String {
+    match cause {
+        ProblemCause::Blocker(blocker) => blocker_message(blocker),
+        ProblemCause::ControlPlane(state) => component_message(state),
+        ProblemCause::SingleReplica => "The workload has one ready pod.".to_owned(),
+        ProblemCause::Colocated { n_pods, .. } => format!("All {n_pods} ready pods are there."),
+        ProblemCause::NotReplaced => "No controller creates a replacement on another node.".to_owned(),
+        ProblemCause::Unschedulable(Some(cause)) => format!("A pod stays Pending: {}.", cause.brief()),
+        ProblemCause::Unschedulable(None) => {
+            "A pod stays Pending. whatif -v shows the scheduler's message.".to_owned()
+        }
+        ProblemCause::NewNode(pool) => format!("A pod waits for a new node from {pool}."),
+        ProblemCause::Rejected(error) => format!("Admission rejects a replacement: {error}."),
+        ProblemCause::Preempted => "A pod of higher priority preempts one of its pods.".to_owned(),
+        ProblemCause::Returns => {
+            "A replacement tolerates the cordon or names the node, and returns to it.".to_owned()
+        }
+        ProblemCause::RolloutStalls => "The rollout does not finish.".to_owned(),
+        ProblemCause::NotSimulated => "The pod's controller or scheduler is not simulated.".to_owned(),
+        ProblemCause::Limit(limit) => limit.to_string(),
+        ProblemCause::Inconclusive(reason) => format!("Inconclusive: {}.", reason.trim_end_matches('.')),
+        ProblemCause::CannotStart(failure) => format!("The new pod cannot start: {failure}."),
+        ProblemCause::ClaimDeleted(claim) => {
+            format!(
                 "Claim {claim} is being deleted, and goes with the pod. So does its data, unless the volume's reclaim \
                  policy is Retain. Set that policy, or back up the data, first."
-            );
+            )
         }
-        Setback::NoSelectedNode => {
-            "The pod's node selector or affinity matches only nodes that the change makes unavailable."
+        ProblemCause::NoSelectedNode => {
+            "The pod's node selector or affinity matches only nodes that the change makes unavailable.".to_owned()
         }
-        Setback::NoNodeWithResource => {
-            "The pod requests a device or another resource that no remaining node has."
+        ProblemCause::NoNodeWithResource => {
+            "The pod requests a device or another resource that no remaining node has.".to_owned()
         }
-        Setback::NoNode => "The change leaves no node available.",
-        Setback::NoControllers => "It is replaced only when the control plane works again.",
-        Setback::NoScheduler => "It gets a node only when the control plane works again.",
-        Setback::ScheduledFirst => {
-            "This new pod is scheduled before a pod of higher priority needs its room."
+        ProblemCause::NoNode => "The change leaves no node available.".to_owned(),
+        ProblemCause::NoControllers => "It is replaced only when the control plane works again.".to_owned(),
+        ProblemCause::NoScheduler => "It gets a node only when the control plane works again.".to_owned(),
+        ProblemCause::ScheduledFirst => {
+            "This new pod is scheduled before a pod of higher priority needs its room.".to_owned()
         }
-        Setback::NotEvicted => {
-            "The pod tolerates the unreachable node, so it is neither evicted nor replaced."
+        ProblemCause::NotEvicted => {
+            "The pod tolerates the unreachable node, so it is neither evicted nor replaced.".to_owned()
         }
-        Setback::DeletionUnconfirmed => {
+        ProblemCause::DeletionUnconfirmed => {
             "Its controller does not replace the pod until a kubelet confirms the deletion. Restore the node or, once \
-             it is powered off, give it the taint node.kubernetes.io/out-of-service."
+             it is powered off, give it the taint node.kubernetes.io/out-of-service.".to_owned()
         }
-        Setback::LowerOrdinals => {
-            "The StatefulSet recreates the pod only when those with lower ordinals are ready."
+        ProblemCause::LowerOrdinals => {
+            "The StatefulSet recreates the pod only when those with lower ordinals are ready.".to_owned()
         }
-        Setback::VolumeAttached => {
-            "The replacement cannot start, because its ReadWriteOnce volume is attached to another node."
+        ProblemCause::VolumeAttached => {
+            "The replacement cannot start, because its ReadWriteOnce volume is attached to another node.".to_owned()
         }
-        Setback::Crashes => "The pod fails now, so an identical replacement is expected to fail too.",
-        Setback::NodeUnreachable => "The replacement tolerates an unreachable node, and is scheduled there.",
-    };
-    message.to_owned()
+        ProblemCause::Crashes => "The pod fails now, so an identical replacement is expected to fail too.".to_owned(),
+        ProblemCause::NodeUnreachable => "The replacement tolerates an unreachable node, and is scheduled there.".to_owned(),
+    }
 }
 
 /// Returns what to do about an evicted pod that a local volume ties to its cordoned node.

@@ -142,7 +142,7 @@ fn effect_document(effect: &PodEffect) -> Value {
         "to": effect.to.as_deref(),
         "cause": effect.cause.as_ref().map(|cause| json!({"code": cause.code(), "message": cause.to_string()})),
         "schedulerMessage": effect.message,
-        "reason": effect.setback.as_ref().map(text::setback_message),
+        "reason": effect.other_cause.as_ref().map(text::cause_message),
         "inRollout": effect.is_in_rollout,
     })
 }

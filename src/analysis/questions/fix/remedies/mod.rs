@@ -34,7 +34,6 @@ use super::change::Risk;
 use crate::autoscaling::{PoolAnswer, leading_answer};
 use crate::causes::Cause;
 use crate::next_steps;
-use crate::next_steps::Evidence;
 use context::Context;
 
 /// Returns the candidate fixes for a pod, best first, and the advice that no command can express.
@@ -44,12 +43,12 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
     let Some(root) = diagnosis.cause() else { return remedies };
 
     let key = situation.pod.key();
-    let evidence = Evidence::of_pod(situation.cluster, &key, situation.pod, diagnosis);
-    if let Some(step) = next_steps::for_wait(evidence, root) {
+    let subject = next_steps::Context::of_pod(situation.cluster, &key, situation.pod, diagnosis);
+    if let Some(step) = next_steps::for_wait(subject, root) {
         remedies.next_steps.push(step);
         return remedies;
     }
-    let pool_step = diagnosis.pools.first().map(|best| next_steps::for_pool(evidence, best));
+    let pool_step = diagnosis.pools.first().map(|best| next_steps::for_pool(subject, best));
     let is_led_by_pool = leading_answer(root, &diagnosis.pools).is_some();
     if is_led_by_pool {
         remedies.next_steps.extend(pool_step.clone());
@@ -57,14 +56,14 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
     if diagnosis.pools.first().is_some_and(PoolAnswer::is_promising) {
         return Remedies { next_steps: Vec::from_iter(pool_step), ..remedies };
     }
-    remedies.next_steps.extend(next_steps::for_workload(evidence, root));
+    remedies.next_steps.extend(next_steps::for_workload(subject, root));
 
     let cx = Context::new(situation);
     pools::propose(&cx, &mut remedies);
     if !daemon_sets::avoid_unsuitable_node(&cx, &mut remedies) {
         let causes = std::iter::once(root).chain(&diagnosis.causes.elsewhere);
         for cause in causes.flat_map(|it| std::iter::successors(Some(it), |it| it.blocker())) {
-            remedies.next_steps.push(next_steps::for_cause(evidence, cause));
+            remedies.next_steps.push(next_steps::for_cause(subject, cause));
             add(&cx, cause, &mut remedies);
         }
     }
@@ -74,7 +73,7 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
     }
 
     // An operator has set this pod apart on purpose, or has yet to replace it. Making room for the setting defeats both.
-    if diagnosis.findings.iter().any(|it| it.is_operators_exception(situation.cluster, situation.pod)) {
+    if diagnosis.evidence.iter().any(|it| it.is_operators_exception(situation.cluster, situation.pod)) {
         remedies.advice.clear();
         remedies.proposals.iter_mut().for_each(|it| it.min_risk = Risk::High);
     }
@@ -82,7 +81,7 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
     // The other causes on an unhealthy node may pass with its repair. Alone, their step would seem to be the answer.
     if root.may_be_in_template() && remedies.next_steps.iter().any(|step| step.action.is_some()) {
         remedies.further_step =
-            diagnosis.causes.further.first().map(|next| next_steps::for_cause(evidence, next));
+            diagnosis.causes.further.first().map(|next| next_steps::for_cause(subject, next));
     }
 
     remedies.proposals.retain(|it| it.changes.iter().all(|change| policy::permits(&cx, change)));
@@ -126,7 +125,7 @@ fn add(cx: &Context<'_>, cause: &Cause, out: &mut Remedies) {
         Cause::VolumeTopology { volume, nodes, blocker } => {
             volumes::topology(cx, volume, nodes, blocker.as_deref(), out);
         }
-        Cause::Claim { claim, problem } => volumes::claim(cx, claim, problem, out),
+        Cause::Claim { claim, detail } => volumes::claim(cx, claim, detail, out),
         Cause::AttachLimit { nodes, .. } => capacity::add_nodes(cx, &nodes.names, out),
         Cause::Outside(cause) => outside::cause(cx, cause, out),
         // No change that can be simulated resolves these.

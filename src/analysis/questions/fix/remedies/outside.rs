@@ -8,7 +8,7 @@ use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use super::taints;
 use crate::causes::{Gate, HolderRole, OutsideCause, VolumeInUse};
-use crate::findings::Finding;
+use crate::evidence::Evidence;
 use crate::fix::change::{Change, Risk, TemplateEdit, UpdateStrategy};
 
 const STATEFUL_POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -45,9 +45,9 @@ pub(super) fn cause(cx: &Context<'_>, cause: &OutsideCause, out: &mut Remedies) 
 
 /// Moves the pod to the node of the pod that has its volume. That costs less than to move the pod that runs.
 fn join_holder(cx: &Context<'_>, out: &mut Remedies) {
-    let mut findings = cx.diagnosis.findings.iter();
+    let mut evidence = cx.diagnosis.evidence.iter();
     let Some(holder) =
-        findings.find_map(|it| if let Finding::VolumeHolder(it) = it { Some(it) } else { None })
+        evidence.find_map(|it| if let Evidence::VolumeHolder(it) = it { Some(it) } else { None })
     else {
         return;
     };

@@ -12,7 +12,7 @@ use super::context::{Context, is_owned_by};
 use super::{labels, pools, requests, sidecars};
 use crate::causes::Setting;
 use crate::causes::{Cause, GateOwner, OutsideCause, TaintClass, is_virtual_node, known_taint};
-use crate::findings::Finding;
+use crate::evidence::Evidence;
 use crate::fix::change::{Change, TemplateEdit};
 use crate::whatif::has_host_data;
 
@@ -110,8 +110,8 @@ fn permits_edit(cx: &Context<'_>, edit: &TemplateEdit) -> bool {
 /// Returns whether admission has replaced the value that the template sets, as a VerticalPodAutoscaler does.
 fn is_overridden(cx: &Context<'_>) -> bool {
     matches!(
-        cx.diagnosis.findings.first(),
-        Some(Finding::DiffersFromTemplate(_, Setting { value: Some(_), .. }))
+        cx.diagnosis.evidence.first(),
+        Some(Evidence::DiffersFromTemplate(_, Setting { value: Some(_), .. }))
     ) && !is_owned_by(cx.pod, &["Job"])
 }
 

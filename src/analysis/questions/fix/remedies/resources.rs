@@ -8,7 +8,7 @@ use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use super::{capacity, daemon_sets, evictions, requests};
 use crate::causes::{self, Oversize, Shortage};
-use crate::findings::has_sign_of_device;
+use crate::evidence::has_sign_of_device;
 use crate::fix::change::{Risk, TemplateEdit};
 
 /// Requests `similar` in place of a resource that no node has. `zero_on` are the nodes that list it with 0.

@@ -3,7 +3,7 @@
 use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use crate::causes::Cause;
-use crate::findings::{EarlierRevision, Finding};
+use crate::evidence::{EarlierRevision, Evidence};
 use crate::fix::change::{Change, Risk};
 
 pub(super) fn propose(cx: &Context<'_>, cause: &Cause, out: &mut Remedies) {
@@ -14,7 +14,7 @@ pub(super) fn propose(cx: &Context<'_>, cause: &Cause, out: &mut Remedies) {
     };
 
     // A new rule is more likely to be intended than a new value, and only ready pods show that a revision still works.
-    let has_new_value = cx.diagnosis.findings.iter().any(|it| matches!(it, Finding::DiffersFromSibling(..)));
+    let has_new_value = cx.diagnosis.evidence.iter().any(|it| matches!(it, Evidence::DiffersFromSibling(..)));
     let risk = if is_ready && has_new_value { Risk::Low } else { Risk::Medium };
     out.add(Proposal::new(risk, [Change::RollBack { revision: number, replica_set }]));
 }

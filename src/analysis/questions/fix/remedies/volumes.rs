@@ -7,7 +7,7 @@ use super::advice::Advice;
 use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use super::{capacity, labels};
-use crate::causes::{Cause, ClaimProblem, VolumeLocation, VolumeMismatch};
+use crate::causes::{Cause, ClaimCause, VolumeLocation, VolumeMismatch};
 use crate::fix::change::{Change, Risk, TemplateEdit};
 
 /// `nodes` have access to the volume, and `blocker` is what blocks the pod on them.
@@ -73,7 +73,7 @@ fn is_outdated([claim, template]: [&PersistentVolumeClaim; 2]) -> bool {
             || claim.spec.access_modes != template.spec.access_modes)
 }
 
-pub(super) fn claim(cx: &Context<'_>, claim: &NamespacedName, problem: &ClaimProblem, out: &mut Remedies) {
+pub(super) fn claim(cx: &Context<'_>, claim: &NamespacedName, detail: &ClaimCause, out: &mut Remedies) {
     if with_template(cx, claim).is_some_and(is_outdated) {
         out.add(Proposal::new(Risk::Low, [Change::RecreateClaim(claim.clone())]));
     }
@@ -81,8 +81,8 @@ pub(super) fn claim(cx: &Context<'_>, claim: &NamespacedName, problem: &ClaimPro
     let set_class = |risk: Risk, class: &Str| {
         Proposal::new(risk, [Change::ClaimClass { claim: claim.clone(), class: class.clone() }])
     };
-    match problem {
-        ClaimProblem::Missing { nearest: Some(to) } => {
+    match detail {
+        ClaimCause::Missing { nearest: Some(to) } => {
             let edit = TemplateEdit::CorrectClaimName { from: claim.name.clone(), to: to.clone() };
             let is_used = cx.objects().pods.values().any(|pod| {
                 pod.metadata.namespace == claim.namespace
@@ -94,28 +94,28 @@ pub(super) fn claim(cx: &Context<'_>, claim: &NamespacedName, problem: &ClaimPro
                 out.add(Proposal::edit(Risk::Medium, edit));
             }
         }
-        ClaimProblem::ClassMissing { nearest: Some(class), .. } => {
+        ClaimCause::ClassMissing { nearest: Some(class), .. } => {
             out.add(set_class(Risk::Low, class));
         }
-        ClaimProblem::ClassMissing { class: missing, existing, .. } => {
+        ClaimCause::ClassMissing { class: missing, existing, .. } => {
             for class in closest_name(missing, existing).into_iter().chain(provisioning_class(cx, existing)) {
                 out.add(set_class(Risk::Medium, class).with_notes([Advice::OtherClass(class.clone())]));
             }
         }
-        ClaimProblem::NoClass { existing, .. } => {
+        ClaimCause::NoClass { existing, .. } => {
             if let Some(class) = provisioning_class(cx, existing) {
                 out.add(set_class(Risk::Low, class));
             }
         }
-        ClaimProblem::NoVolume { closest: Some((_, VolumeMismatch::Class(class))), .. }
+        ClaimCause::NoVolume { closest: Some((_, VolumeMismatch::Class(class))), .. }
             if !class.is_empty() =>
         {
             out.add(set_class(Risk::Medium, class).with_notes([Advice::OtherClass(class.clone())]));
         }
-        ClaimProblem::SelectedNode(_) => {
+        ClaimCause::SelectedNode(_) => {
             out.add(Proposal::new(Risk::Medium, [Change::ClearSelectedNode(claim.clone())]));
         }
-        ClaimProblem::ClassTopology(class) => add_nodes_for_class(cx, class, out),
+        ClaimCause::ClassTopology(class) => add_nodes_for_class(cx, class, out),
         _ => {}
     }
 }

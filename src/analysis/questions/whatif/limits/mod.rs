@@ -44,7 +44,7 @@ impl<'a> FinishedRun<'a> {
 
     /// Returns the pods that the run has bound and started, each with the effect that it is the result of.
     fn started_pods(self) -> impl Iterator<Item = (&'a PodEffect, &'a Arc<Pod>)> {
-        let started = self.report.pods.iter().filter(|it| it.to.is_some() && it.setback.is_none());
+        let started = self.report.pods.iter().filter(|it| it.to.is_some() && it.other_cause.is_none());
         started.filter_map(|effect| Some((effect, self.end.api().objects().pods.get(effect.current())?)))
     }
 

@@ -24,7 +24,7 @@ use super::stateful_sets::outdated_pod;
 use super::vendors::labeled_source;
 use super::waits::Wait;
 use crate::causes::{
-    Cause, Causes, ClaimProblem, OutsideCause, Oversize, SelectorAuthor, SelectorSource, Setting, Shortage,
+    Cause, Causes, ClaimCause, OutsideCause, Oversize, SelectorAuthor, SelectorSource, Setting, Shortage,
     TinyRequest, WorkloadName, outside, tiny_memory_request,
 };
 use crate::cluster::ClusterState;
@@ -32,10 +32,10 @@ use crate::cluster::dependencies::claim_keys;
 use crate::wording::selectors::{describe, describe_toleration};
 use crate::wording::{as_clause, listed, request_text};
 
-/// Evidence that points to the origin of a cause. `Display` gives one sentence without a final period, which is
+/// A fact in the input that points to the origin of a cause. `Display` gives one sentence without a final period, which is
 /// not sanitized.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Finding {
+pub enum Evidence {
     /// The state of what should provide the network, a volume or a resource, or remove a taint.
     Provider(Need, Provider),
     /// The providers at the end of the chain wait for each other.
@@ -121,12 +121,12 @@ fn setting_of(pod: &Pod, cause: &Cause) -> Option<Setting> {
 }
 
 /// Returns what the other objects of a real cluster show about a diagnosed pod.
-pub(crate) fn findings(
+pub(crate) fn find_evidence(
     cluster: ClusterState<'_>,
     pod: &Pod,
     causes: &Causes,
     reports: &[ClusterReport],
-) -> Vec<Finding> {
+) -> Vec<Evidence> {
     // The cause has all that is known about a pod that has ended.
     if pod.is_terminal()
         || matches!(causes.cause(), Some(Cause::Outside(OutsideCause::KubeletRejected { .. })))
@@ -135,17 +135,17 @@ pub(crate) fn findings(
     }
 
     let mut found = Vec::from_iter(outdated_pod(cluster, pod, causes.cause()));
-    found.extend(tiny_memory_request(pod).map(Finding::TinyRequest));
+    found.extend(tiny_memory_request(pod).map(Evidence::TinyRequest));
     found.extend(room_taken(cluster, pod, causes));
-    found.extend(IncompleteGang::find(cluster, pod).map(Finding::IncompleteGang));
+    found.extend(IncompleteGang::find(cluster, pod).map(Evidence::IncompleteGang));
     if pod.is_assigned() && causes.cause().is_none() {
-        found.extend(LateBinding::find(cluster.inventory, pod).map(Finding::LateBinding));
+        found.extend(LateBinding::find(cluster.inventory, pod).map(Evidence::LateBinding));
     }
 
     if !cluster.inventory.is_snapshot {
         return found;
     }
-    found.extend(StoppedReplica::find(cluster, pod).map(Finding::StoppedReplica));
+    found.extend(StoppedReplica::find(cluster, pod).map(Evidence::StoppedReplica));
     let Some(root) = causes.cause() else { return found };
     let cause = root.blocker().unwrap_or(root);
 
@@ -154,7 +154,7 @@ pub(crate) fn findings(
         || chain.links.iter().any(|(_, provider)| provider.has_failed())
         || reports.iter().any(|report| report.reason == "ProvisioningFailed");
     if !has_fault {
-        found.extend(Wait::find(cluster, pod, cause, reports).map(Finding::Wait));
+        found.extend(Wait::find(cluster, pod, cause, reports).map(Evidence::Wait));
     }
 
     let neighbor = match chain.links.last() {
@@ -173,7 +173,7 @@ pub(crate) fn findings(
 
     let mut candidates = std::iter::once(cause).chain(&causes.elsewhere);
     found.extend(
-        candidates.find_map(|it| ResizeReservation::find(cluster, it)).map(Finding::ResizeReservation),
+        candidates.find_map(|it| ResizeReservation::find(cluster, it)).map(Evidence::ResizeReservation),
     );
     found.extend(stuck_terminating(cluster, cause));
     found.extend(claim_reference(cluster, pod, cause));
@@ -182,55 +182,55 @@ pub(crate) fn findings(
     found.extend(generated_holder(cluster, cause));
     found.extend(autoscaler(cluster, pod, cause));
     if reports.iter().any(|report| report.is_message_omitted) {
-        found.push(Finding::MessageOmitted);
+        found.push(Evidence::MessageOmitted);
     }
     found
 }
 
 /// Returns what the other objects show about a workload whose pods are not created.
-pub(crate) fn workload_findings(
+pub(crate) fn workload_evidence(
     cluster: ClusterState<'_>,
     workload: &WorkloadName,
     cause: &Cause,
-) -> Vec<Finding> {
+) -> Vec<Evidence> {
     of_chain(Chain::follow(cluster, workload.clone(), None, cause, &[]))
 }
 
-fn of_chain(chain: Chain) -> Vec<Finding> {
-    let links = chain.links.into_iter().map(|(need, provider)| Finding::Provider(need, provider));
-    links.chain(chain.cycle.map(Finding::Cycle)).collect()
+fn of_chain(chain: Chain) -> Vec<Evidence> {
+    let links = chain.links.into_iter().map(|(need, provider)| Evidence::Provider(need, provider));
+    links.chain(chain.cycle.map(Evidence::Cycle)).collect()
 }
 
 /// Returns the most telling difference between the pod and another object.
-fn comparison(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+fn comparison(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Evidence> {
     VolumeHolder::find(cluster, pod, cause)
-        .map(Finding::VolumeHolder)
-        .or_else(|| NodePlatform::find(cluster, pod, cause).map(Finding::NodePlatform))
+        .map(Evidence::VolumeHolder)
+        .or_else(|| NodePlatform::find(cluster, pod, cause).map(Evidence::NodePlatform))
         .or_else(|| runs_elsewhere(cluster, pod, cause))
         .or_else(|| difference(cluster, pod, cause))
 }
 
 /// Returns a victim or a holder of a volume whose termination has outlasted its grace period.
-fn stuck_terminating(cluster: ClusterState<'_>, cause: &Cause) -> Option<Finding> {
+fn stuck_terminating(cluster: ClusterState<'_>, cause: &Cause) -> Option<Evidence> {
     let awaited = match cause {
         Cause::Preempting { victims, .. } => victims.as_slice(),
-        Cause::Claim { problem: ClaimProblem::InUse(holder), .. } => std::slice::from_ref(holder),
+        Cause::Claim { detail: ClaimCause::InUse(holder), .. } => std::slice::from_ref(holder),
         Cause::Outside(OutsideCause::VolumeInUse(it)) if !it.is_node_lost => it.holder.as_slice(),
         _ => &[],
     };
 
     awaited.iter().find_map(|key| match outside::find(cluster, cluster.objects().pods.get(key)?)? {
-        cause @ OutsideCause::Terminating { .. } => Some(Finding::StuckTerminating(key.clone(), cause)),
+        cause @ OutsideCause::Terminating { .. } => Some(Evidence::StuckTerminating(key.clone(), cause)),
         _ => None,
     })
 }
 
-fn room_taken(cluster: ClusterState<'_>, pod: &Pod, causes: &Causes) -> Option<Finding> {
+fn room_taken(cluster: ClusterState<'_>, pod: &Pod, causes: &Causes) -> Option<Evidence> {
     let Cause::Cordoned { .. } = causes.cause()? else { return None };
-    pods_ahead::taking_room(cluster, pod, &causes.nodes).map(Finding::RoomTaken)
+    pods_ahead::taking_room(cluster, pod, &causes.nodes).map(Evidence::RoomTaken)
 }
 
-fn difference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+fn difference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Evidence> {
     let own = setting_of(pod, cause)?;
     let differing = |other: &Pod| setting_of(other, cause).filter(|it| *it != own);
     // An operator may use the template of its custom resource in any way.
@@ -238,14 +238,14 @@ fn difference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Fin
         && let Some(setting) = differing(&Pod { spec: workload.template().spec.clone(), ..Pod::default() })
     {
         let name = WorkloadName { kind: workload.kind_name().into(), key: workload.key() };
-        return Some(Finding::DiffersFromTemplate(name, setting));
+        return Some(Evidence::DiffersFromTemplate(name, setting));
     }
     let siblings = cluster.pods_of(&cluster.replica_owner(pod));
     let mut ready = siblings.iter().filter(|it| is_ready(it));
-    ready.find_map(|it| Some(Finding::DiffersFromSibling(it.key(), differing(it)?)))
+    ready.find_map(|it| Some(Evidence::DiffersFromSibling(it.key(), differing(it)?)))
 }
 
-fn runs_elsewhere(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+fn runs_elsewhere(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Evidence> {
     use OutsideCause::{Image, PodSandbox, VolumeMount};
     if !matches!(cause, Cause::Outside(Image { .. } | PodSandbox { .. } | VolumeMount { .. })) {
         return None;
@@ -258,25 +258,25 @@ fn runs_elsewhere(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option
             && other.spec.node_name != pod.spec.node_name
             && is_ready(other)
     })?;
-    Some(Finding::RunsElsewhere(twin.key(), twin.spec.node_name.clone()))
+    Some(Evidence::RunsElsewhere(twin.key(), twin.spec.node_name.clone()))
 }
 
-fn claim_reference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+fn claim_reference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Evidence> {
     match cause {
-        Cause::Claim { claim, problem: ClaimProblem::Missing { nearest: None } } => {
+        Cause::Claim { claim, detail: ClaimCause::Missing { nearest: None } } => {
             let namesake =
                 cluster.objects().persistent_volume_claims.keys().find(|it| it.name == claim.name)?;
-            Some(Finding::ClaimElsewhere(namesake.namespace.clone()))
+            Some(Evidence::ClaimElsewhere(namesake.namespace.clone()))
         }
         Cause::Outside(OutsideCause::VolumeMount { error: None, .. } | OutsideCause::Starting { .. }) => {
             let mut seen = BTreeSet::new();
-            Some(Finding::ClaimListedTwice(pod.claim_names().find(|name| !seen.insert(*name))?.into()))
+            Some(Evidence::ClaimListedTwice(pod.claim_names().find(|name| !seen.insert(*name))?.into()))
         }
         _ => None,
     }
 }
 
-fn bypassed_binding(cluster: ClusterState<'_>, pod: &Pod) -> Option<Finding> {
+fn bypassed_binding(cluster: ClusterState<'_>, pod: &Pod) -> Option<Evidence> {
     if !pod.is_assigned() {
         return None;
     }
@@ -289,11 +289,11 @@ fn bypassed_binding(cluster: ClusterState<'_>, pod: &Pod) -> Option<Finding> {
             claim.spec.volume_name.is_empty() && !claim.metadata.annotations.contains_key(SELECTED_NODE);
         Some(is_untouched && class.volume_binding_mode.as_deref() == Some("WaitForFirstConsumer"))
     };
-    claim_keys(pod).find(|key| waits_for_scheduler(key) == Some(true)).map(Finding::BypassedBinding)
+    claim_keys(pod).find(|key| waits_for_scheduler(key) == Some(true)).map(Evidence::BypassedBinding)
 }
 
 /// An init container that shows no error often waits for another pod of its application, such as a driver.
-fn failing_neighbor(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+fn failing_neighbor(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Evidence> {
     let Cause::Outside(OutsideCause::InitContainer(container)) = cause else { return None };
     if container.exit_code.is_some() {
         return None;
@@ -305,21 +305,21 @@ fn failing_neighbor(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Opti
     neighbors.find_map(|neighbor| {
         let status = &cluster.inventory.pod_columns.get(&neighbor.key())?.status;
         (!is_progress(status) && !is_ready(neighbor))
-            .then(|| Finding::FailingNeighbor(neighbor.key(), status.clone()))
+            .then(|| Evidence::FailingNeighbor(neighbor.key(), status.clone()))
     })
 }
 
 /// Returns the source of a workload that is in the pod's way, if deleting the workload would only bring it back.
-fn generated_holder(cluster: ClusterState<'_>, cause: &Cause) -> Option<Finding> {
+fn generated_holder(cluster: ClusterState<'_>, cause: &Cause) -> Option<Evidence> {
     let (Cause::HostPort { holders, .. } | Cause::AntiAffinity { holders, .. }) = cause else { return None };
 
     holders.iter().filter(|holder| !holder.is_own).find_map(|holder| {
         let source = labeled_source(cluster.objects().pods.get(holder.pods.first()?)?)?;
-        Some(Finding::Generated(holder.workload.clone(), source))
+        Some(Evidence::Generated(holder.workload.clone(), source))
     })
 }
 
-fn generator(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+fn generator(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Evidence> {
     if let Cause::Claim { claim, .. } | Cause::Outside(OutsideCause::Provisioning { claim, .. }) = cause {
         let owner = cluster.objects().persistent_volume_claims.get(claim)?.metadata.controller()?;
         let by = match owner.kind.as_str() {
@@ -329,7 +329,7 @@ fn generator(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Find
                 key: NamespacedName::new(claim.namespace.clone(), owner.name.as_str()),
             },
         };
-        return Some(Finding::Generated(
+        return Some(Evidence::Generated(
             WorkloadName { kind: "PersistentVolumeClaim".into(), key: claim.clone() },
             by,
         ));
@@ -337,10 +337,10 @@ fn generator(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Find
 
     let object = cluster.replica_owner(pod);
     let top = labeled_source(pod).unwrap_or_else(|| cluster.workload_of(pod));
-    (object != top && cause.may_be_in_template()).then_some(Finding::Generated(object, top))
+    (object != top && cause.may_be_in_template()).then_some(Evidence::Generated(object, top))
 }
 
-fn autoscaler(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+fn autoscaler(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Evidence> {
     use Cause::{AntiAffinity, Fragmented, Full, HostPort, OldRevision, PodLimit, Spread};
     let workload = cluster.replica_owner(pod);
     let autoscaler = cluster.autoscaler_of(&workload)?.clone();
@@ -354,10 +354,10 @@ fn autoscaler(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Fin
             | PodLimit { .. }
             | Spread(_)
     )
-    .then_some(Finding::Scaled(workload, autoscaler))
+    .then_some(Evidence::Scaled(workload, autoscaler))
 }
 
-impl Finding {
+impl Evidence {
     /// Returns whether the finding is that an operator has created `pod` with another setting than its ready siblings.
     pub(crate) fn is_operators_exception(&self, cluster: ClusterState<'_>, pod: &Pod) -> bool {
         let is_custom = |owner: &OwnerReference| WorkloadKind::of_owner(owner) == WorkloadKind::Custom;
@@ -372,7 +372,7 @@ impl Finding {
     }
 }
 
-impl Display for Finding {
+impl Display for Evidence {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Provider(need, provider) => provider.describe(need, f),

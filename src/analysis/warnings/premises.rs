@@ -1,4 +1,4 @@
-//! Decides for one finding of an answer whether the input has evidence against it.
+//! Decides for one statement of an answer whether the input has evidence against it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,13 +6,13 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 
 use super::assumption::{Action, Assumption};
-use super::doubt::Doubt;
+use super::doubted_assumption::DoubtedAssumption;
 use super::list::Warnings;
 use super::unread::Unwatched;
 use super::warning::{Warning, WarningSubject};
 use crate::cluster::gaps::GapEvidence;
 
-/// What a finding depends on.
+/// What a statement depends on.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Premise<'a> {
     /// The objects that the input has, whatever it lacks.
@@ -28,16 +28,16 @@ pub(crate) enum Premise<'a> {
 }
 
 /// The warnings of an answer, before it is known whether its verdict depends on them.
-pub(crate) struct Evidence<'a> {
+pub(crate) struct PremiseCheck<'a> {
     pub(super) sandbox: &'a Sandbox,
     pub warnings: Warnings,
     /// The doubt about each assumption that has one.
-    pub(super) doubted: BTreeMap<Assumption, Doubt>,
+    pub(super) doubted: BTreeMap<Assumption, DoubtedAssumption>,
     /// The pods that fit on no existing node, whatever the input lacks.
     pub(super) unschedulable: BTreeSet<NamespacedName>,
 }
 
-impl Evidence<'_> {
+impl PremiseCheck<'_> {
     /// Returns a warning that puts a premise in doubt.
     pub fn against(&self, premise: Premise<'_>) -> Option<&Warning> {
         self.warnings.inconclusive().find(|warning| self.contradicts(warning, premise))
@@ -60,7 +60,9 @@ impl Evidence<'_> {
     fn contradicts_action(&self, subject: &WarningSubject, action: Action<'_>) -> bool {
         let assumptions = action.assumptions(self.sandbox.api().objects(), self.sandbox.inventory());
         match subject {
-            WarningSubject::Doubt(doubt) => assumptions.iter().any(|it| self.doubted.get(it) == Some(doubt)),
+            WarningSubject::Assumption(doubt) => {
+                assumptions.iter().any(|it| self.doubted.get(it) == Some(doubt))
+            }
             WarningSubject::Unread(unread) => {
                 assumptions.iter().flat_map(Unwatched::behind).any(|group| unread.includes(*group))
             }

@@ -12,7 +12,7 @@ use schedscope_api::{Duration, NamespacedName, Str, Time};
 use super::reports::ClusterReport;
 use super::vendors::suggests_device;
 use crate::autoscaling::NODE_START;
-use crate::causes::{Cause, ClaimProblem, OutsideCause, TaintClass, VolumeInUse, known_taint};
+use crate::causes::{Cause, ClaimCause, OutsideCause, TaintClass, VolumeInUse, known_taint};
 use crate::cluster::ClusterState;
 
 const PROVISIONING: Duration = Duration::from_secs(2 * 60);
@@ -125,7 +125,7 @@ fn for_pod(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<(Proce
     let status = cluster.inventory.pod_columns.get(&pod.key()).map(|it| &*it.status);
 
     let (process, start) = match cause {
-        Cause::Claim { claim, problem: ClaimProblem::NotProvisioned { is_driver_missing: false, .. } } => {
+        Cause::Claim { claim, detail: ClaimCause::NotProvisioned { is_driver_missing: false, .. } } => {
             (Process::Provisioning, claimed(claim).or(created))
         }
         Cause::Outside(cause) => match cause {

@@ -23,7 +23,7 @@ use super::webhooks::SilentWebhook;
 use crate::causes::outside::provisioner::{csi_driver, is_csi_driver};
 use crate::causes::outside::{CreateFailure, missing_pods, top_controller};
 use crate::causes::{
-    AffinityTargets, Cause, ClaimProblem, DiagnosisOutcome, OutsideCause, TaintClass, WorkloadName,
+    AffinityTargets, Cause, ClaimCause, DiagnosisOutcome, OutsideCause, TaintClass, WorkloadName,
     daemon_node, find_causes, known_taint,
 };
 use crate::cluster::ClusterState;
@@ -159,7 +159,7 @@ fn blames_provider(cause: &Cause) -> bool {
             *error == Some(StartupError::DriverMissing)
         }
         Cause::Outside(OutsideCause::VolumeAttach { .. })
-        | Cause::Claim { problem: ClaimProblem::Capacity { unregistered_driver: None, .. }, .. } => false,
+        | Cause::Claim { detail: ClaimCause::Capacity { unregistered_driver: None, .. }, .. } => false,
         _ => true,
     }
 }
@@ -190,13 +190,12 @@ impl Need {
             Cause::ResourceNotAdvertised { resource, is_elsewhere: false, nearest: None, .. } => {
                 resource.contains('/').then(|| Self::Resource(resource.clone()))
             }
-            Cause::Claim { problem: ClaimProblem::NotProvisioned { provisioner, .. }, .. }
+            Cause::Claim { detail: ClaimCause::NotProvisioned { provisioner, .. }, .. }
             | Cause::Outside(OutsideCause::Provisioning { provisioner: Some(provisioner), .. }) => {
                 Some(Self::Volume(provisioner.clone()))
             }
             Cause::Claim {
-                problem: ClaimProblem::Capacity { unregistered_driver, largest: None, .. },
-                ..
+                detail: ClaimCause::Capacity { unregistered_driver, largest: None, .. }, ..
             } => unregistered_driver.clone().map(Self::Mount).or_else(|| driver().map(Self::Volume)),
             Cause::Outside(OutsideCause::VolumeAttach { .. }) => driver().map(Self::Volume),
             Cause::Outside(OutsideCause::VolumeMount { .. }) => driver().map(Self::Mount),

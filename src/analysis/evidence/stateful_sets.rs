@@ -4,12 +4,12 @@ use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{StatefulSetSpec, Workload, WorkloadSpec};
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin};
 
-use super::finding::Finding;
+use super::search::Evidence;
 use crate::causes::{Cause, OutsideCause, outside};
 use crate::cluster::ClusterState;
 
 /// Returns the evidence that a pod keeps an old revision until it is deleted. `cause` is what blocks it.
-pub(super) fn outdated_pod(cluster: ClusterState<'_>, pod: &Pod, cause: Option<&Cause>) -> Option<Finding> {
+pub(super) fn outdated_pod(cluster: ClusterState<'_>, pod: &Pod, cause: Option<&Cause>) -> Option<Evidence> {
     if pod.is_terminating() || pod.is_terminal() {
         return None;
     }
@@ -23,7 +23,7 @@ pub(super) fn outdated_pod(cluster: ClusterState<'_>, pod: &Pod, cause: Option<&
 
     let is_on_delete = spec.update_strategy.type_ == "OnDelete";
     let applies = cause.map_or(is_on_delete, Cause::may_be_in_template) && is_outdated(set, spec, pod);
-    applies.then_some(Finding::OldRevision { is_on_delete })
+    applies.then_some(Evidence::OldRevision { is_on_delete })
 }
 
 /// Returns whether a StatefulSet fails to update this Running pod, or has work that waits for it to become ready.
@@ -63,7 +63,7 @@ fn is_outdated(set: &Workload, spec: &StatefulSetSpec, pod: &Pod) -> bool {
 }
 
 /// Asks the simulated controller, as `fix` does before it replaces Pending pods.
-fn outdated_unbound_pod(cluster: ClusterState<'_>, pod: &Pod) -> Option<Finding> {
+fn outdated_unbound_pod(cluster: ClusterState<'_>, pod: &Pod) -> Option<Evidence> {
     let workload = cluster.declared_workload(pod, false)?;
     let is_on_delete = match &workload.spec {
         WorkloadSpec::StatefulSet(spec) if !spec.update_strategy.is_recreate() => {
@@ -73,5 +73,5 @@ fn outdated_unbound_pod(cluster: ClusterState<'_>, pod: &Pod) -> Option<Finding>
         _ => return None,
     };
     let own = cluster.workloads.progress(workload)?.pods.into_iter().find(|it| it.pod.uid() == pod.uid())?;
-    (!own.is_updated && !own.is_below_partition).then_some(Finding::OldRevision { is_on_delete })
+    (!own.is_updated && !own.is_below_partition).then_some(Evidence::OldRevision { is_on_delete })
 }

@@ -34,7 +34,7 @@ const MAX_MOUNT_EVENT_AGE: Duration = Duration::from_secs(15 * 60);
 
 /// An assumption, and what the input shows against it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Doubt {
+pub struct DoubtedAssumption {
     assumption: Assumption,
     evidence: Observation,
 }
@@ -85,7 +85,7 @@ pub(super) fn doubts(
     assumptions: &BTreeSet<Assumption>,
     loaded: &LoadedState,
     sandbox: &Sandbox,
-) -> BTreeMap<Assumption, Doubt> {
+) -> BTreeMap<Assumption, DoubtedAssumption> {
     let cluster = ClusterState {
         scheduler: &loaded.scheduler,
         inventory: &loaded.inventory,
@@ -99,7 +99,7 @@ pub(super) fn doubts(
     for assumption in assumptions {
         if let Some(evidence) = evidence_against(assumption, cluster, &|| *last_created) {
             let first = *first_doubted.entry(evidence.clone()).or_insert(assumption);
-            doubts.insert(assumption.clone(), Doubt { assumption: first.clone(), evidence });
+            doubts.insert(assumption.clone(), DoubtedAssumption { assumption: first.clone(), evidence });
         }
     }
     doubts
@@ -391,7 +391,7 @@ const fn is_unsimulated(cause: &OutsideCause) -> bool {
     )
 }
 
-impl Doubt {
+impl DoubtedAssumption {
     /// Whether the evidence is that the cluster's scheduler disagrees with the simulation.
     pub(super) const fn is_disagreement(&self) -> bool {
         matches!(self.evidence, Observation::Rejected(_))

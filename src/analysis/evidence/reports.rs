@@ -126,7 +126,7 @@ pub(crate) fn pod_reports(
     }
 
     let verdict = pod.condition("PodScheduled").map(|it| normalize_message(&it.message));
-    walk.found.retain(|Finding { relation, observation, .. }| {
+    walk.found.retain(|Match { relation, observation, .. }| {
         let is_of_namesake = !observation.uid.is_empty() && observation.uid != *pod.uid();
         let is_verdict = &*observation.reason == "FailedScheduling"
             && (pod.is_assigned() || verdict.as_ref() == Some(&observation.message));
@@ -177,7 +177,7 @@ enum Relation {
     Context,
 }
 
-struct Finding<'a> {
+struct Match<'a> {
     relation: Relation,
     object: ObjectId,
     observation: &'a Observation,
@@ -187,7 +187,7 @@ struct Finding<'a> {
 struct Walk<'a> {
     reported: &'a Reported,
     visited: BTreeSet<ObjectId>,
-    found: Vec<Finding<'a>>,
+    found: Vec<Match<'a>>,
 }
 
 impl<'a> Walk<'a> {
@@ -205,7 +205,7 @@ impl<'a> Walk<'a> {
             object.observations.iter().filter(|it| !explains_kept_node(id.parts().0, &it.reason))
         {
             if observation.channel == Channel::Status || observation.at.is_none() || observation.at >= since {
-                self.found.push(Finding { relation, object: id.clone(), observation });
+                self.found.push(Match { relation, object: id.clone(), observation });
             }
         }
     }
@@ -228,7 +228,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Returns the most significant findings that add something to `cause`.
+    /// Returns the most significant matches that add something to `cause`.
     fn select(self, cause: &Cause, now: Option<Time>) -> Vec<ClusterReport> {
         let mut found = self.found;
         if found.is_empty() {
@@ -236,7 +236,7 @@ impl<'a> Walk<'a> {
         }
 
         // A routine Event, such as `Pulling`, shows where a pod stands if nothing else does.
-        let is_routine = |it: &Finding<'_>| it.observation.channel == Channel::Routine;
+        let is_routine = |it: &Match<'_>| it.observation.channel == Channel::Routine;
         let is_past_start = matches!(
             cause,
             Cause::Outside(
@@ -258,8 +258,8 @@ impl<'a> Walk<'a> {
         let mut seen = BTreeSet::new();
         let mut counts = BTreeMap::<Relation, usize>::new();
         let mut turns = Vec::new();
-        for finding in found {
-            let Observation { reason, message, .. } = finding.observation;
+        for matched in found {
+            let Observation { reason, message, .. } = matched.observation;
             let text: &str = if message.is_empty() { reason } else { message.trim_end_matches('.') };
             let is_stated =
                 !message.is_empty() && stated.contains(text) || is_not_created && &**reason == "FailedCreate";
@@ -274,21 +274,21 @@ impl<'a> Walk<'a> {
             }
 
             // The relations take turns, so that linked objects cannot displace what `kubectl describe` shows.
-            let count = counts.entry(finding.relation).or_default();
-            turns.push((*count + usize::from(finding.relation == Relation::Context), finding));
+            let count = counts.entry(matched.relation).or_default();
+            turns.push((*count + usize::from(matched.relation == Relation::Context), matched));
             *count += 1;
         }
 
         turns.sort_by_key(|(turn, _)| *turn);
         turns.truncate(MAX_REPORTS);
-        turns.sort_by_key(|(_, finding)| finding.relation);
+        turns.sort_by_key(|(_, matched)| matched.relation);
 
         // The state of a container has the same error as its Events.
         let is_classified =
             matches!(cause, Cause::Outside(OutsideCause::InitContainer(_) | OutsideCause::NotReady { .. }))
                 || is_past_start
                 || has_image_error;
-        let reports = turns.into_iter().map(|(_, Finding { object, observation, .. })| ClusterReport {
+        let reports = turns.into_iter().map(|(_, Match { object, observation, .. })| ClusterReport {
             object: object.label(),
             reporter: observation.reporter.to_string(),
             reason: observation.reason.to_string(),
