@@ -50,6 +50,14 @@ impl Instruction {
     pub(crate) fn wait(text: impl Into<String>) -> Self {
         Self { actor: Actor::Controller, text: text.into(), command: None }
     }
+
+    /// Returns what to do about an unreachable node that keeps a pod or a volume.
+    pub(crate) fn restore_node(node: &str) -> Self {
+        Self::administrator(format!(
+            "Restore {node}. If it is shut down, and only then, give it the taint \
+         node.kubernetes.io/out-of-service:NoExecute, which removes its pods and detaches its volumes."
+        ))
+    }
 }
 
 impl fmt::Display for Instruction {

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schedscope_api::inventory::{Inventory, PodAutoscaler};
+use schedscope_api::inventory::{Coverage, Inventory, PodAutoscaler};
 use schedscope_api::objects::{PersistentVolumeClaim, Pod};
 use schedscope_api::workload_name::{WorkloadName, apparent_owner, controller_of};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
-use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
+use schedscope_api::{Kind, NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin, Workloads};
 use schedscope_scheduler::Scheduler;
@@ -47,6 +47,11 @@ impl<'a> ClusterState<'a> {
     /// Returns the objects.
     pub fn objects(self) -> &'a ObjectStore {
         self.scheduler.objects()
+    }
+
+    /// Returns whether a node that is not in the input is known not to exist.
+    pub(crate) fn has_all_nodes(self) -> bool {
+        !self.inventory.is_snapshot || *self.inventory.coverage(Kind::Node.as_str()) == Coverage::Listed
     }
 
     /// Returns a pod that has ended in the input, unless another pod has its name now.

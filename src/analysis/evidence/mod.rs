@@ -1,10 +1,10 @@
 //! What the other objects of the input show about the origin of a cause, and what the cluster's components report.
 
 mod chain;
-mod comparisons;
 mod custom_gangs;
 mod kubelet_actions;
 mod late_binding;
+mod node_platform;
 mod pods_ahead;
 mod providers;
 mod reports;
@@ -16,7 +16,7 @@ mod waits;
 mod webhooks;
 
 pub use chain::Cycle;
-pub use comparisons::{NodePlatform, VolumeHolder};
+pub use node_platform::NodePlatform;
 pub use providers::{Exclusion, Need, Provider};
 pub use reports::ClusterReport;
 pub(crate) use reports::{pod_reports, workload_reports};

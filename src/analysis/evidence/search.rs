@@ -13,10 +13,10 @@ use schedscope_sandbox::pod_timing::is_progress;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
 use super::chain::{Chain, Cycle};
-use super::comparisons::{NodePlatform, VolumeHolder};
 use super::custom_gangs::IncompleteGang;
 use super::kubelet_actions::{ResizeReservation, StoppedReplica};
 use super::late_binding::LateBinding;
+use super::node_platform::NodePlatform;
 use super::pods_ahead;
 use super::providers::{Need, Provider, is_ready};
 use super::reports::ClusterReport;
@@ -25,7 +25,7 @@ use super::vendors::labeled_source;
 use super::waits::Wait;
 use crate::causes::{
     Cause, Causes, ClaimCause, OutsideCause, Oversize, SelectorAuthor, SelectorSource, Setting, Shortage,
-    TinyRequest, WorkloadName, outside, tiny_memory_request,
+    TinyRequest, VolumeHolder, WorkloadName, outside, tiny_memory_request,
 };
 use crate::cluster::ClusterState;
 use crate::cluster::dependencies::claim_keys;
@@ -203,9 +203,14 @@ fn of_chain(chain: Chain) -> Vec<Evidence> {
 
 /// Returns the most telling difference between the pod and another object.
 fn comparison(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Evidence> {
-    VolumeHolder::find(cluster, pod, cause)
-        .map(Evidence::VolumeHolder)
-        .or_else(|| NodePlatform::find(cluster, pod, cause).map(Evidence::NodePlatform))
+    if let Cause::Outside(OutsideCause::VolumeInUse(volume)) = cause
+        && let Some(holder) = volume.holder_to_join(cluster, pod)
+    {
+        return Some(Evidence::VolumeHolder(holder));
+    }
+
+    NodePlatform::find(cluster, pod, cause)
+        .map(Evidence::NodePlatform)
         .or_else(|| runs_elsewhere(cluster, pod, cause))
         .or_else(|| difference(cluster, pod, cause))
 }
@@ -215,7 +220,9 @@ fn stuck_terminating(cluster: ClusterState<'_>, cause: &Cause) -> Option<Evidenc
     let awaited = match cause {
         Cause::Preempting { victims, .. } => victims.as_slice(),
         Cause::Claim { detail: ClaimCause::InUse(holder), .. } => std::slice::from_ref(holder),
-        Cause::Outside(OutsideCause::VolumeInUse(it)) if !it.is_node_lost => it.holder.as_slice(),
+        Cause::Outside(OutsideCause::VolumeInUse(volume)) => {
+            volume.awaited_pod().map_or(&[][..], std::slice::from_ref)
+        }
         _ => &[],
     };
 

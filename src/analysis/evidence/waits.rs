@@ -12,7 +12,7 @@ use schedscope_api::{Duration, NamespacedName, Str, Time};
 use super::reports::ClusterReport;
 use super::vendors::suggests_device;
 use crate::autoscaling::NODE_START;
-use crate::causes::{Cause, ClaimCause, OutsideCause, TaintClass, VolumeInUse, known_taint};
+use crate::causes::{Cause, ClaimCause, OutsideCause, TaintClass, known_taint};
 use crate::cluster::ClusterState;
 
 const PROVISIONING: Duration = Duration::from_secs(2 * 60);
@@ -132,7 +132,7 @@ fn for_pod(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<(Proce
             OutsideCause::Provisioning { claim, is_driver_missing: false, .. } => {
                 (Process::Provisioning, claimed(claim).max(created))
             }
-            OutsideCause::VolumeInUse(VolumeInUse { holder: None, is_node_lost: false, .. }) => {
+            OutsideCause::VolumeInUse(volume) if volume.awaits_detachment() => {
                 (Process::Detachment, scheduled)
             }
             OutsideCause::Starting { .. } => (Process::PodStart, scheduled),

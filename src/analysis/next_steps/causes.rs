@@ -73,7 +73,7 @@ fn outside(cx: Context<'_>, cause: &OutsideCause) -> Option<Instruction> {
             Some(claims::install_driver(driver))
         }
         OutsideCause::Provisioning { claim, .. } => claims::for_provisioning(cx, claim),
-        OutsideCause::VolumeInUse(in_use) => claims::for_volume_in_use(in_use),
+        OutsideCause::VolumeInUse(volume) => volume.instruction(),
 
         OutsideCause::VolumeAttach { node, error } | OutsideCause::VolumeMount { node, error } => {
             kubelet::for_volume(node, error.as_ref()?)

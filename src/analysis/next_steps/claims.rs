@@ -4,8 +4,7 @@ use schedscope_api::objects::NO_PROVISIONER;
 use schedscope_api::{NamespacedName, Str};
 
 use super::context::Context;
-use super::nodes;
-use crate::causes::{ClaimCause, DeviceCause, HolderRole, VolumeInUse, VolumeLocation, VolumeMismatch};
+use crate::causes::{ClaimCause, DeviceCause, VolumeLocation, VolumeMismatch};
 use crate::instruction::Instruction;
 use crate::wording::listed;
 
@@ -176,26 +175,6 @@ pub(super) fn for_conflict(volumes: &[VolumeLocation]) -> Instruction {
          volumeBindingMode: WaitForFirstConsumer prevents this for new claims.",
         listed(&claims, MAX_NAMES)
     ))
-}
-
-pub(super) fn for_volume_in_use(in_use: &VolumeInUse) -> Option<Instruction> {
-    let node = &in_use.node;
-
-    Some(match in_use.holder_is {
-        _ if in_use.is_node_lost => nodes::restore(node),
-        _ if in_use.holder.is_none() => Instruction::administrator(format!(
-            "Read the logs of the CSI driver's controller and of the kubelet on {node}, which have not released the \
-             volume."
-        )),
-        HolderRole::Terminating => {
-            Instruction::wait("The volume is detached when the terminating pod has stopped.")
-        }
-        HolderRole::Replica => Instruction::owner(
-            "A ReadWriteOnce volume is attached to one node at a time. Run one replica, give each its own claim with \
-             a StatefulSet, or use a ReadWriteMany volume.",
-        ),
-        HolderRole::OldRevision | HolderRole::Other => return None,
-    })
 }
 
 pub(super) fn for_devices(detail: &DeviceCause) -> Option<Instruction> {

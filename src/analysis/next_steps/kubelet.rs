@@ -138,7 +138,7 @@ pub(super) fn for_starting(cx: Context<'_>, node: &str) -> Option<Instruction> {
 
 pub(super) fn for_termination(node: &str, block: &TerminationBlock) -> Instruction {
     match block {
-        TerminationBlock::NodeUnreachable => nodes::restore(node),
+        TerminationBlock::NodeUnreachable => Instruction::restore_node(node),
         TerminationBlock::Finalizer(name) => Instruction::administrator(format!(
             "Check the controller that owns the finalizer {name}. Removing the finalizer skips its cleanup."
         )),

@@ -98,14 +98,6 @@ pub(super) fn repair(condition: &str) -> Instruction {
     })
 }
 
-/// Returns what to do about an unreachable node that keeps a pod or a volume.
-pub(super) fn restore(node: &str) -> Instruction {
-    Instruction::administrator(format!(
-        "Restore {node}. If it is shut down, and only then, give it the taint \
-         node.kubernetes.io/out-of-service:NoExecute, which removes its pods and detaches its volumes."
-    ))
-}
-
 pub(super) fn for_pod_limit(limit: i64) -> Instruction {
     Instruction::administrator(format!(
         "The limit of {limit} pods is the kubelet's maxPods. A higher one requires enough pod IP addresses per node, \

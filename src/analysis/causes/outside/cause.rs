@@ -9,6 +9,7 @@ use schedscope_api::{Duration, NamespacedName, Str};
 use super::preemption_loop::PreemptionLoop;
 use super::queue::{SkippedRequeue, Starvation};
 use super::resize::PendingResize;
+use super::volume_in_use::VolumeInUse;
 
 /// The time within which kube-scheduler retries an unschedulable pod without an event: 5 minutes, checked every 30 s.
 pub(crate) const PERIODIC_RETRY: Duration = Duration::from_secs(330);
@@ -271,36 +272,6 @@ pub struct KnownGate {
     pub condition: &'static str,
     /// The pod label that names the queue, if the controller has queues.
     pub queue_label: Option<&'static str>,
-}
-
-/// A volume that is attached to, or used on, another node than that of the pod.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct VolumeInUse {
-    /// The pod's claim.
-    pub claim: NamespacedName,
-    /// The node of the waiting pod.
-    pub own_node: Str,
-    /// The node that has the volume.
-    pub node: Str,
-    /// Whether that node is not ready or no longer exists, so that it cannot release the volume.
-    pub is_node_lost: bool,
-    /// The pod that uses the volume there, or `None` if only a VolumeAttachment remains.
-    pub holder: Option<NamespacedName>,
-    /// How the holder is related to the waiting pod.
-    pub holder_is: HolderRole,
-}
-
-/// How the pod that holds a volume is related to the pod that waits for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HolderRole {
-    /// It belongs to another revision of the same workload.
-    OldRevision,
-    /// It is a replica of the same revision.
-    Replica,
-    /// It is being deleted.
-    Terminating,
-    /// It belongs to another workload, or there is no such pod.
-    Other,
 }
 
 /// The API server's rejection of a pod.

@@ -14,7 +14,7 @@ mod startup;
 mod termination;
 mod text;
 mod update;
-mod volumes;
+mod volume_in_use;
 
 use schedscope_api::objects::Pod;
 
@@ -25,16 +25,14 @@ use queue::Starvation;
 
 pub(crate) use cause::CreateFailureKind;
 pub(crate) use cause::PERIODIC_RETRY;
-pub use cause::{
-    CreateFailure, Gate, GateOwner, HolderRole, KnownGate, OutsideCause, TerminationBlock, Unreadiness,
-    VolumeInUse,
-};
+pub use cause::{CreateFailure, Gate, GateOwner, KnownGate, OutsideCause, TerminationBlock, Unreadiness};
 pub use creation::{MissingPods, missing_pods, top_controller, unexplained_missing_pods};
 pub(crate) use creation::{inactive_controller, reported_rejection};
 pub use finished::last_pod_of_job;
 pub(crate) use queue::SkippedRequeue;
 pub use resize::{PendingResize, ResizePreemption};
 pub(crate) use schedulers::{MAX_EVALUATIONS, is_overdue, unattempted_pod};
+pub use volume_in_use::{VolumeHolder, VolumeInUse};
 
 /// Returns the cause for a pod that no scheduler attempts, that has a node and does not start, work or stop, or
 /// that has ended without success.

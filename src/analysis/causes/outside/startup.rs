@@ -8,7 +8,8 @@ use schedscope_api::startup::StartupError;
 use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
 
 use super::cause::OutsideCause;
-use super::{finished, volumes};
+use super::finished;
+use super::volume_in_use::VolumeInUse;
 use crate::cluster::ClusterState;
 use crate::cluster::node_outage::unready_condition;
 
@@ -37,12 +38,12 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
 
     let objects = cluster.objects();
     let node = pod.spec.node_name.clone();
-    let in_use = || volumes::in_use(cluster, pod).map(OutsideCause::VolumeInUse);
+    let in_use = || VolumeInUse::find(cluster, pod).map(OutsideCause::VolumeInUse);
     // Without a kubelet, a pod that the simulation binds stays Pending, so its phase is no evidence.
     let Some(loaded) = cluster.inventory.pending_pod(pod) else { return in_use() };
 
     // A container status shows that the node has had a kubelet, so it may only be missing from the input.
-    let is_certain = volumes::has_all_nodes(cluster);
+    let is_certain = cluster.has_all_nodes();
     if objects.node(&node).is_none()
         && (is_certain || loaded.container.is_none() && !objects.nodes.is_empty())
     {
@@ -92,7 +93,7 @@ fn simulated_failure(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCaus
         StartFailure::Rejected(rejection) => finished::cause_of(cluster, pod, &PodEnd::Rejected(rejection)),
         StartFailure::NodeMissing => Some(OutsideCause::NodeMissing {
             node: pod.spec.node_name.clone(),
-            is_certain: volumes::has_all_nodes(cluster),
+            is_certain: cluster.has_all_nodes(),
         }),
         StartFailure::ImageAbsent(image) => {
             let mut containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);

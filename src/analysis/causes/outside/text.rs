@@ -9,9 +9,7 @@ use schedscope_api::startup::StartupError;
 use schedscope_api::time::format_age;
 use schedscope_api::url::mask_urls;
 
-use super::cause::{
-    CreateFailure, Gate, GateOwner, HolderRole, OutsideCause, TerminationBlock, Unreadiness, VolumeInUse,
-};
+use super::cause::{CreateFailure, Gate, GateOwner, OutsideCause, TerminationBlock, Unreadiness};
 use crate::wording::{counted, listed};
 
 /// Maximum number of further gates that are named.
@@ -195,31 +193,6 @@ impl Display for OutsideCause {
                 let verb = if *is_predicted { "cannot be created" } else { "are not created" };
                 write!(f, "Pods {verb}: {}", clause(message))
             }
-        }
-    }
-}
-
-impl Display for VolumeInUse {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self { claim, own_node, node, is_node_lost, holder, holder_is } = self;
-        write!(f, "Scheduled on {own_node}, but the ReadWriteOnce volume of claim {} ", claim.name)?;
-
-        let holder = match holder {
-            _ if *is_node_lost => {
-                return write!(f, "is still attached to {node}, which is down and cannot release it");
-            }
-            None => return write!(f, "is still attached to {node}, where no pod uses it"),
-            Some(holder) => &holder.name,
-        };
-
-        write!(f, "is in use on {node} by ")?;
-        match holder_is {
-            HolderRole::OldRevision => {
-                write!(f, "the old pod {holder}, which the rolling update keeps until this pod is ready")
-            }
-            HolderRole::Replica => write!(f, "the replica {holder}"),
-            HolderRole::Terminating => write!(f, "the terminating pod {holder}"),
-            HolderRole::Other => write!(f, "pod {holder}"),
         }
     }
 }

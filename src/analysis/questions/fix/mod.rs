@@ -3,7 +3,7 @@
 //! kube-scheduler has no equivalent. `remedies` proposes [`Change`]s for the pod's diagnosis. `plan` turns them
 //! into [`FixStep`]s against the object that the user owns. A step yields both its kubectl command and its edit of a
 //! sandbox from the same patch document, so `trial` verifies what is printed. `search` combines and ranks.
-//! `next_steps` has what no simulation can verify.
+//! What no simulation can verify comes from `crate::next_steps`.
 
 mod change;
 mod consequence;

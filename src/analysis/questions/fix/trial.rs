@@ -22,7 +22,7 @@ use super::report::{FixResult, RuleResult};
 use super::step::FixStep;
 use crate::analysis::AnalysisError;
 use crate::autoscaling::{Arrival, Estimator, NewNode, PoolAnswer, PoolReason};
-use crate::causes::{Cause, OutsideCause, VolumeInUse, WorkloadName};
+use crate::causes::{Cause, OutsideCause, WorkloadName};
 use crate::cluster::ClusterState;
 use crate::diagnosis::{Diagnosis, diagnose};
 use crate::placement::{Placement, nodes_of, rule_name, violation};
@@ -269,19 +269,19 @@ impl Baseline<'_> {
     /// Returns whether the bound pod waited for another pod's volume, and `remaining` only reflects that wait.
     /// No kubelet or attach/detach controller is simulated, so statuses, Events and attachments stay as loaded.
     fn is_volume_released(&self, remaining: &Cause) -> bool {
-        let is_stale = matches!(
-            remaining,
+        let is_stale = match remaining {
+            Cause::Outside(OutsideCause::VolumeInUse(volume)) => volume.awaits_detachment(),
             Cause::Outside(
                 OutsideCause::Starting { .. }
-                    | OutsideCause::VolumeAttach { error: None | Some(StartupError::MultiAttach), .. }
-                    | OutsideCause::VolumeMount { error: None, .. }
-                    | OutsideCause::VolumeInUse(VolumeInUse { holder: None, is_node_lost: false, .. })
-            )
-        );
+                | OutsideCause::VolumeAttach { error: None | Some(StartupError::MultiAttach), .. }
+                | OutsideCause::VolumeMount { error: None, .. },
+            ) => true,
+            _ => false,
+        };
         is_stale
             && matches!(
                 diagnose(ClusterState::of(self.cluster), self.owner.pod).cause(),
-                Some(Cause::Outside(OutsideCause::VolumeInUse(VolumeInUse { holder: Some(_), .. })))
+                Some(Cause::Outside(OutsideCause::VolumeInUse(volume))) if volume.has_holder()
             )
     }
 

@@ -81,7 +81,7 @@ fn failed_nodes(cause: &Cause) -> &[Str] {
         OutsideCause::Terminating { node, block: TerminationBlock::NodeUnreachable }
         | OutsideCause::NodeNotReady { node, .. }
         | OutsideCause::NotReady { node, is_node_ready: false, .. } => std::slice::from_ref(node),
-        OutsideCause::VolumeInUse(volume) if volume.is_node_lost => std::slice::from_ref(&volume.node),
+        OutsideCause::VolumeInUse(volume) => volume.lost_node().map_or(&[], std::slice::from_ref),
         _ => &[],
     }
 }

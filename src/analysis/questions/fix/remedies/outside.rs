@@ -7,7 +7,7 @@ use super::advice::Advice;
 use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use super::taints;
-use crate::causes::{Gate, HolderRole, OutsideCause, VolumeInUse};
+use crate::causes::{Gate, OutsideCause};
 use crate::evidence::Evidence;
 use crate::fix::change::{Change, Risk, TemplateEdit, UpdateStrategy};
 
@@ -24,11 +24,7 @@ pub(super) fn cause(cx: &Context<'_>, cause: &OutsideCause, out: &mut Remedies) 
             let edit = TemplateEdit::SetSchedulerName("default-scheduler".into());
             out.add(Proposal::edit(Risk::Medium, edit).with_notes([Advice::SchedulerFeatures(name.clone())]));
         }
-        OutsideCause::VolumeInUse(VolumeInUse {
-            holder_is: HolderRole::OldRevision,
-            is_node_lost: false,
-            ..
-        }) if is_deployment => {
+        OutsideCause::VolumeInUse(volume) if is_deployment && volume.blocks_rollout() => {
             out.add(Proposal::new(Risk::Medium, [Change::Strategy(UpdateStrategy::Recreate)]));
         }
         OutsideCause::VolumeInUse(_) => join_holder(cx, out),
