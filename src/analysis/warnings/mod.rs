@@ -4,10 +4,10 @@
 //! follow from five things:
 //!
 //! - the assumptions behind what the simulation did (`assumption`), and the evidence against them (`doubted_assumption`);
-//! - the kinds that are missing from the input, and the evidence for that (`gaps`);
+//! - the kinds that are missing from the input, and the evidence for that (`cluster::gaps`);
 //! - the kinds that the source has not read, or may not list (`unread`);
-//! - the kinds that each pod depends on, and in which direction they can change its outcome (`dependencies`);
-//! - the verdict that the cluster's scheduler recorded for the pod (`recorded`).
+//! - the kinds that each pod depends on, and in which direction they can change its outcome (`cluster::dependencies`);
+//! - the verdict that the cluster's scheduler recorded for the pod (`cluster::recorded`).
 //!
 //! An answer is inconclusive only if there is evidence against something that its verdict depends on, or if that was
 //! not read. Its [`Checked`] verdict is then unknown. An answer with several statements checks each one (`premises`).
