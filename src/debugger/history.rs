@@ -1,15 +1,42 @@
 //! The history of a state machine, with seeking to any position and branching from it.
 //!
-//! A machine changes only through operations and can be cloned. Its history is a list of operations with
-//! periodic clones of the machine (checkpoints). A seek restores the nearest earlier checkpoint and
-//! re-executes the operations after it. Applying an operation that differs from the next stored one starts a
-//! branch and preserves the original. A branch can also be supplied in advance, as from a recording; such a
-//! recorded branch is never modified by new operations. Its operations may contain snapshots, from which a seek
-//! starts if that is faster than starting from a checkpoint.
+//! To step backward, a debugger needs every past state. Storing them all takes too much memory, and computing one
+//! from the start takes as long as the session did.
 //!
-//! Checkpoints are spaced by the cost of re-executing the operations between them. Their total size, as
-//! estimated by the machine, is limited. Above the limit the least useful checkpoint is dropped, which thins
-//! out old ones first.
+//! A machine changes only through operations and can be cloned. Its history is therefore a list of operations with
+//! periodic clones of the machine (checkpoints). A seek restores the nearest earlier checkpoint and re-executes the
+//! operations after it.
+//!
+//! Checkpoints are spaced by the time that re-executing the operations between them takes, since one operation can
+//! cost a thousand times as much as another. Their total size, as estimated by the machine, is limited. Above the
+//! limit, the checkpoint is dropped whose removal leaves the smallest gap, relative to its distance from the
+//! current position. Short steps back then stay fast, and distant positions become slower.
+//!
+//! # Branches
+//!
+//! Applying an operation that differs from the next stored one starts a branch and preserves the original. A branch
+//! can also be supplied in advance, as from a recording; such a recorded branch is never modified by new
+//! operations. Its operations may contain snapshots, from which a seek starts if that is faster than starting from
+//! a checkpoint.
+//!
+//! # Example
+//!
+//! ```text
+//! branch 0   0 ------- 100 ------- 200 ------- 300      checkpoints at 0, 100 and 200
+//!                             \
+//! branch 1                     150 ---- 180
+//! ```
+//!
+//! A seek to 170 on branch 1 finds no checkpoint on that branch. It clones the one at 100, and executes the
+//! operations of branch 0 up to 150 and then 20 of branch 1.
+//!
+//! # Invariants
+//!
+//! - Re-executing an operation gives the same state. What it received from outside, such as an extender's response,
+//!   is stored with it and used again.
+//! - Checkpoints affect only the time of a seek, never its result. That is why their spacing may depend on the
+//!   clock.
+//! - The first checkpoint of a branch without a parent is never dropped, because nothing can compute it again.
 
 #![expect(
     clippy::disallowed_methods,

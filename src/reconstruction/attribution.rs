@@ -1,8 +1,26 @@
 //! Finds the nomination to which an eviction belongs.
 //!
 //! A victim's condition does not name its preemptor. Evictions run concurrently with scheduling cycles, so they are
-//! observed before or after the nomination, and several pods can be nominated to one node. A dry run cannot tell them
-//! apart, because the order of equal pods is not observable. The scheduler's Event can, but a tenant may have written it.
+//! observed before or after the nomination, and several pods can be nominated to one node. A dry run cannot tell
+//! them apart, because the order of equal pods is not observable. The scheduler's Event can, but a tenant may have
+//! written it.
+//!
+//! The attribution starts with the nominations to the victim's node, and removes those that are impossible by
+//! priority or by time. Three preferences then narrow the rest: that an Event names the pod, that the pod was not
+//! just waiting for earlier victims, and that both writes have the same time, as in a simulation.
+//!
+//! # Example
+//!
+//! `p` is nominated to a node, and its victim `v` begins to terminate. Twenty seconds later, `q` is nominated to
+//! the same node and `w` is evicted. Both pods have a higher priority than `w`, and there is no Event. A pod does
+//! not preempt again while its victim terminates, so `w` is attributed to `q`.
+//!
+//! # Invariants
+//!
+//! - A preference that would leave no nomination is skipped.
+//! - An Event only selects among the nominations that the watch allows, so a forged one cannot name an unrelated
+//!   pod.
+//! - If several pods remain, all are reported. None is selected by a guess.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,8 +1,35 @@
 //! The cluster states on which the cluster's scheduler can have made a decision.
 //!
+//! A watch shows when a pod was bound, but not when its node was selected, nor what the scheduler's cache held at
+//! that time. The state just before the binding is often wrong: it has changes that the scheduler had not received,
+//! and lacks the pods that it had assumed. A dry run on that state would report a correct decision as a difference.
+//!
 //! The decision was made after the pod's creation or last failure, and before its first visible consequence. The
 //! scheduler had received a prefix of the changes in that period, and had assumed the pods that it attempted
-//! earlier, whether or not their bindings were visible yet.
+//! earlier, whether or not their bindings were visible yet. A state is thus a number of changes, and an order of
+//! the nearby bindings. There are too many combinations to try, so both are ranked by likelihood, and the caller
+//! tests the states with the lowest product of the two ranks first.
+//!
+//! # Example
+//!
+//! ```text
+//! 1  pod a is created
+//! 2  pod b is created
+//! 3  node-3 is added
+//! 4  b is bound to node-2     <- the decision to explain
+//! 5  a is bound to node-1
+//! ```
+//!
+//! Before event 4, `node-1` and `node-3` are empty, and either would score higher than `node-2`. But a new pod is
+//! attempted at once, so the most likely state lacks `node-3`. And `a` was ahead in the queue, so the state has it
+//! on `node-1`, although its binding arrived later.
+//!
+//! # Invariants
+//!
+//! - A state contradicts no known order of events. Otherwise almost any decision could be reproduced, and a wrong
+//!   configuration would go unnoticed.
+//! - The list is limited, so it can lack the real state. A decision that no state reproduces is not proof of a
+//!   difference.
 
 use std::fmt;
 use std::sync::Arc;

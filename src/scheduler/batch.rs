@@ -1,8 +1,25 @@
-//! Opportunistic batching: reuses the node ranking of one cycle for subsequent equivalent pods.
+//! Opportunistic batching: reuses the node ranking of one cycle for subsequent equivalent pods (KEP-5598).
 //!
-//! Implements KEP-5598 (Opportunistic Batching). Applies only to consecutive pods that have equal signatures. If
-//! the last selected node also fits the next pod, its score is stale. The ranking is then unusable, unless the
-//! release has [`Behavior::BatchRescoring`].
+//! The pods of a large job are alike, so filtering and scoring all nodes for each repeats the same work. A
+//! *signature* holds the fields of a pod that the plugins read. After a cycle, the nodes that were scored but not
+//! selected are stored with that signature. If the next pod has the same one, the best stored node is its *hint*.
+//! Only that node is filtered, and if it passes, it is selected without scoring.
+//!
+//! One node has changed in between: the one that the previous pod got. If it is full now, the ranking of the others
+//! still holds. If it also fits the next pod, its score is stale. The ranking is then unusable, unless the release
+//! has [`Behavior::BatchRescoring`], which scores that node again and inserts it.
+//!
+//! # Example
+//!
+//! Each pod of a job needs a whole node. The first cycle ranks `a`, `b` and `c`, and selects `a`. The second pod
+//! does not fit on `a`, so it gets the hint `b`, and the third gets `c`. The fourth runs a complete cycle.
+//!
+//! # Invariants
+//!
+//! - A ranking is used only in the cycle that directly follows a successful one, and only for half a second. Other
+//!   changes of the cluster do not invalidate it.
+//! - A hint can therefore differ from the node that a complete cycle would select. Unlike the batch methods of
+//!   plugins, this changes decisions, and must match kube-scheduler.
 
 use std::cmp::Reverse;
 use std::sync::Arc;

@@ -1,4 +1,25 @@
 //! The obstacles of every node for one pod, and the choice of the nodes and the obstacle that matter.
+//!
+//! kube-scheduler's message counts the first rejection of each node. Its largest number is usually about nodes on
+//! which the pod was never meant to run, and the one reason that a user can act on is among the small ones.
+//!
+//! The root cause is therefore selected in two steps. [`Assessment::intent`] sets aside the nodes that are meant
+//! for other pods: those that the pod does not select, that lack its devices or volumes, or that are dedicated by a
+//! taint. [`Assessment::root`] then takes the most fundamental obstacle that all remaining nodes share. If they
+//! share none, it takes a spread constraint or an affinity that alone excludes a node, or else the obstacle that
+//! most often is a node's only one.
+//!
+//! # Example
+//!
+//! A pod requests a GPU. 475 nodes have none, and 25 have GPUs and a taint that the pod does not tolerate. The 475
+//! are set aside first. Setting aside the tainted nodes too would leave none, so that step is skipped, and the
+//! taint is the root cause.
+//!
+//! # Invariants
+//!
+//! - A step never sets aside the last node. If the pod's selector matches no node at all, that is the cause.
+//! - Every node is either intended or set aside for exactly one obstacle, so the rows of the funnel add up to the
+//!   number of nodes.
 
 use std::cell::LazyCell;
 use std::cmp::Reverse;

@@ -1,5 +1,30 @@
 //! The `Cache` type: node and pod updates, assumed pods and snapshots.
 //!
+//! The cache changes with every watch event, but a scheduling cycle needs a view that stays the same, which is the
+//! snapshot. Copying all nodes for each cycle would take longer than the cycle, although usually only one node has
+//! changed.
+//!
+//! So every change advances a counter, the *generation*, and files the changed node under the new number. A
+//! snapshot stores the generation that it has reached, and its update copies only the nodes with a higher one. A
+//! copy shares its `NodeInfo` with the cache until that node changes again.
+//!
+//! A pod is *assumed* from the selection of its node until the watch reports it there. It counts against the node
+//! like a bound pod, so that the next cycle can start without waiting for the API server.
+//!
+//! # Example
+//!
+//! The snapshot is at generation 7. A pod is assumed on `a` (8), a pod is deleted from `b` (9), and the watch
+//! confirms the first pod, which removes it from `a` and adds it again (11). The index now has `b` at 9 and `a` at
+//! 11, so the update copies two nodes.
+//!
+//! # Invariants
+//!
+//! - Every change of a node or its pods goes through `change_node`, and each entry is in `by_generation` exactly
+//!   once.
+//! - An updated snapshot has the same nodes and pods as one that is built from nothing.
+//! - Pods and nodes come from different watches, so a pod can arrive before its node or leave after it. Such an
+//!   entry has no node object, and is in no snapshot.
+//!
 //! Mirrors `pkg/scheduler/backend/cache/cache.go`.
 
 use std::collections::{BTreeMap, BTreeSet};

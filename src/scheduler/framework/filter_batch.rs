@@ -1,4 +1,25 @@
 //! The nodes that one Filter plugin evaluates in one call.
+//!
+//! Calling each plugin for each of thousands of nodes takes most of a scheduling cycle, although most nodes are
+//! alike in the one respect that a plugin reads. A second, faster implementation of each plugin could disagree with
+//! the first.
+//!
+//! So a plugin only states which nodes are alike. Its ordinary `filter` runs for one node of each group, and the
+//! status is applied to the others. Sets of nodes are bit masks, which makes that a few operations for 64 nodes.
+//!
+//! # Example
+//!
+//! Of 5,000 nodes, 4,900 have no taint, 97 have a GPU taint and 3 belong to the control plane. TaintToleration
+//! passes the snapshot's groups of nodes with equal taints to [`FilterBatch::filter_groups`], and `filter` runs
+//! three times.
+//!
+//! # Invariants
+//!
+//! - All nodes of a group get the same status from `filter`, including its message. A group may be smaller than
+//!   necessary, but never larger.
+//! - A node that is in no group passes.
+//! - A rejected node leaves the batch, so it keeps the status of the first plugin that rejects it, as in
+//!   kube-scheduler.
 
 use std::sync::Arc;
 

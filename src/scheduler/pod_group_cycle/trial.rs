@@ -1,4 +1,25 @@
 //! Evaluates all members of a pod group in one placement, on the snapshot only (KEP-4671).
+//!
+//! Whether a group fits depends on all of its members together: each takes capacity from the next, and may attract
+//! or repel it through affinity. But nothing may be bound or enter the cache before the result is known, and the
+//! same members may still be tried in other placements.
+//!
+//! A *trial* runs the ordinary cycle of each member up to Permit, and assumes it only in the snapshot, where the
+//! later members see it. Each member keeps the previous version of its node. At the end, the members are unreserved
+//! in reverse order and those versions are put back. Only the result of the trial remains.
+//!
+//! # Example
+//!
+//! A gang needs three pods, and a rack has room for two, both on `node-1`. The first member keeps the empty node,
+//! and the second keeps the node with the first member. The third is rejected. Reverting the second and then the
+//! first leaves the node empty for the next trial. In the other order, the first member would stay on it.
+//!
+//! # Invariants
+//!
+//! - After a trial is reverted, the snapshot, the nominations and the plugins' reservations are as they were before
+//!   it.
+//! - A trial never moves an earlier member to make room for a later one. A group can therefore fail although it
+//!   fits in another order, as it does in kube-scheduler.
 
 use std::sync::Arc;
 

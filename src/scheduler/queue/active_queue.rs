@@ -1,5 +1,30 @@
 //! activeQ, the in-flight pods and the in-flight events.
 //!
+//! A pod is *in flight* from its pop until its attempt has a result. During that time it is in no queue, so a
+//! cluster event cannot requeue it, and its cycle works on a snapshot from before the event. If the event were
+//! lost, a rejected pod would wait in unschedulablePods for a change that has already happened.
+//!
+//! Events are therefore stored while any pod is in flight. When an attempt fails, the queueing hints run on the
+//! events since that pod's pop, as if they arrived now. Pops and events draw their numbers from one counter, so all
+//! pods share one list.
+//!
+//! # Example
+//!
+//! ```text
+//! 1  pop web
+//! 2  event: node-3 is added
+//! 3  pop db
+//! 4  event: a pod is deleted
+//! ```
+//!
+//! If `web` is rejected, events 2 and 4 can requeue it. For `db` only event 4 can, because its snapshot has
+//! `node-3`. Once `web` is done, no pod needs event 2, and it is dropped.
+//!
+//! # Invariants
+//!
+//! - The events are sorted by their numbers, and none is older than the oldest pod in flight.
+//! - Every pop ends with a call of `done`. Otherwise the list grows for as long as the scheduler runs.
+//!
 //! Mirrors `pkg/scheduler/backend/queue/active_queue.go`. The caller decides which pods to move to activeQ.
 
 use std::collections::{BTreeMap, VecDeque};

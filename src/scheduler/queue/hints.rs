@@ -1,7 +1,27 @@
 //! Evaluates queueing hints: whether an event may make a pod schedulable for a plugin that rejected it.
 //!
-//! Mirrors `isPodWorthRequeuing` of `pkg/scheduler/backend/queue/scheduling_queue.go`. Hint functions must be
-//! pure: the number and order of calls are unspecified.
+//! A busy cluster has many events each second, and almost none helps a given pod. Retrying every unschedulable pod
+//! for each would keep the scheduler from pods that fit. So a pod stores the plugins that rejected it, and only
+//! their hint functions are called. One that returns Queue is enough, because it may have been the only plugin to
+//! reject some node.
+//!
+//! The pod then waits for its backoff, unless that plugin had returned Pending: such a plugin was waiting for
+//! another component, so the attempt was not wasted.
+//!
+//! # Example
+//!
+//! NodeResourcesFit rejects a pod on some nodes, and NodeAffinity on the others. A new PersistentVolume calls no
+//! hint, because neither plugin has registered that event. A new label on a node calls the hint of NodeAffinity,
+//! which returns Queue only if the node now matches the pod.
+//!
+//! # Invariants
+//!
+//! - In case of doubt, the pod is requeued. That covers a hint that fails, and a pod that no plugin has rejected because its
+//!   attempt ended with an error. A needless attempt costs one cycle, but a missed event delays the pod until the
+//!   periodic flush.
+//! - Hint functions are pure: the number and order of calls are unspecified.
+//!
+//! Mirrors `isPodWorthRequeuing` of `pkg/scheduler/backend/queue/scheduling_queue.go`.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,29 @@
-//! Tries the proposed changes in the order of their risk, and extends those that reveal a further cause. A
-//! combination that works is tried again without each of its parts.
+//! Searches for the best sets of changes with which a workload runs.
+//!
+//! One change is often not enough, because a diagnosis shows the next cause only when the first is gone. Trying
+//! every combination is too slow, since each needs the simulation of a whole rollout.
+//!
+//! The search is best-first. It takes the candidate with the best [`Rank`], mainly the lowest risk, and simulates
+//! it:
+//!
+//! - If the workload runs, the candidate is a fix. It is queued again without each of its parts, because a later
+//!   change can make an earlier one unnecessary.
+//! - If pods stay Pending for another cause, or fewer of them do, the candidate is extended with the proposals for
+//!   the new state.
+//! - Otherwise it is rejected, and the report lists it with the reason.
+//!
+//! # Example
+//!
+//! A pod selects `pool=memroy`, and the nodes of the pool `memory` are cordoned. Correcting the selector leaves the
+//! pod Pending, but now because of the cordon. That candidate is extended with an uncordon, which works. The
+//! uncordon is then tried alone and fails, so the fix has both changes.
+//!
+//! # Invariants
+//!
+//! - Simulating or extending a candidate never improves its rank. The search can therefore stop as soon as it has
+//!   enough fixes that rank above the best candidate in the queue.
+//! - A fix is reported only if it was simulated, and only if the workload does not run without it.
+//! - No set of changes is tried twice.
 
 use std::cmp::Reverse;
 use std::sync::Arc;

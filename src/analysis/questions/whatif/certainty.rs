@@ -1,4 +1,24 @@
 //! Decides which problems of a simulation also occur in the cluster.
+//!
+//! A simulation can be wrong by chance, since ties and timings differ between runs, and by assumption, since the
+//! input can lack objects or contradict what is simulated. Calling the whole answer unknown for any such warning
+//! would hide problems that hold whatever the warning is about.
+//!
+//! Each problem is therefore checked by itself. It is certain if it occurs in every one of several runs, and no
+//! warning contradicts a [`Premise`] that it depends on.
+//!
+//! # Example
+//!
+//! A drain evicts the only replica of `web`, and leaves a replica of `batch` without a node. The input does not
+//! show whether an autoscaler would add a node. That puts the problem of `batch` in doubt. The downtime of `web`
+//! depends only on its number of replicas, so it is certain, and the answer is still no.
+//!
+//! # Invariants
+//!
+//! - One known problem that is not in doubt makes the report conclusive. A report that a change is safe has no such
+//!   problem, so every inconclusive warning applies to it.
+//! - A workload is down only if all of its pods fail, so a warning about any of them puts that in doubt. A lesser
+//!   harm needs only one failure, and is in doubt only if all of them are.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

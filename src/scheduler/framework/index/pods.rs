@@ -1,8 +1,26 @@
 //! The pods of a snapshot, indexed by their labels and by the pods that their affinity terms can match.
 //!
-//! Most pods in a cluster are replicas with the same namespace, labels and affinity. Such pods form a
-//! [`PodClass`], so a term is evaluated once per class instead of once per pod. A lookup returns *candidates*: every
-//! class that matches and a few that do not, in unspecified order. The caller evaluates the term on each.
+//! Affinity and topology spread ask two questions in each cycle: which existing pods does a term of the new pod
+//! match, and which existing pods have a term that matches the new pod? Answering either by a scan costs one match
+//! for each pod of the cluster.
+//!
+//! Most pods in a cluster are replicas with the same namespace, labels and affinity. Such pods form a [`PodClass`],
+//! so a term is evaluated once per class instead of once per pod. Two inverted indexes then exclude most classes.
+//! One files a class under its namespace and each of its labels. The other files it under a label that each of its
+//! terms requires.
+//!
+//! # Example
+//!
+//! A term selects `app=db, tier=backend` in the namespace `shop`. Two classes have `app=db`, 300 have
+//! `tier=backend` and 40 are in `shop`. Every match is in all three lists, so the shortest is enough, and the term
+//! is evaluated twice.
+//!
+//! # Invariants
+//!
+//! - A lookup returns *candidates*: every class that matches and a few that do not, in unspecified order. The
+//!   caller evaluates the term on each.
+//! - A condition that cannot be indexed, such as `NotIn`, only makes the result larger.
+//! - A class exists exactly as long as one of its pods is on a node of the snapshot.
 
 use std::hash::BuildHasher;
 use std::sync::Arc;

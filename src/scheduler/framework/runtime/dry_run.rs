@@ -1,7 +1,25 @@
 //! Runs Filter on a node with pods added or removed, for preemption and for nominated pods.
 //!
+//! Preemption changes a node twice for each of its pods. Done literally, each change copies the cycle state,
+//! updates it through every PreFilter extension, and is followed by every Filter plugin.
+//!
 //! Most pods concern a preemptor only through their requests. For such a pod, a dry run changes only the node's
-//! totals and reruns only the plugins that read them. [`PodDependence`] declares which pods those are.
+//! totals and reruns only the plugins that read them. Each plugin declares with a [`PodDependence`] which pods it
+//! reads individually, and only those take the literal path.
+//!
+//! # Example
+//!
+//! The preemptor has an anti-affinity to `app=db`, and the node runs one such pod and 50 others. Putting back one
+//! of the 50 adds its requests and runs NodeResourcesFit. Putting back the `db` pod also updates the state of
+//! InterPodAffinity, and runs all plugins.
+//!
+//! # Invariants
+//!
+//! - Plugins are skipped only after all of them have passed the node, and only until a pod that one of them reads
+//!   is added or removed.
+//! - The totals of a simulated node are always right, but its list of pods is right only for the pods that a plugin
+//!   has declared. A plugin that reads more than it declares gets wrong results. The differential test finds that,
+//!   because its reference takes no shortcut.
 
 use std::borrow::Cow;
 use std::sync::Arc;

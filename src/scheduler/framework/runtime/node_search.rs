@@ -1,8 +1,25 @@
 //! The search for feasible nodes: Filter on one node after another, until enough have passed
 //! (`findNodesThatPassFilters`).
 //!
-//! The search exists in two forms with equal results. One runs all plugins on one node at a time. The other runs
-//! one plugin at a time on a window of consecutive nodes, and discards the results beyond the end of the search.
+//! In a large cluster, the search stops early. Where it stops decides which nodes are scored, and where the next
+//! pod's search begins. That is simple if all plugins run on one node at a time. Batches need the opposite order,
+//! one plugin on many nodes, and then the end is known only after the last plugin.
+//!
+//! The batch form therefore runs on a window of consecutive nodes, whose length is estimated from the share of
+//! feasible nodes so far. If the window has too few feasible nodes, another follows. If it has too many, the
+//! results beyond the end of the search are discarded.
+//!
+//! # Example
+//!
+//! The search needs 100 feasible nodes, and every second node is feasible. The first window has 116 nodes, which
+//! includes a margin, and yields 58. The second has 99 nodes and yields 49. The search ends at the 42nd of those,
+//! and the rejections after that node are removed.
+//!
+//! # Invariants
+//!
+//! - Both forms return the same feasible nodes, rejections and error, and count the same evaluations in the
+//!   metrics. The length of a window affects only the time.
+//! - Filter has no side effects, because it also runs on nodes that kube-scheduler would not have reached.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,8 +1,33 @@
 //! Finds the candidate nodes for preemption and selects one.
 //!
+//! A *candidate* is a node on which the pod fits once its victims are gone. Finding the victims runs Filter once
+//! for each pod of lower priority, which is too slow for every node of a large cluster. The search therefore skips
+//! the nodes whose rejection no eviction can change, starts at a random one of the others, and stops when it has
+//! enough candidates: by default a tenth of those nodes, and at least 100. It continues beyond that while every
+//! candidate violates a PodDisruptionBudget.
+//!
+//! The candidates are then compared by these criteria, each of which only breaks the ties of the one before:
+//!
+//! 1. the fewest victims that violate a budget;
+//! 2. the lowest priority of the most important victim;
+//! 3. the lowest sum of the victims' priorities;
+//! 4. the fewest victims;
+//! 5. the latest start of the most important victims, which have done the least work.
+//!
+//! # Example
+//!
+//! `node-1` requires the eviction of one pod of priority 50, and `node-2` that of three pods of priority 10. No
+//! budget applies. `node-2` is selected by the second criterion, so the number of victims is never compared.
+//!
+//! # Invariants
+//!
+//! - The random numbers come from the scheduler's seeded generator, so a replay finds the same candidates.
+//!   kube-scheduler evaluates nodes in parallel, and here they are evaluated in order.
+//! - A node that the search did not reach gets no status, even if a shortcut already shows that it has no victims.
+//!   The counts in the FailedScheduling message depend on that.
+//!
 //! Follows `findCandidates`, `DryRunPreemption` and `pickOneNodeForPreemption` of
-//! `pkg/scheduler/framework/preemption/preemption.go`. Upstream evaluates nodes in parallel; here they are
-//! evaluated sequentially from a random offset, so the candidates are reproducible.
+//! `pkg/scheduler/framework/preemption/preemption.go`.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

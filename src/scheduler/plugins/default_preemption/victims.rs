@@ -1,7 +1,31 @@
 //! Selects the pods to evict from one node so that the preemptor fits.
 //!
-//! The rules are those of "Pod Priority and Preemption" in the Kubernetes documentation: only pods of lower priority
-//! are evicted, as few as necessary, and PodDisruptionBudgets are respected on a best-effort basis.
+//! The rules are those of "Pod Priority and Preemption" in the Kubernetes documentation: only pods of lower
+//! priority are evicted, as few as necessary, and PodDisruptionBudgets are respected on a best-effort basis.
+//!
+//! Which pods are in the way cannot be computed from their requests, because any Filter plugin may depend on them,
+//! and trying every subset is too slow. The search therefore starts from the other end. It removes all pods of
+//! lower priority, and then puts them back one at a time. A pod with which the preemptor still fits is *reprieved*,
+//! and the others are the victims. An early pod has the best chance, so those that a budget protects come first,
+//! and then the most important.
+//!
+//! # Example
+//!
+//! A node has 4 CPUs, and the preemptor requests 2. There is no budget.
+//!
+//! | Pod | Priority | CPUs | CPUs with the preemptor | Result |
+//! |---|--:|--:|--:|---|
+//! | `a` | 30 | 1 | 3 | Reprieved |
+//! | `b` | 20 | 2 | 5 | Victim |
+//! | `c` | 10 | 1 | 4 | Reprieved |
+//!
+//! `c` stays although it has the lowest priority, because evicting `b` is both necessary and enough.
+//!
+//! # Invariants
+//!
+//! - The preemptor passes Filter after each step, and so without the victims.
+//! - The victims are returned with the most important first. The choice among nodes reads the first one's priority.
+//! - The set need not be the smallest possible. It must be the one that kube-scheduler selects.
 
 use std::cmp::Reverse;
 use std::sync::Arc;

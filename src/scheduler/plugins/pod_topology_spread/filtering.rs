@@ -1,5 +1,24 @@
 //! PreFilter counts matching pods by domain, and Filter compares a node's domain with the global minimum.
 //!
+//! A node passes if the matching pods in its domain, with the new pod, exceed those in the emptiest domain by at
+//! most `maxSkew`. Preemption adds and removes pods many times in a cycle, and each change can move that minimum.
+//! With the hostname as the topology key, finding it again would visit every node.
+//!
+//! A dry run changes only one node, and so only one domain of each constraint. The minimum is then either the count
+//! of that domain, or the lowest count of all others. The two emptiest domains are enough to know both.
+//!
+//! # Example
+//!
+//! The zones `a`, `b` and `c` have 3, 2 and 1 matching pods, and `maxSkew` is 1. Only `c` passes: 1 + 1 - 1 is 1.
+//! The two emptiest zones are `c` and `b`. If a dry run adds two nominated pods to `c`, these two swap, and the
+//! minimum is the 2 of `b`.
+//!
+//! # Invariants
+//!
+//! - One copy of the state is changed for only one node. After changes in two domains, the minimum can be wrong.
+//! - An eligible domain without matching pods counts with 0. A node that the constraint's inclusion policies
+//!   exclude counts for nothing.
+//!
 //! Follows `podtopologyspread/filtering.go`.
 
 use std::any::Any;

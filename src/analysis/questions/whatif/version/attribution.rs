@@ -1,7 +1,29 @@
 //! Finds the differences between two releases that cause a changed decision.
 //!
 //! An experiment applies some of the differences to the current release, and costs one new scheduler. Adjacent
-//! releases have about 50 differences, so they are bisected, and findings that need the same experiment share it.
+//! releases have about 50 differences. Trying each alone would be slow, and would miss a change that needs two of
+//! them together.
+//!
+//! So the search bisects for the shortest prefix of the differences that reproduces a finding. The last difference
+//! of that prefix is needed. If the needed ones do not suffice, the search repeats among the earlier differences,
+//! with the needed ones always applied. Findings that need the same experiment share it.
+//!
+//! # Example
+//!
+//! Of the differences 0 to 7, a finding needs 2 and 5.
+//!
+//! | Applied | Appears | Conclusion |
+//! |---|---|---|
+//! | 0 to 3, then 0 to 5, then 0 to 4 | No, yes, no | 5 is needed |
+//! | 5 | No | An earlier one is needed too |
+//! | 0, 1 and 5, then 0 to 2 and 5 | No, yes | 2 is needed |
+//! | 2 and 5 | Yes | They suffice |
+//! | 5, then 2 | No, no | Neither can be left out |
+//!
+//! # Invariants
+//!
+//! - Bisection assumes that more differences never hide a finding, which can be false. A set is therefore returned
+//!   only after an experiment with exactly that set has reproduced the finding.
 
 use std::collections::{BTreeMap, BTreeSet};
 

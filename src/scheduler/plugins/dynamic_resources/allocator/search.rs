@@ -1,8 +1,32 @@
 //! The search for the first assignment of devices that satisfies all claims.
 //!
+//! The requests of a pod are not independent. They compete for the same devices and counters, and a constraint can
+//! require their devices to share an attribute. A device that suits one request can therefore make a later one
+//! impossible.
+//!
 //! The search is a backtracking one with a state per request. Each state enumerates the assignments of its request,
-//! given those before it: alternative by alternative, and for each the combinations of devices in lexicographic order.
-//! When a request has no more, the previous one advances. Nothing recurses, so a claim's size does not affect the stack.
+//! given those before it: alternative by alternative, and for each the combinations of devices in lexicographic
+//! order. An *alternative* is an entry of `firstAvailable`, or the request itself. When a request has no more
+//! assignments, the previous one advances. Nothing recurses, so a claim's size does not affect the stack.
+//!
+//! # Example
+//!
+//! A claim requests a GPU and a NIC with the same `numa` attribute. The node has `gpu-0` on NUMA node 0, and
+//! `gpu-1` and `nic-0` on NUMA node 1.
+//!
+//! 1. The first request picks `gpu-0`.
+//! 2. The second finds no NIC that satisfies the constraint, so its state is reset.
+//! 3. The first advances to `gpu-1`.
+//! 4. The second picks `nic-0`, which completes the assignment.
+//!
+//! # Invariants
+//!
+//! - The picks form a stack in the order of the requests. What a pick consumes is stored in it, so removing it
+//!   undoes everything.
+//! - The order of the enumeration decides which devices a pod gets, and the order of the checks in `next_pick`
+//!   decides which error it gets. Both must match kube-scheduler.
+//! - The search can take exponential time, so every loop over alternatives or available devices counts its steps
+//!   against a limit.
 
 use std::collections::BTreeMap;
 
