@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tempfile::TempDir;
 
-use schedscope_debugger::recorded::bundled::{self, BUNDLED};
+use schedscope_bundled::recordings;
 use schedscope_tui::export::Range;
 use schedscope_tui::shell::MouseInput;
 
@@ -114,7 +114,7 @@ fn assert_same(states: &[State], screens: &[Vec<String>]) {
 }
 
 fn built_in(name: &str) -> Vec<u8> {
-    bundled::find(name).unwrap().bytes.to_vec()
+    recordings::find(name).unwrap().bytes.to_vec()
 }
 
 #[test]
@@ -261,9 +261,9 @@ fn index_leads_to_the_page_of_every_built_in_recording() {
     assert!(output.status.success(), "{output:?}");
 
     let actions: Vec<Action> =
-        BUNDLED.iter().flat_map(|it| [Action::Click(it.name), Action::Open(site.url())]).collect();
+        recordings::ALL.iter().flat_map(|it| [Action::Click(it.name), Action::Open(site.url())]).collect();
     let states = site.states(PHONE, &actions);
-    for (recording, state) in BUNDLED.iter().zip(states[1..].iter().step_by(2)) {
+    for (recording, state) in recordings::ALL.iter().zip(states[1..].iter().step_by(2)) {
         assert_has(&state.rows[0], &[recording.name]);
     }
 }

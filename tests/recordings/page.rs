@@ -11,7 +11,7 @@ use proptest::sample::select;
 use serde_json::Value;
 
 use schedscope_debugger::PositionSpec;
-use schedscope_debugger::recorded::{RecordedSession, bundled};
+use schedscope_debugger::recorded::RecordedSession;
 use schedscope_recording::{Compression, Masking};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::sample;
@@ -138,7 +138,8 @@ fn assert_page_follows_console(recording: &[u8], keys: &[(&str, &str)]) {
 
 #[test]
 fn phases_of_a_pod_that_waits_at_permit_do_not_run_into_the_next_cycle() {
-    let page = page(bundled::find("gang-permit").unwrap().bytes, Range::default()).unwrap();
+    let page =
+        page(schedscope_bundled::recordings::find("gang-permit").unwrap().bytes, Range::default()).unwrap();
     let [_, frames, _] = parts(&page);
 
     let numbers = frames.split("\"id\":\"cycle-").skip(1).map(|rest| rest.split(['-', '"']).next().unwrap());

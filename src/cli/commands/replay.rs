@@ -10,7 +10,6 @@ use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
 use schedscope_analysis::wording::counted;
 use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
-use schedscope_debugger::recorded::bundled::BUNDLED;
 use schedscope_recording::{CheckReport, Compression, Divergence, Gap, ReplayError, check};
 use schedscope_session::{SessionHandle, spawn_replay, spawn_replay_at};
 use schedscope_tui::TuiError;
@@ -108,7 +107,7 @@ fn rerun(
 
 fn list() -> String {
     let mut text = "Built-in recordings for `schedscope replay NAME`:\n".to_owned();
-    for bundled in BUNDLED {
+    for bundled in schedscope_bundled::recordings::ALL {
         text.push_str(&format!("  {:18} {}\n", bundled.name, bundled.description));
     }
     text

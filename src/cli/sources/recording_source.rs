@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use schedscope_analysis::provenance::Provenance;
+use schedscope_bundled::recordings::{self, BundledRecording};
 use schedscope_cluster::clock::now;
-use schedscope_debugger::recorded::bundled::{self, Bundled};
 use schedscope_recording::{Header, ReadError, RecordingIndex, RecordingReader};
 use schedscope_scheduler::config::Release;
 use schedscope_session::flight::history_paths;
@@ -21,7 +21,7 @@ const NEEDS_A_FILE: &str = "it is a directory, and this command requires a file.
 pub(crate) struct RecordingNotFound(PathBuf);
 
 fn built_in_names() -> String {
-    bundled::BUNDLED.iter().map(|recording| recording.name).collect::<Vec<_>>().join(", ")
+    recordings::ALL.iter().map(|recording| recording.name).collect::<Vec<_>>().join(", ")
 }
 
 /// The source of a recording, which can be opened repeatedly.
@@ -30,7 +30,7 @@ pub(crate) enum RecordingSource {
     File(PathBuf),
     /// A `--history-dir`, which can only be read through its index.
     History(PathBuf),
-    Bundled(&'static Bundled),
+    Bundled(&'static BundledRecording),
 }
 
 impl RecordingSource {
@@ -42,7 +42,7 @@ impl RecordingSource {
         if name.exists() {
             return Ok(Self::File(name.to_owned()));
         }
-        match name.to_str().and_then(bundled::find) {
+        match name.to_str().and_then(recordings::find) {
             Some(found) => Ok(Self::Bundled(found)),
             None => Err(RecordingNotFound(name.to_owned())),
         }

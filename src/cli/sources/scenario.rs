@@ -8,12 +8,11 @@ use schedscope_api::summary::counted;
 use schedscope_api::text::clean;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Object, Time};
-use schedscope_debugger::recorded::bundled as bundled_recordings;
+use schedscope_bundled::{recordings, scenarios};
 use schedscope_files::BaseDirectory;
 use schedscope_input::{ConfinedReader, InputError, LoadedInput};
 use schedscope_sandbox::edit::parse::ReadFileError;
 use schedscope_sandbox::scenario::Scenario;
-use schedscope_sandbox::scenario::bundled::{self, BUNDLED};
 use schedscope_sandbox::scenario::file::{ExternalSources, ScenarioFile, read};
 use serde_json::{Value, json};
 
@@ -34,11 +33,13 @@ pub(crate) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenari
     let path = Path::new(name);
     let (source, text) = if path.exists() {
         (name.to_owned(), schedscope_input::read_file(path)?.text)
-    } else if let Some(bundled) = bundled::find(name) {
+    } else if let Some(bundled) = scenarios::find(name) {
         (format!("{name}.toml"), bundled.text.to_owned())
     } else {
-        let available: Vec<String> =
-            BUNDLED.iter().map(|bundled| format!("  {:14} {}", bundled.name, bundled.about)).collect();
+        let available: Vec<String> = scenarios::ALL
+            .iter()
+            .map(|bundled| format!("  {:14} {}", bundled.name, bundled.description))
+            .collect();
         anyhow::bail!(
             "{name}: no such file or built-in scenario. Built-in scenarios:\n{}",
             available.join("\n")
@@ -48,7 +49,7 @@ pub(crate) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenari
     let reader = ConfinedReader::new(BaseDirectory::containing(path));
     let file = |name: &str| reader.read(name).map_err(Into::into);
     let recording = |name: &str| -> Result<Vec<(Duration, Object)>, ReadFileError> {
-        let recorded = match (reader.directory.resolve(name), bundled_recordings::find(name)) {
+        let recorded = match (reader.directory.resolve(name), recordings::find(name)) {
             (Ok(path), _) => RecordingSource::File(path),
             (Err(_), Some(bundled)) => RecordingSource::Bundled(bundled),
             (Err(error), None) => return Err(InputError::Unreadable { name: name.to_owned(), error }.into()),

@@ -4,7 +4,6 @@
 //! ahead of the user, compares them with the recording, and creates checkpoints. Until it has, a seek starts from the
 //! nearest snapshot, and decodes only the inputs of that segment.
 
-pub mod bundled;
 pub mod scan;
 
 use std::collections::{BTreeMap, BTreeSet};

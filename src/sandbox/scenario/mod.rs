@@ -9,10 +9,8 @@
 //! - [`plan`]: steps and expectations
 //! - [`arrivals`]: arrival processes
 //! - [`mod@file`]: scenario files in TOML or YAML
-//! - [`bundled`]: scenarios embedded in the binary
 
 pub mod arrivals;
-pub mod bundled;
 mod check;
 pub mod file;
 pub mod plan;

@@ -10,7 +10,6 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::edit::parse::ReadFileError;
 use schedscope_sandbox::run::{run_until_idle, run_with_cycle_time};
-use schedscope_sandbox::scenario::bundled::BUNDLED;
 use schedscope_sandbox::scenario::file::{ExternalSources, ScenarioFile, read};
 use schedscope_sandbox::scenario::plan::StepAction;
 use schedscope_sandbox::testkit::plugins::Calls;
@@ -284,10 +283,10 @@ fn toml_and_yaml_scenarios_are_equivalent() {
 #[test]
 #[ignore = "slow"]
 fn bundled_scenarios_meet_their_expectations() {
-    for bundled in BUNDLED {
+    for bundled in schedscope_bundled::scenarios::ALL {
         let file = try_read(&format!("{}.toml", bundled.name), bundled.text)
             .unwrap_or_else(|error| unreachable!("{}: {error}", bundled.name));
-        assert_eq!(&*file.plan.about, bundled.about);
+        assert_eq!(&*file.plan.about, bundled.description);
         let cluster = run(&file);
         let scenario = cluster.scenario().unwrap();
         let errors: Vec<_> = scenario.log().filter(|entry| entry.is_error).collect();

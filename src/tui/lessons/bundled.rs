@@ -1,61 +1,8 @@
-//! The built-in lessons, in course order.
+//! Parses the built-in lessons.
+
+use schedscope_bundled::lessons::{BASICS, INTERNALS};
 
 use super::file::{Lesson, LessonError};
-
-macro_rules! files {
-    ($($id:literal)+) => {
-        &[$(($id, include_str!(concat!("../../../recordings/lessons/", $id, ".toml"))),)+]
-    };
-}
-
-/// The files of the course on placement and the queue, as pairs of ID and TOML text.
-const BASICS: &[(&str, &str)] = files! {
-    "overview"
-    "queues"
-    "backoff"
-    "gates"
-    "filter"
-    "score"
-    "normalization"
-    "node-affinity"
-    "taints"
-    "ports"
-    "pod-affinity"
-    "spread"
-    "images"
-    "preemption"
-    "budgets"
-    "volumes"
-    "volume-limits"
-    "binding"
-    "devices"
-    "gangs"
-    "profiles"
-    "hints"
-    "sampling"
-    "reading"
-    "placement"
-    "startup"
-};
-
-/// The files of the course on how the framework runs plugins.
-const INTERNALS: &[(&str, &str)] = files! {
-    "skip"
-    "cycle-state"
-    "domain-counts"
-    "normalize-score"
-    "snapshot"
-    "in-flight"
-    "heaps"
-    "timers"
-    "dry-run"
-    "two-passes"
-    "volume-phases"
-    "shared-state"
-    "batching"
-    "multipoint"
-    "rules"
-};
 
 /// Parses the built-in lessons. The courses follow each other, and share one numbering.
 ///

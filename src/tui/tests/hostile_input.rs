@@ -15,9 +15,9 @@ use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::view::View;
 use schedscope_session::{ForkView, SessionView};
+use schedscope_themes::NAMES as THEMES;
 use schedscope_tui::panes::{CellKind, PaneId, Subject, set};
 use schedscope_tui::shell::Shell;
-use schedscope_tui::theme::load::BUILT_IN;
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 use super::console::{dark_shell, press, shell, type_command, type_text};
@@ -155,7 +155,7 @@ fn every_pane_and_overlay_is_drawn_at_every_small_size() {
 #[ignore = "slow"]
 fn every_theme_draws_every_pane() {
     let views = views();
-    for name in BUILT_IN {
+    for name in THEMES {
         for depth in [ColorDepth::TrueColor, ColorDepth::Ansi256, ColorDepth::Ansi16, ColorDepth::None] {
             let theme = Theme::built_in(name, depth).unwrap();
             let mut shell = shell(fixture::session(views[4].clone()), theme, depth == ColorDepth::None);
@@ -242,14 +242,14 @@ proptest! {
         sizes in proptest::collection::vec((0u16..=250, 0u16..=80), 1..4),
         sequences in proptest::collection::vec(0..KEY_SEQUENCES.len(), 1..4),
         pane in 1u8..=8,
-        theme in 0..BUILT_IN.len(),
+        theme in 0..THEMES.len(),
         index in 0usize..7,
         is_ascii: bool,
         typed in "\\PC{0,6}",
     ) {
         thread_local!(static VIEWS: Arc<Vec<View>> = Arc::new(views()));
         let view = VIEWS.with(|views| views[index % views.len()].clone());
-        let theme = Theme::built_in(BUILT_IN[theme], ColorDepth::TrueColor).unwrap();
+        let theme = Theme::built_in(THEMES[theme], ColorDepth::TrueColor).unwrap();
         let mut shell = shell(fixture::session(view), theme, is_ascii);
         press(&mut shell, &pane.to_string());
         for keys in sequences {
@@ -269,7 +269,7 @@ proptest! {
         sizes in proptest::collection::vec((0u16..=250, 0u16..=80), 1..4),
         lines in proptest::collection::vec(0..LINES.len(), 1..3),
         pane in 0usize..10,
-        theme in 0..BUILT_IN.len(),
+        theme in 0..THEMES.len(),
         index in 0usize..7,
         is_ascii: bool,
         kind in 0usize..4,
@@ -287,7 +287,7 @@ proptest! {
             2 => SessionView { scheduler: view.scheduler, ..branched },
             _ => SessionView { fork_view: Some(ForkView::Fork), ..on_live(view, true, HOSTILE) },
         };
-        let theme = Theme::built_in(BUILT_IN[theme], ColorDepth::TrueColor).unwrap();
+        let theme = Theme::built_in(THEMES[theme], ColorDepth::TrueColor).unwrap();
         let mut shell = shell(session, theme, is_ascii);
         if n_done > 0 {
             let label = Str::from(format!("going to {HOSTILE}").as_str());

@@ -210,6 +210,7 @@ fn every_theme_file_is_built_in_and_tested() {
     let mut files: Vec<String> = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../themes"))
         .unwrap()
         .map(|entry| entry.unwrap().path().file_stem().unwrap().to_string_lossy().into_owned())
+        .filter(|name| !["Cargo", "lib"].contains(&name.as_str()))
         .chain([MONO.to_owned()])
         .collect();
     files.sort();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::color::ColorDepth;
-use super::load::{self, BUILT_IN, ThemeWarning};
+use super::load::{self, ThemeWarning};
 use super::{MONO, Theme};
 
 /// Themes by name.
@@ -22,9 +22,12 @@ impl Themes {
 
     /// Returns all names: built-in themes first, then the user's in alphabetical order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        let own =
-            self.own.keys().map(String::as_str).filter(|name| !BUILT_IN.contains(name) && *name != MONO);
-        BUILT_IN.into_iter().chain([MONO]).chain(own)
+        let own = self
+            .own
+            .keys()
+            .map(String::as_str)
+            .filter(|name| !schedscope_themes::NAMES.contains(name) && *name != MONO);
+        schedscope_themes::NAMES.iter().copied().chain([MONO]).chain(own)
     }
 
     /// Loads the named theme for a color depth, with warnings for ignored entries. Returns `None` if the name
@@ -34,7 +37,7 @@ impl Themes {
         if own.is_none() && name == MONO {
             return Some((Theme::mono(), Vec::new()));
         }
-        let text = own.or_else(|| load::embedded(name))?;
+        let text = own.or_else(|| schedscope_themes::find(name))?;
         Some(load::load(name, text, depth, &|parent| self.own.get(parent).cloned()))
     }
 }

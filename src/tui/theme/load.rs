@@ -20,21 +20,6 @@ use crate::suggest::nearest;
 /// Maximum length of an inheritance chain.
 const MAX_DEPTH: usize = 8;
 
-/// Returns the TOML source of a built-in theme.
-pub fn embedded(name: &str) -> Option<&'static str> {
-    match name {
-        "dark" => Some(include_str!("../../../themes/dark.toml")),
-        "light" => Some(include_str!("../../../themes/light.toml")),
-        "high-contrast" => Some(include_str!("../../../themes/high-contrast.toml")),
-        "color-blind" => Some(include_str!("../../../themes/color-blind.toml")),
-        "solarized" => Some(include_str!("../../../themes/solarized.toml")),
-        _ => None,
-    }
-}
-
-/// The names of the built-in theme files. [`super::MONO`] is also available.
-pub const BUILT_IN: [&str; 5] = ["dark", "light", "high-contrast", "color-blind", "solarized"];
-
 /// A warning about an ignored theme entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ThemeWarning {
@@ -93,8 +78,12 @@ pub fn load(
             warn(format!("theme inheritance is more than {MAX_DEPTH} levels deep"));
             break;
         }
-        let Some(parent_text) = find(&parent).or_else(|| embedded(&parent).map(str::to_owned)) else {
-            warn(format!("unknown theme {parent:?}{}", nearest(&parent, BUILT_IN)));
+        let Some(parent_text) = find(&parent).or_else(|| schedscope_themes::find(&parent).map(str::to_owned))
+        else {
+            warn(format!(
+                "unknown theme {parent:?}{}",
+                nearest(&parent, schedscope_themes::NAMES.iter().copied())
+            ));
             break;
         };
 
@@ -385,13 +374,13 @@ mod tests {
 
     #[test]
     fn built_in_themes_have_no_warnings_and_set_every_role() {
-        for name in BUILT_IN {
-            let text = embedded(name).unwrap();
+        for &name in schedscope_themes::NAMES {
+            let text = schedscope_themes::find(name).unwrap();
             assert_eq!(load(name, text, ColorDepth::TrueColor, &|_| None).1, [], "{name}");
             let mut warnings = Vec::new();
             let mut raw = Reader { theme: name, text, warnings: &mut warnings }.read();
             if let Some((parent, _)) = raw.inherits.take() {
-                let text = embedded(&parent).unwrap();
+                let text = schedscope_themes::find(&parent).unwrap();
                 raw.inherit_from(Reader { theme: &parent, text, warnings: &mut warnings }.read());
             }
             let missing: Vec<_> = Role::ALL.iter().filter(|role| !raw.roles.contains_key(role)).collect();
@@ -405,7 +394,7 @@ mod tests {
             Some(Color::Rgb(r, g, b)) => (r, g, b),
             other => unreachable!("{other:?} is not a colour of the theme"),
         };
-        for name in BUILT_IN {
+        for &name in schedscope_themes::NAMES {
             let theme = Theme::built_in(name, ColorDepth::TrueColor).unwrap();
             let background = |role: Role| rgb(theme.style(role).bg);
             for role in Role::ALL.iter().filter(|role| role.kind() == Kind::Text) {
@@ -425,7 +414,7 @@ mod tests {
 
     #[test]
     fn status_codes_have_distinct_styles_at_every_depth() {
-        for name in BUILT_IN {
+        for &name in schedscope_themes::NAMES {
             for depth in DEPTHS.into_iter().chain([ColorDepth::None]) {
                 let theme = Theme::built_in(name, depth).unwrap();
                 let styles: BTreeSet<String> =
@@ -437,7 +426,7 @@ mod tests {
 
     #[test]
     fn selected_row_differs_from_the_others_at_every_depth() {
-        for name in BUILT_IN {
+        for &name in schedscope_themes::NAMES {
             for depth in DEPTHS.into_iter().chain([ColorDepth::None]) {
                 let theme = Theme::built_in(name, depth).unwrap();
                 let focused = theme.style(Role::Selection);

@@ -50,9 +50,9 @@ impl Theme {
     /// Returns the named built-in theme at this depth, or [`Theme::mono`] if the terminal has no colors.
     pub fn built_in(name: &str, depth: ColorDepth) -> Option<Self> {
         if depth == ColorDepth::None {
-            return load::embedded(name).map(|_| Self::mono());
+            return schedscope_themes::find(name).map(|_| Self::mono());
         }
-        let text = load::embedded(name)?;
+        let text = schedscope_themes::find(name)?;
         Some(load::load(name, text, depth, &|_| None).0)
     }
 

@@ -8,7 +8,6 @@ use anyhow::{Context as _, bail};
 use clap::{ArgGroup, Args};
 use schedscope_debugger::PositionSpec;
 use schedscope_debugger::recorded::RecordedSession;
-use schedscope_debugger::recorded::bundled::BUNDLED;
 use schedscope_recording::ReplayError;
 use schedscope_tui::commands::parse_duration;
 use schedscope_tui::export::cast::{CastOptions, CastVersion};
@@ -20,7 +19,6 @@ use schedscope_tui::export::playback::Playback;
 use schedscope_tui::export::{ExportError, Format, Pacing, Range};
 use schedscope_tui::keymap::key::parse_keys;
 use schedscope_tui::layout::{MIN_HEIGHT, MIN_WIDTH};
-use schedscope_tui::theme::load::BUILT_IN;
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 use crate::cli::exit_code;
@@ -172,7 +170,7 @@ fn export_built_in(
     }
 
     let mut entries = Vec::new();
-    for bundled in BUNDLED {
+    for bundled in schedscope_bundled::recordings::ALL {
         let recorded = RecordedSession::read_intact(bundled.bytes)?;
         let mut page = Vec::new();
         progress::of_job(&format!("exporting {}", bundled.name), |job| {
@@ -283,7 +281,11 @@ fn render_options(args: &ExportArgs) -> anyhow::Result<RenderOptions> {
     };
 
     let Some(theme) = Theme::built_in(&args.theme, ColorDepth::TrueColor) else {
-        bail!("--theme: unknown theme {:?}; available themes: {}", args.theme, BUILT_IN.join(", "));
+        bail!(
+            "--theme: unknown theme {:?}; available themes: {}",
+            args.theme,
+            schedscope_themes::NAMES.join(", ")
+        );
     };
     let keys = if args.keys.trim().is_empty() {
         Vec::new()

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_debugger::recorded::{RecordedSession, bundled};
+use schedscope_debugger::recorded::RecordedSession;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{build, node, pod, sandbox_with_test_plugins};
@@ -71,7 +71,8 @@ fn start(arguments: &str, question: &str) -> Console {
             console
         }
         Some(("replay", name)) => {
-            let recorded = RecordedSession::read(bundled::find(name).unwrap().bytes).unwrap();
+            let recorded =
+                RecordedSession::read(schedscope_bundled::recordings::find(name).unwrap().bytes).unwrap();
             Console::of_session(spawn_replay(&recorded, &in_tree_registry(), name.into()).unwrap())
         }
         _ => panic!("unknown start {arguments:?}"),

@@ -2,27 +2,27 @@
 
 /// A bundled scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bundled {
+pub struct BundledScenario {
     /// Name of the scenario.
     pub name: &'static str,
     /// One-line description.
-    pub about: &'static str,
+    pub description: &'static str,
     /// Contents of the TOML file.
     pub text: &'static str,
 }
 
 macro_rules! bundled {
-    ($name:literal, $about:literal) => {
-        Bundled {
+    ($name:literal, $description:literal) => {
+        BundledScenario {
             name: $name,
-            about: $about,
-            text: include_str!(concat!("../../../recordings/scenarios/", $name, ".toml")),
+            description: $description,
+            text: include_str!(concat!("scenarios/", $name, ".toml")),
         }
     };
 }
 
 /// All bundled scenarios.
-pub const BUNDLED: [Bundled; 5] = [
+pub const ALL: &[BundledScenario] = &[
     bundled!("rush-hour", "a day of web traffic: replicas scale by the hour and peak in the evening"),
     bundled!("zone-outage", "one of three zones fails, and its pods are rescheduled in the others"),
     bundled!("node-upgrade", "nodes are drained one at a time, then uncordoned"),
@@ -31,6 +31,6 @@ pub const BUNDLED: [Bundled; 5] = [
 ];
 
 /// Returns the bundled scenario called `name`.
-pub fn find(name: &str) -> Option<&'static Bundled> {
-    BUNDLED.iter().find(|bundled| bundled.name == name)
+pub fn find(name: &str) -> Option<&'static BundledScenario> {
+    ALL.iter().find(|bundled| bundled.name == name)
 }

@@ -4,7 +4,7 @@
 
 /// A recording embedded in the binary.
 #[derive(Clone, Copy, Debug)]
-pub struct Bundled {
+pub struct BundledRecording {
     /// Name used on the command line.
     pub name: &'static str,
     /// One-line description.
@@ -15,16 +15,16 @@ pub struct Bundled {
 
 macro_rules! bundled {
     ($name:literal, $description:literal) => {
-        Bundled {
+        BundledRecording {
             name: $name,
             description: $description,
-            bytes: include_bytes!(concat!("../../../recordings/", $name, ".rec.zst")),
+            bytes: include_bytes!(concat!($name, ".rec.zst")),
         }
     };
 }
 
 /// All bundled recordings, sorted by name.
-pub const BUNDLED: &[Bundled] = &[
+pub const ALL: &[BundledRecording] = &[
     bundled!("backoff-storm", "unschedulable pods that are retried repeatedly, in bursts"),
     bundled!("flush-only", "a pod that would fit but is requeued only by the flush"),
     bundled!("gang-permit", "v1.36: a gang waits at Permit until it is complete; another never is"),
@@ -33,6 +33,6 @@ pub const BUNDLED: &[Bundled] = &[
 ];
 
 /// Returns the bundled recording called `name`.
-pub fn find(name: &str) -> Option<&'static Bundled> {
-    BUNDLED.iter().find(|bundled| bundled.name == name)
+pub fn find(name: &str) -> Option<&'static BundledRecording> {
+    ALL.iter().find(|bundled| bundled.name == name)
 }
