@@ -1,4 +1,4 @@
-//! Where an analysis of the present looks up what led to it.
+//! The histories in which an analysis looks up earlier events: a recording or session log, and the input's Events.
 
 use std::cell::{OnceCell, RefCell};
 
@@ -16,7 +16,7 @@ use crate::event_log::EventHistory;
 pub struct Past<'a> {
     cluster: ClusterState<'a>,
     log: Option<RefCell<ClusterHistory<'a>>>,
-    /// Rebuilding them reads every Event, so that waits until it is needed.
+    /// The history that is rebuilt from Events. It is built on first use, because that reads every Event.
     events: OnceCell<Option<EventHistory>>,
 }
 
@@ -32,7 +32,7 @@ pub(crate) enum Basis {
 /// The result of a search in one history.
 pub(crate) enum Lookup<T> {
     Found(T),
-    /// The result, unless another history has a better one.
+    /// A result that the simulation does not reproduce. It is used only if no other history has a better one.
     Doubtful(T),
     Nothing,
 }

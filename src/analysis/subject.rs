@@ -37,7 +37,7 @@ pub struct SubjectName {
     pub namespace: Option<String>,
 }
 
-/// What is asked about a subject. It decides what stands in for a pod that does not exist.
+/// The command for which a subject is resolved. It determines which pod is used if the named one does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Question {
     /// Why the subject is as it is. Any subject has an answer.
@@ -57,7 +57,8 @@ pub enum Subject {
     Replica(NamespacedName),
     /// A pod that was created for the analysis, from a manifest or a template.
     Hypothetical(NamespacedName),
-    /// A workload for which the cluster does not create pods. That the simulation can create one is no answer.
+    /// A workload whose pods the cluster does not create. It is reported as such even if the simulation could create
+    /// one.
     Missing(Box<MissingPods>),
     /// A pod in the phase `Succeeded` or `Failed`, or one of which only Events remain.
     Ended(NamespacedName),
@@ -77,7 +78,7 @@ pub struct Resolution {
 pub enum SubjectNotice {
     /// Admission has rejected the workload, with this message.
     Rejected(String),
-    /// The name is a part of that of this pod.
+    /// The given name is only a prefix or a suffix, and was completed to the name of this pod.
     Completed(String, NamespacedName),
     /// This pod stands for a workload.
     Representative {
@@ -472,7 +473,8 @@ impl Search<'_> {
         Err(SubjectError::WorkloadNotFound(label))
     }
 
-    /// Selects among workloads with one name, by the same rules for namespaces as for a pod.
+    /// Selects among workloads of the same name: the one in the requested namespace or, if no namespace was given, the
+    /// one in `default` or else the only one.
     fn in_namespace<'w, W>(
         &self,
         label: &str,

@@ -92,7 +92,8 @@ struct MatchResources {
 }
 
 impl PolicyObject {
-    /// Returns the object as the only member of a set, which is empty if the object can deny no new pod.
+    /// Converts a policy or a binding to `AdmissionPolicies` with that one entry. The result is empty if the object
+    /// cannot deny the creation of a pod.
     pub(crate) fn for_pods(self, name: &str, created: Option<Time>) -> AdmissionPolicies {
         let Spec { match_constraints, policy_name, validation_actions } = self.spec;
         let matching = match_constraints.unwrap_or_default();

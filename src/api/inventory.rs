@@ -334,7 +334,8 @@ pub struct Inventory {
     pub kinds: BTreeMap<Str, Coverage>,
     /// Whether the input has only what a scheduler watches. All other kinds are then [`Coverage::NotRead`].
     pub has_only_watches: bool,
-    /// Set if the objects are older than the time that they stand for, because the cluster was not watched then.
+    /// Set if the objects may be out of date, because the cluster was not being watched at the time that they
+    /// represent.
     pub outage: Option<Outage>,
     /// The API server's `gitVersion`, such as `v1.35.2-gke.1200`, if the input contains it.
     pub server_version: Option<String>,
@@ -380,7 +381,7 @@ pub struct Inventory {
     pub autoscaling: Arc<Autoscaling>,
     /// The Leases in `kube-system` that the input has, by name.
     pub leases: BTreeMap<Str, Lease>,
-    /// Set if the reader of the cluster is its active scheduler: the nodes of the pods that it is binding.
+    /// The node of each pod whose binding is in flight. Set only if this process is the cluster's active scheduler.
     pub own_bindings: Option<BTreeMap<Uid, Str>>,
     /// The webhooks for new pods and evictions, by the kind and name of their configuration.
     pub pod_webhooks: BTreeMap<(&'static str, Str), Vec<Arc<PodWebhook>>>,

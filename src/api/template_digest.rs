@@ -87,7 +87,8 @@ pub fn have_same_template(a: &Workload, b: &Workload, ignored_label: &str) -> bo
     comparable(a.template()) == comparable(b.template())
 }
 
-/// Clears what a dump may lack, which would look like a change. The hash covers it.
+/// Clears the image pull policy and the delays of probes and hooks. A dump may lack them, which would look like a
+/// change of the template. The digest's hash covers these fields instead.
 fn clear_start_fields(container: &mut Container) {
     container.image_pull_policy = PullPolicy::default();
 

@@ -34,9 +34,10 @@ pub enum Resolution {
     Accepted,
     /// The operator declined it. Its pods are held.
     Declined,
-    /// The operator has aborted its cycle, or has left. Its pods are retried, unless they are held for evictions that were left.
+    /// The operator aborted the cycle or left. The plan's pods are retried, or are held if the operator left a plan
+    /// with evictions unconfirmed.
     Unanswered,
-    /// It evicts a pod that a hold protects. Its pods are held too, without a question.
+    /// The plan evicts a pod that a hold protects. Its pods are held too, without prompting the operator.
     Protected(Protection),
     /// It no longer holds. Its pods are scheduled again.
     Outdated(Outdated),
@@ -63,7 +64,7 @@ pub(crate) struct PausedCycle {
     number: u64,
     /// Whether it has updated a volume or a claim.
     has_written: bool,
-    /// Whether its operator has left, so that a question would stay unanswered.
+    /// Whether the operator has left, so that nobody would answer a confirmation prompt.
     pub is_abandoned: bool,
 }
 
@@ -127,7 +128,8 @@ impl Confirmations {
         self.open = Some((proposal, input));
     }
 
-    /// Returns what accepting the proposal with this number amounts to, or `None` if that proposal is not open.
+    /// Checks whether the proposal with this number is still valid, and returns `Accepted` or `Outdated`. Returns
+    /// `None` if that proposal is not open.
     pub fn judge(&self, number: u64, scheduler: &Scheduler, informers: &Informers) -> Option<Resolution> {
         let (proposal, input) = self.open.as_ref().filter(|(proposal, _)| proposal.number == number)?;
 

@@ -1,4 +1,5 @@
-//! Whether a live scheduler writes, runs and asks first. The engine owns this state, and every view reads its copy.
+//! Whether a live scheduler is armed, is paused and requires confirmation. The engine owns this state, and every view
+//! reads its copy.
 
 use std::fmt;
 
@@ -21,7 +22,7 @@ impl Control {
         self.leadership.allows_writes()
     }
 
-    /// Returns whether a cycle stops before its first irreversible write.
+    /// Returns whether a cycle stops for the operator's confirmation before its first irreversible write.
     pub const fn asks(&self) -> bool {
         self.is_armed() && self.is_confirming
     }

@@ -183,7 +183,7 @@ impl Engine {
         self.analyzer.best_match()
     }
 
-    /// Returns whether the scheduler writes, runs and asks first.
+    /// Returns whether the scheduler is armed, is paused and requires confirmation.
     pub const fn control(&self) -> &Control {
         &self.control
     }
@@ -583,7 +583,8 @@ impl Engine {
         if is_finishing || evicts { self.carry_out(&plan, step) } else { self.handle(step) }
     }
 
-    /// Dispatches the effects, and advances a cycle that is to finish until it ends, blocks or asks.
+    /// Dispatches the effects. If the current cycle is to run to its end, advances it until it ends, blocks or requires
+    /// confirmation.
     fn proceed(&mut self) {
         loop {
             self.dispatch_effects();
@@ -780,7 +781,8 @@ impl Engine {
         }
     }
 
-    /// Returns what an effect states about a victim. A scheduler's role does not allow it to watch its own Events.
+    /// Returns the `Preempted` Event that an effect writes, if any. It is taken from the effect because a scheduler's
+    /// RBAC role does not allow it to watch Events.
     fn preempted_event(&self, effect: &Effect) -> Option<PreemptedEvent> {
         let EffectKind::Event(event) = &effect.kind else { return None };
         if event.reason != "Preempted" {

@@ -93,8 +93,8 @@ impl Holds {
         self.inherited = pods.into_iter().map(|pod| (pod.uid().clone(), pod)).collect();
     }
 
-    /// Ends the inherited holds for the same victims as that of a pod which is about to be released. Nothing else would,
-    /// if their pods were deleted before the watch saw them.
+    /// Drops the inherited holds that protect the same victims as the hold of `released`. If their pods were deleted
+    /// before the watch delivered them, they would otherwise never end.
     pub fn release_inherited(&mut self, scheduler: &Scheduler, released: &Uid) {
         if let Some((_, message)) = hold::held_pods(scheduler).find(|(pod, _)| pod.uid() == released) {
             self.inherited.retain(|_, pod| hold::reported(pod) != Some(message));

@@ -67,7 +67,8 @@ fn requests_by_name(pod: &mut Map<String, Value>, containers: &str) -> Map<Strin
         .collect()
 }
 
-/// The key of a pod certificate can require a feature of the node.
+/// Whether a volume is irrelevant to scheduling and eviction. A projected `podCertificate` source is not, because its
+/// key can require a feature of the node.
 fn is_plain_volume(volume: &Value) -> bool {
     let mut sources = volume.pointer("/projected/sources").and_then(Value::as_array).into_iter().flatten();
     PLAIN_VOLUMES.iter().any(|kind| volume.get(*kind).is_some())

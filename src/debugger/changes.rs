@@ -84,7 +84,7 @@ pub(crate) struct Changes {
     /// Includes those that are no longer retained.
     pub n_made: usize,
     by_id: BTreeMap<ChangeId, Change>,
-    /// The state before a change on a branch that does not have it, if there is such a branch.
+    /// For each change, the position just before it on a branch that does not contain it, if there is such a branch.
     baselines: BTreeMap<ChangeId, (BranchId, Place)>,
     /// The latest is last.
     undone: Vec<Undone>,

@@ -61,8 +61,8 @@ pub struct Debugger {
     breakpoints: Breakpoints,
     /// The breakpoint hit that ended the last move, if any.
     stop: Option<Stop>,
-    /// Where the user is if they have only moved forward, with the end of the branch at that time. A breakpoint stops
-    /// inside a cycle that is already stored, which is not a rewind.
+    /// The position that the last forward move reached. A breakpoint can stop inside a cycle that is already stored,
+    /// and this keeps such a stop from being mistaken for a rewind.
     furthest: Option<Position>,
     marks: Marks,
     changes: Changes,
@@ -296,7 +296,8 @@ impl Debugger {
         self.compare_branches([current.min(other).0, current.max(other).0])
     }
 
-    /// Like [`Self::step`], for the user's own request. If there is no pod for it, a baseline may still have one.
+    /// Like [`Self::step`], for a step that the user requested. A step that finds no pod is remembered, because the
+    /// baseline run without the user's changes may have a pod to schedule at that point.
     pub fn step_manually(&mut self, step: StepSize) -> StepOutcome {
         let outcome = self.step(step);
         if outcome == StepOutcome::Idle && self.is_at_end_of_sandbox() && self.can_undo() {
@@ -306,7 +307,8 @@ impl Debugger {
         outcome
     }
 
-    /// Like [`Self::advance_to`], for the user's own request, during which a baseline schedules no pod either.
+    /// Like [`Self::advance_to`], for an advance that the user requested. It is remembered, so that the baseline run
+    /// without the user's changes also schedules no pod during that time.
     pub fn advance_manually(&mut self, to: Time) -> bool {
         let from = self.history().position();
         let is_stopped = self.advance_to(to, |_| true);
@@ -464,7 +466,8 @@ impl Debugger {
         descriptions
     }
 
-    /// Whether the branch ends here with a change, so that a step back of this size would pass nothing else.
+    /// Whether the current position is the end of a sandbox branch and no step of this size follows the last change. A
+    /// step back then undoes the change.
     pub fn is_just_after_change(&self, step: StepSize) -> bool {
         let history = self.history();
         let Some(change) = self.changes_in_effect().next() else { return false };
@@ -620,7 +623,7 @@ impl Debugger {
         self.cursor.go_to_place(branch, place)
     }
 
-    /// Like [`Self::go_to_place`], also if the job is canceled.
+    /// Like [`Self::go_to_place`], but cannot be canceled.
     pub(crate) fn return_to(&mut self, branch: BranchId, place: Place) {
         let job = self.history().job().clone();
         self.set_job(JobHandle::default());

@@ -26,7 +26,7 @@ impl PlacedMark {
         Place { position: self.position, phases: self.mark.phases }
     }
 
-    /// Whether this is a marker or a note, which the user goes to. Changes are only passed.
+    /// Whether navigation between marks stops here. It stops at markers and notes, but not at changes.
     pub fn is_destination(&self) -> bool {
         self.mark.kind != MarkKind::Change
     }
@@ -63,7 +63,7 @@ impl MarkGroup {
         groups
     }
 
-    /// Returns the view, unless it is the one that stepping shows anyway.
+    /// Returns the saved view, unless it is the default Step view.
     pub fn own_view(&self) -> Option<&SavedView> {
         self.view.as_ref().filter(|view| **view != SavedView::default())
     }

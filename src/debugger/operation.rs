@@ -120,7 +120,8 @@ impl Operation {
         OperationResult::Moved(true)
     }
 
-    /// Logs an intervention in the order of the queue as a change, if it has succeeded.
+    /// Returns the result of an operation that schedules a pod ahead of the queue, and logs it as a change if it
+    /// succeeded.
     fn logged(&self, has_moved: bool, sandbox: &mut Sandbox) -> OperationResult {
         if has_moved {
             sandbox.log_change(|| self.past_tense());

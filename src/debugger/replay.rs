@@ -125,14 +125,16 @@ impl Replay {
         true
     }
 
-    /// Forgets what a snapshot lacks, because nothing may depend on whether a seek has restored it.
+    /// Resets the state that a snapshot does not contain, so that the result is the same whether a seek restores the
+    /// snapshot or replays up to it.
     fn start_segment(&mut self, at: Time) {
         self.now = at;
         self.pending = PendingEffects::default();
         self.set_outage(None);
     }
 
-    /// Lets the objects age until a time before the next input, for an analysis.
+    /// Advances the replay's clock without replaying an input, so that an analysis can run at a time between two
+    /// inputs.
     pub fn advance_to(&mut self, at: Time) {
         self.now = self.now.max(at);
     }
@@ -145,7 +147,7 @@ impl Replay {
         }
     }
 
-    /// Sets the outage because of which the objects are older than the time that they stand for.
+    /// Sets or clears the watch outage, during which the objects may be out of date.
     pub fn set_outage(&mut self, outage: Option<Outage>) {
         if self.inventory.outage != outage {
             Arc::make_mut(&mut self.inventory).outage = outage;

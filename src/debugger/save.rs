@@ -136,7 +136,7 @@ impl<'a> SavedHistory<'a> {
     }
 }
 
-/// Returns whether a mark is at a retained place that a branch passes.
+/// Returns whether a mark is at a retained position of a branch, including the part that it shares with its ancestors.
 fn leads_to(history: &History<Target>, branch: BranchId, placed: &PlacedMark) -> bool {
     let reach = placed.place().n_started();
     let is_shared = |at| history.owner(branch, at) == history.owner(BranchId(placed.branch), at);

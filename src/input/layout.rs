@@ -99,7 +99,8 @@ fn has_node(file: &TextFile) -> bool {
         && manifest::unstructured(std::slice::from_ref(&file.source)).any(|object| object["kind"] == "Node")
 }
 
-/// Returns the lowest rank of a found file with nodes, unless no file has a higher one. Then none has to be parsed.
+/// Returns the lowest [`LogLikeness`] among the files that were found in a directory or an archive and that have Nodes.
+/// Returns `None` if no file has a higher one, so that no file is parsed if all paths rank alike.
 fn likeness_of_nodes(files: &[TextFile]) -> Option<LogLikeness> {
     let is_found = |file: &&TextFile| !file.is_named && !is_timestamp_file(&file.path);
     let mut found: Vec<&TextFile> = files.iter().filter(is_found).collect();

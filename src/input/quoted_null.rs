@@ -8,7 +8,8 @@ use super::walk::TextFile;
 
 /// The length of `"null"`. A replacement has the same, so that errors keep their positions.
 const LENGTH: usize = 6;
-/// Times of built-in kinds. No API server stores the string there, so a tenant cannot imitate the collector.
+/// Timestamp fields of built-in kinds. The API server never stores the string `"null"` in them, so finding it there
+/// identifies the collector, and a tenant cannot fake that.
 const TIME_FIELDS: [&str; 5] = [
     "/eventTime",
     "/firstTimestamp",
@@ -18,7 +19,8 @@ const TIME_FIELDS: [&str; 5] = [
 ];
 const BUILT_IN_VERSIONS: [&str; 4] = ["v1", "apps/v1", "batch/v1", "events.k8s.io/v1"];
 
-/// Replaces the string in all files, if one of them shows the collector. A label and its selector are in different files.
+/// Replaces the string `"null"` in all files if any of them comes from the collector that writes it. All files are
+/// repaired alike, because a label and the selector that matches it are in different files.
 pub(super) fn repair(files: &mut [TextFile]) {
     if !files.iter().any(shows_collector) {
         return;

@@ -260,7 +260,8 @@ impl<'a> Evidence<'a> {
         self.events.contains(&preempted_event(&self.event(victim).pod, &self.event(nomination).pod))
     }
 
-    /// Returns whether the nominated pod was not preempting at the time of the eviction.
+    /// Returns whether the nominated pod can be ruled out as the preemptor of `victim`: it was nominated only later,
+    /// had lost its nomination, or was still waiting for an earlier victim to terminate.
     fn is_waiting(&self, nomination: usize, victim: usize) -> bool {
         let burst_start = self.burst_starts[victim];
         if nomination >= burst_start {

@@ -18,7 +18,7 @@ pub(crate) fn is_late(happened: Time, received: Time) -> bool {
 struct Silence {
     start: Time,
     end: Time,
-    /// The timestamp of the event that ended it. A watch keeps the order, so no pod changed earlier.
+    /// The timestamp of the event that ended the silence. A watch delivers events in order, so no pod changed earlier.
     first_change: Option<Time>,
 }
 
@@ -36,7 +36,8 @@ impl DelayDetector {
         Self { watched_since, last_received: watched_since, silence: None }
     }
 
-    /// Returns the outage that the next input proves by being late.
+    /// Processes the next input. If it is a pod event that arrived late, returns the period in which the watch was
+    /// behind.
     pub fn observe(&mut self, input: &Input, received: Time) -> Option<Outage> {
         if !matches!(
             input,

@@ -253,7 +253,8 @@ impl Period {
         Some(Preemptor { pods, is_named_by_events: named.is_some(), preemption: None })
     }
 
-    /// Keeps those of several named preemptors that needed the victim, if any did. A tenant may have named the others.
+    /// If Events name several preemptors for a victim, keeps those whose reconstructed cycle selects it. Returns `None`
+    /// if none does. The other Events may have been forged by a tenant.
     fn confirm_shared(&mut self, eviction: &PodEvent, attribution: &Attribution) -> Option<Preemptor> {
         let cycles =
             attribution.nominations.iter().filter_map(|nomination| self.reconstruct_entry(*nomination));

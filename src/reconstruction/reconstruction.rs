@@ -99,7 +99,8 @@ struct Trial {
     scheduler: Scheduler,
     trace: CycleTrace,
     verdict: DecisionVerdict,
-    /// For a rejection, how far the message equals the real one. `usize::MAX` if nothing could be closer.
+    /// For a rejection, how closely the dry run's message matches the real one. `usize::MAX` is the best possible
+    /// match.
     closeness: usize,
     n_runs: usize,
 }

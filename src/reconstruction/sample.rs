@@ -17,7 +17,8 @@ use schedscope_scheduler::trace::{CycleTrace, EvaluatedState, PriorBinding};
 
 /// Number of pauses between the creations of nodes that are tried as the scheduler's start, longest first.
 const N_STARTS: usize = 4;
-/// The least probability with which a random sample must miss all better nodes, if no run does.
+/// If no range of consecutive nodes explains a decision, the minimum probability that a random sample contains none of
+/// the better nodes, for sampling to still count as the explanation.
 const MIN_PROBABILITY: f64 = 0.001;
 
 /// A part of the feasible nodes, of which the cluster's node is the best.
@@ -38,7 +39,7 @@ pub struct Sample {
 /// Which nodes a [`Sample`] has.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SampleExtent {
-    /// Consecutive nodes. Adjacent runs may lead to the same node.
+    /// The sample is a range of consecutive nodes in the search order. Neighboring ranges may lead to the same node.
     Run {
         /// The node at which the search starts.
         first: Str,
@@ -47,8 +48,8 @@ pub enum SampleExtent {
         /// Whether the order of nodes is the same whenever the scheduler started.
         is_order_known: bool,
     },
-    /// No order that was tried has such a run, but so few nodes are better that the search can have missed them. It runs
-    /// in parallel, which blurs its end. The dry run has all nodes except those.
+    /// No range of consecutive nodes explains the decision, but so few nodes are better that the search may have missed
+    /// them: it runs in parallel, so its end is not exact. The dry run evaluates all nodes except the better ones.
     Unknown,
 }
 

@@ -92,9 +92,10 @@ struct Binding<'a> {
 pub struct State {
     /// Number of changes that the scheduler had received.
     n_changes: usize,
-    /// The bindings of unknown order before this event number were decided earlier.
+    /// Bindings of unknown order with a lower event number than this are assumed to have preceded the decision.
     bound_before: u64,
-    /// The event number of one binding for which the opposite holds.
+    /// The event number of one binding that is assumed to be on the other side of the decision than `bound_before`
+    /// implies.
     exception: Option<u64>,
 }
 

@@ -17,7 +17,7 @@
 //! The scheduler is deterministic, so its configuration and its timestamped inputs reproduce every decision. A recording
 //! is JSON Lines, plain or compressed with zstd: a header, one line for each input, periodic digests of the scheduler's
 //! components, markers, notes and an end record. Every line has a checksum that is chained to the previous one.
-//! `docs/reference/recording.md` describes the format field by field.
+//! `docs/development/recording-format.md` describes the format field by field.
 //!
 //! # Segments
 //!

@@ -89,12 +89,13 @@ fn is_self_contained(pod: &Pod) -> bool {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DormantPods {
     pods: PodMap,
-    /// The nodes on which free room is of no use to them.
+    /// The nodes that the simulated change takes out of service. Capacity that is freed there cannot help these pods.
     closed: Arc<BTreeSet<Str>>,
 }
 
 impl DormantPods {
-    /// Returns all pods if an event may let one fit or is about one. The scheduler must receive them first.
+    /// Removes and returns all dormant pods if the event changes one of them or may make one schedulable. The caller
+    /// must add them to the scheduler before it delivers the event.
     pub fn wake(&mut self, event: &WatchEvent) -> Option<PodMap> {
         let is_relevant = match event.object() {
             _ if self.pods.is_empty() => false,

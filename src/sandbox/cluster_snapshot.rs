@@ -103,8 +103,8 @@ impl ClusterSnapshot {
     }
 }
 
-/// Makes a scheduler that only observes operate the sandbox, starting from the objects. An unfinished cycle is repeated
-/// up to the same phase, so that the user can change the cycle on screen.
+/// Switches a scheduler that only observes to scheduling for real in the sandbox, and discards its predictions. An
+/// unfinished cycle is repeated up to the same phase, so that the user can change the cycle on screen.
 pub fn without_predictions(mut sandbox: Sandbox) -> Sandbox {
     if !sandbox.scheduler().observed_periods().is_observing() {
         return sandbox;

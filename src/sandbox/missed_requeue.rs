@@ -190,7 +190,7 @@ impl fmt::Display for MissedRequeue {
 #[derive(Clone, Debug)]
 struct Flush {
     at: Time,
-    /// It can be from an earlier flush, if nothing that decides where a pod fits has changed since.
+    /// A copy of the scheduler. That of an earlier flush is reused if nothing that affects filtering has changed since.
     scheduler: Scheduler,
     changes: VecDeque<WatchEvent>,
 }

@@ -1,4 +1,4 @@
-//! Recognizes the pods that serve no user, so that stopping them is no outage.
+//! Recognizes placeholder pods and per-node agents. They handle no client requests, so stopping them is not an outage.
 
 use std::collections::BTreeSet;
 
@@ -37,8 +37,8 @@ pub fn is_placeholder(pod: &Pod, objects: &ObjectStore) -> bool {
     (runs_pause || is_named_so) && !has_clients_or_data(pod, objects)
 }
 
-/// Whether a bound pod exists only for its node, as that of a DaemonSet does: it is tied to the node and named after
-/// it, and so is one on each other node of its role and pool. The guard pods of OpenShift are an example.
+/// Whether a bound pod is a per-node agent, like a DaemonSet pod: it is tied to its node and named after it, and every
+/// other node with the same role and pool has such a pod. The guard pods of OpenShift are an example.
 pub fn is_node_agent(pod: &Pod, objects: &ObjectStore) -> bool {
     let has_label =
         |(key, value): &(&str, &str)| pod.metadata.labels.get(*key).is_some_and(|it| **it == **value);

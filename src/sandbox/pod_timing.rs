@@ -60,7 +60,8 @@ impl StartTimes {
         observed.map_or(StartTime::AtLeast(minimum), |it| StartTime::Estimated(it.max(minimum)))
     }
 
-    /// A condition has only its last transition, so any replica that has been unready since its start seems slower.
+    /// Returns the shortest observed start time among a workload's replicas. The Ready condition records only its last
+    /// transition, so a replica that became unready and recovered appears to have started more slowly.
     fn fastest_replica(&self, workload: &WorkloadName) -> Option<Duration> {
         let NamespacedName { namespace, name } = &workload.key;
         let prefix = name.get(..MAX_PREFIX_LEN).unwrap_or(name);

@@ -361,7 +361,8 @@ impl Sandbox {
         self.settle();
     }
 
-    /// Lets a rollout proceed that is held as it was loaded, because its workload is inferred or of a custom kind.
+    /// Resumes a rollout that was in progress in the input. The rollout of an inferred or custom workload is otherwise
+    /// left as it was loaded, because its strategy is unknown.
     pub fn continue_rollout_of(&mut self, workload: &Workload) {
         let cx = &mut self.controllers.context(&mut self.api, self.now);
         let key = (workload.kind(), workload.key());

@@ -51,7 +51,8 @@ impl Supplement {
             .map(|it| &*it.resource.resource)
     }
 
-    /// Returns the workloads, except the sets that the watches show to have changed since, and their owners.
+    /// Returns the workloads that are still up to date. Leaves out the ReplicaSets and StatefulSets that the watches
+    /// show to have changed since they were read, and their owners.
     pub(crate) fn current_workloads(
         &self,
         objects: &ObjectStore,
@@ -80,8 +81,8 @@ impl Supplement {
         self.workloads.iter().filter(|it| !outdated.contains(&*it.metadata().uid)).cloned().collect()
     }
 
-    /// Returns the inventory of the read. The watches decide about their own kinds, and the session about its
-    /// configuration.
+    /// Merges the inventory of this read with that of the watches. `watched` takes precedence for the watched kinds and
+    /// for the scheduler's configuration.
     pub(crate) fn complete(&self, mut watched: Inventory, objects: &ObjectStore) -> Inventory {
         let mut read = self.inventory.clone();
         read.kinds.retain(|kind, _| !is_watched_kind(kind));

@@ -74,7 +74,8 @@ impl TrialScheduler {
         Some(node)
     }
 
-    /// Returns what each plugin holds against a node. It is also empty if the node or the pod's profile does not exist.
+    /// Returns each plugin's rejection of a node for a pod. Empty if the pod fits, or if the node or the pod's profile
+    /// does not exist.
     pub fn into_rejections(self, pod: &Arc<Pod>, node: &Str) -> Vec<Rejection> {
         self.scheduler.into_rejections(pod, node).unwrap_or_default()
     }

@@ -197,7 +197,8 @@ impl Reuse<'_> {
         }
     }
 
-    /// Returns whether the previously selected node is a candidate for this pod too.
+    /// Returns whether the node that was selected for the previous pod also passes Filter for this one, and so must be
+    /// ranked again. Fails if the stored ranking cannot be reused.
     fn competes_again(&self, name: &str) -> Result<bool, FlushReason> {
         let node = self.shared.snapshot.get(name).ok_or(FlushReason::NodeMissing)?;
         let handle = self.shared.handle(self.framework);

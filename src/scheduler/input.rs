@@ -49,7 +49,7 @@ pub enum Input {
         /// The result.
         result: WriteResult,
     },
-    /// A statement for the history. It affects no decision.
+    /// Information that is only recorded in the history, such as an outage of the watches. It affects no decision.
     Fact(Arc<Fact>),
     /// Time has advanced: backoffs expire, flushes run and Permit waits time out.
     Timeout,

@@ -47,7 +47,8 @@ impl Scheduler {
         }
     }
 
-    /// Returns the snapshot, unless it is only prepared: no cycle has used that one, and a replay has none.
+    /// Returns the snapshot of the last cycle, or `None` if it was only built in advance and no cycle has used it yet.
+    /// A replay has no such snapshot, and must show the same state.
     fn used_snapshot(&self) -> Option<&Snapshot> {
         (!self.cache.is_snapshot_only_prepared()).then_some(&self.shared.snapshot)
     }

@@ -62,7 +62,7 @@
 //! A cycle identifies nodes by their position in the [`Snapshot`](framework::Snapshot), and sets of nodes are bitsets
 //! ([`NodeSet`](framework::NodeSet)). Each Filter plugin is called once for a window of nodes, and a status is stored once
 //! for all nodes that share it ([`Rejections`](framework::Rejections)). Pods with the same namespace, labels and affinity
-//! terms form a class, which PreFilter and PreScore look up instead of scanning pods. `docs/reference/performance.md` has the figures.
+//! terms form a class, which PreFilter and PreScore look up instead of scanning pods. `docs/development/benchmarks.md` has the figures.
 
 pub mod cache;
 pub mod config;

@@ -72,7 +72,7 @@ pub struct Scheduler {
     pub(crate) cycle: Option<Cycle>,
     /// Set while the current cycle evaluates a pod that was already bound.
     pub(crate) prior_binding: Option<PriorBinding>,
-    /// How the current cycle came about, if it may outlast an input.
+    /// The state at the start of the current cycle and the inputs since then. Set if the cycle may span several inputs.
     pub(crate) cycle_origin: Option<CycleOrigin>,
     /// The commands that lead from the initial configuration to the current one.
     pub(crate) reconfigurations: Arc<Vec<Command>>,

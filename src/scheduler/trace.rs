@@ -404,7 +404,8 @@ impl CycleTrace {
         }
     }
 
-    /// Asks a plugin what it holds against a node. Nominated pods count only if `node` includes them.
+    /// Returns a plugin's detailed reasons for rejecting a node. Nominated pods are considered only if `node` includes
+    /// them.
     pub fn evidence<'a>(&'a self, plugin: &str, node: &'a NodeInfo) -> FilterEvidence<'a> {
         let plugin = self.explainers.get(plugin);
         plugin.map(|it| it.filter_evidence(&self.filter_context(node))).unwrap_or_default()

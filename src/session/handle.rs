@@ -74,7 +74,8 @@ impl SessionHandle {
         &self.link.login
     }
 
-    /// Records input from the operator. A live session that keeps pods waiting gives way if there is none.
+    /// Records input from the operator. Without any, a live session that keeps pods waiting eventually disarms or
+    /// resumes scheduling.
     pub fn record_presence(&self) {
         self.link.presence.record();
     }

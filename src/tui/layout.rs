@@ -184,7 +184,7 @@ impl Slot {
         Self { minimum: lines.min(self.demand.lines), ..self }
     }
 
-    /// Returns the lines without which a part of the answer is missing.
+    /// Returns the number of lines that the pane needs to show its full form.
     fn answer(self) -> u16 {
         match self.content {
             Content::Shrinking { from, .. } => from,
@@ -360,7 +360,7 @@ fn fitting(area: Rect, slots: &[Slot], order: &[PaneId]) -> Vec<Slot> {
     slots
 }
 
-/// Stacks panes so that they fill an area. The last one with contents, other than a flat chart, gets the lines that none requests.
+/// Stacks panes so that they fill an area. The last non-empty pane other than the timeline gets any leftover lines.
 fn column(area: Rect, slots: &[Slot]) -> Vec<PanePosition> {
     let available = lines_for(area, slots).unwrap_or(0);
     let minimums: Vec<Demand> = slots.iter().map(|slot| Demand { lines: slot.minimum, weight: 1 }).collect();
@@ -391,7 +391,8 @@ fn column(area: Rect, slots: &[Slot]) -> Vec<PanePosition> {
     places
 }
 
-/// Like `column`. A pane that is too low for its full form leaves the lines that its smaller form cannot fill.
+/// Like `column`, but a pane that is too short for its full form gives the lines that its smaller form does not need to
+/// the other panes.
 fn tight_column(area: Rect, slots: &[Slot]) -> Vec<PanePosition> {
     let shrunk = slots.iter().zip(column(area, slots)).map(|(slot, place)| match slot.content {
         Content::Shrinking { from, small, .. } if place.inner().height < from => {

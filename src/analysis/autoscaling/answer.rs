@@ -49,7 +49,7 @@ pub struct LabelConflict {
 pub enum PoolReason {
     /// The pod fits on a node that the pool may add.
     Fits,
-    /// It does, but the autoscaler has not acted on it for this long.
+    /// The pod fits on a node that the pool may add, but the autoscaler has not acted on the pod for this long.
     Overdue(Duration),
     /// The pool grows, with this NodeClaim if it is Karpenter's.
     Requested(Option<Str>),
@@ -96,7 +96,7 @@ pub enum PoolReason {
     },
     /// The pod or the pool lists the instance types, and none meets the other requirements. This is one with its reason.
     TypeExcluded(Str, NodeSelectorRequirement),
-    /// They list fewer types than the `minValues` of this label.
+    /// The pod and the pool together allow fewer instance types than the `minValues` of this label requires.
     MinValues(Str, usize),
     /// The scheduler rejects a new node with this message.
     Rejected(String),
@@ -399,7 +399,7 @@ pub struct PoolReport {
     /// The message of the controller or the cloud, which can contain credentials.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) quotation: Option<String>,
-    /// Whether the answer is taken from an Event of the autoscaler, which then adds nothing.
+    /// Whether the answer is taken from an Event of the autoscaler, so that a report need not list that Event too.
     #[serde(skip)]
     pub(crate) repeats_event: bool,
     /// Whether the labels or taints of the pool exclude the pod.

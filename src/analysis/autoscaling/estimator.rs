@@ -47,7 +47,7 @@ const CONCLUSIVE_PLUGINS: [&str; 5] = [
 /// Why a node is not offered.
 #[derive(Clone)]
 struct Refusal {
-    /// Whether no node can come, or that is unknown.
+    /// `CannotCome` if the pool certainly adds no node, or else `Unknown`.
     arrival: Arrival,
     reason: PoolReason,
 }
@@ -70,7 +70,8 @@ enum Candidate {
     MadeUp(Node),
 }
 
-/// A node's zone, and its values for a pod's topology keys. If the scheduler rejects it, no instance type helps.
+/// A node's zone, and its values for a pod's topology keys. If the scheduler rejects the pod in a domain, it does so
+/// for every instance type.
 type Domain = Vec<Option<Str>>;
 
 /// The pools of a cluster, with a scheduler that tries their nodes.
@@ -96,7 +97,7 @@ impl<'a> Estimator<'a> {
         self
     }
 
-    /// Counts only the nodes that have joined, so that those on their way are room that is left.
+    /// Counts only the nodes that have joined against the limits of each pool, and not those that are only requested.
     pub(super) fn without_requested_nodes(mut self) -> Self {
         for pool in &mut self.pools {
             pool.group.status.target_size = 0;
@@ -167,7 +168,8 @@ impl<'a> Estimator<'a> {
         }
     }
 
-    /// Replaces a refusal that only follows from a misread label, or from the exclusion of a failed zone.
+    /// Replaces the reason why a pool adds no node with a more specific one, if the real cause is a label requirement
+    /// that Karpenter misinterprets or a zone that has failed in the simulation.
     fn refine(&self, refusal: Refusal, pool: &Pool, pod: &Pod, terms: &[Term]) -> Refusal {
         if refusal.arrival == CannotCome
             && let Some(key) = self.misread_label(pool, pod, terms)
@@ -183,7 +185,8 @@ impl<'a> Estimator<'a> {
         refusal
     }
 
-    /// cluster-autoscaler takes any node of a group as its template, so all kinds of members have to agree.
+    /// Returns a copy of a node of a cluster-autoscaler group on which the pod fits. The autoscaler may use any member
+    /// as its template, so the pod must fit on every variant of the group's nodes.
     fn copy_member(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Node, Refusal> {
         if requires_node_name(pod) {
             return Err(Refusal::cannot_come(PoolReason::SelectsByName));
@@ -305,7 +308,8 @@ impl<'a> Estimator<'a> {
         })
     }
 
-    /// Returns the smallest conceivable node for a pod. What rules it out rules out every instance type.
+    /// Returns the smallest hypothetical node that could run a pod. If even this node is rejected or exceeds the pool's
+    /// limits, so does every real instance type.
     fn make_up(&self, pool: &Pool, pod: &Arc<Pod>, term: &Term, labels: Labels) -> Result<Node, Refusal> {
         let options = &self.launch_options()[&pool.group.id()];
         let mut node = node_of(pool, labels);

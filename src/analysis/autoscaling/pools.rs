@@ -14,7 +14,8 @@ use schedscope_sandbox::store::node_state::{is_down, is_serving};
 
 use crate::cluster::ClusterState;
 
-/// The time after which both autoscalers give up on a node by default. They repeat an Event that still holds sooner.
+/// The default time after which Karpenter and cluster-autoscaler give up on a node. While an Event still applies, they
+/// emit it again within this time.
 pub(super) const PROVISION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// The annotation of a node that a pool adds in a simulation.
 pub(super) const PREDICTED: &str = "sandbox.schedscope.dev/predicted";
@@ -33,7 +34,8 @@ pub(crate) struct Pool {
 }
 
 impl Pool {
-    /// Returns the pools of the input, and those that it only shows to exist. The preferred pools come first.
+    /// Returns the pools that the input defines, and those whose existence follows from its nodes, pods or Events. The
+    /// preferred pools come first.
     pub fn all(cluster: ClusterState<'_>) -> Vec<Self> {
         let inventory = cluster.inventory;
         let loaded = cluster.sandbox.as_loaded();
@@ -90,7 +92,8 @@ impl Pool {
         pools
     }
 
-    /// Counts the present members, and what the status has beyond the loaded ones, which is only requested.
+    /// Updates the pool's size and usage for the nodes that a simulation has added or removed. What the status reports
+    /// beyond the nodes of the input is kept, because it stands for requested nodes that have not joined yet.
     fn recount(&mut self, is_added: impl Fn(&Node) -> bool, is_removed: impl Fn(&Node) -> bool) {
         let status = &mut self.group.status;
         for node in self.members.iter().filter(|node| !is_added(node)) {
@@ -254,8 +257,8 @@ fn members<'a>(
     members
 }
 
-/// Returns the only group without known `members`, if it has as many nodes as are left, or as many as the workers
-/// among them.
+/// Finds the nodes of a group by elimination. If only one group has no known `members`, it gets the unassigned nodes,
+/// or the workers among them, provided that their number matches its status.
 fn only_group(
     groups: &BTreeMap<GroupId, NodeGroup>,
     members: &BTreeMap<GroupId, Vec<Arc<Node>>>,

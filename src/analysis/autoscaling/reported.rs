@@ -83,7 +83,8 @@ pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnsw
     all
 }
 
-/// Makes a pool's yes for a new pod unknown if the pool has a stuck node, or adds none for a pod like it.
+/// Downgrades `CanCome` to `Unknown` if the pool has a node that is stuck in provisioning, or if the autoscaler has
+/// added no node for a Pending pod of the same controller.
 pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) -> PoolAnswer {
     if answer.arrival != CanCome {
         return answer;
@@ -176,7 +177,8 @@ impl Reports<'_> {
         [promised, answers].concat()
     }
 
-    /// Events are rate-limited and many inputs have none, so a node that suits the pod counts without one.
+    /// Checks whether the pool is already provisioning a node that suits the pod, although no Event reports that.
+    /// Events are rate-limited, and many inputs have none.
     fn without_event(&self, pool: &Pool, answer: PoolAnswer) -> PoolAnswer {
         let suits = matches!(
             answer.reason,

@@ -86,7 +86,8 @@ pub(super) fn spread_keys(pod: &Pod) -> impl Iterator<Item = &str> {
     required.map(|it| it.topology_key.as_str()).filter(|key| *key != HOSTNAME)
 }
 
-/// Returns the labels for which it depends on other pods whether a value suits a pod.
+/// Returns the topology keys of a pod's required pod affinity, anti-affinity and spread constraints, except the
+/// hostname. Whether a value of such a label suits the pod depends on where other pods run.
 pub(super) fn topology_keys(pod: &Pod) -> BTreeSet<&str> {
     let affinities =
         pod.spec.affinity.iter().flat_map(|it| it.pod_affinity.iter().chain(&it.pod_anti_affinity));

@@ -19,7 +19,7 @@ use crate::cluster::ClusterState;
 /// Maximum number of pods for which one simulation looks for a node. Each takes a scheduling cycle on all nodes.
 pub(crate) const MAX_PODS: usize = 1000;
 
-/// Corrects a pool's answer for a pod. The pool adds its node if the result is that one can come.
+/// A callback that can override a pool's answer for a pod. The pool adds a node only if the result is `CanCome`.
 pub(crate) type Review<'a> = &'a dyn Fn(&Pod, PoolAnswer) -> PoolAnswer;
 
 /// A node that a pool adds in a simulation. Its size is one that would do, not a prediction.
@@ -106,7 +106,7 @@ impl ScaleUp {
     }
 }
 
-/// Returns the answer of a pool that has room for a first pod, if its limits may strand others.
+/// Returns the answer of a pool that reaches its limit after nodes have been added for some of `pods`, but not for all.
 pub(crate) fn shortage(
     cluster: ClusterState<'_>,
     pods: &[Arc<Pod>],

@@ -86,7 +86,7 @@ impl<'a> Candidate<'a> {
 /// Some nodes, sorted by name.
 pub(super) type Nodes<'a> = [&'a Candidate<'a>];
 
-/// The nodes that a pod is meant for, and the others with the obstacle for which each is set aside.
+/// Divides the nodes into those that a pod is meant for, and the others, each with the obstacle that excludes it.
 pub(super) struct Intent<'a> {
     pub nodes: Vec<&'a Candidate<'a>>,
     pub set_aside: Vec<(&'a Candidate<'a>, &'a Obstacle)>,

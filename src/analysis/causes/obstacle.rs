@@ -103,7 +103,7 @@ impl Obstacle {
         matches!(self, Self::Lacks(_) | Self::TooSmall(_) | Self::PodLimit | Self::Insufficient(_))
     }
 
-    /// Returns the obstacle that a reason is on any node.
+    /// Returns the obstacle for a reason code, or `None` if the code alone does not determine it.
     const fn of_code(code: ReasonCode) -> Option<Self> {
         Some(match code {
             ReasonCode::NodeCordoned => Self::Cordoned,
@@ -123,7 +123,7 @@ impl Obstacle {
         })
     }
 
-    /// Returns the obstacle that an untolerated taint is.
+    /// Classifies an untolerated taint as a cordon, a node lifecycle state, or a dedication to other pods.
     pub(super) fn of_taint(taint: &Taint) -> Self {
         match known_taint(taint).map(|known| known.class) {
             Some(TaintClass::Cordon) => Self::Cordoned,

@@ -228,7 +228,8 @@ pub(crate) fn causes_from(
     causes
 }
 
-/// Adds what holds a pod before or after the filters to their result.
+/// Diagnoses a pod from its filter results, then accounts for what else can block it: its gang, a plugin that holds it,
+/// or a preemption that is under way.
 fn by_scheduler(cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation) -> Causes {
     let mut causes = by_filters(cluster, evaluation);
     let fits = matches!(causes.outcome, DiagnosisOutcome::Fits { .. });

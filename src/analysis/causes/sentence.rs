@@ -411,7 +411,7 @@ pub(super) fn device_detail(wording: Wording, detail: &DeviceCause) -> String {
     }
 }
 
-/// Continues a sentence that has named a place with what blocks the pod there.
+/// Appends `blocker` as a relative clause ("where ...", "which ...") to `start`, which ends with a node or a domain.
 pub(super) fn there(wording: Wording, start: String, blocker: Option<&Cause>) -> String {
     let Some(blocker) = blocker else { return start };
     let clause = as_clause(&blocker.sentence(Wording { is_nested: true, ..wording }));

@@ -160,7 +160,8 @@ pub(super) fn not_bindable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> Op
     )
 }
 
-/// Returns the largest volume that the driver can create for a claim on any of `nodes`. `first` is about the first.
+/// Returns the largest volume that the driver can create for a claim on any of `nodes`. `first` is the claim's
+/// explanation for the first of those nodes.
 fn largest_capacity(
     assessment: &Assessment<'_>,
     nodes: &Nodes<'_>,

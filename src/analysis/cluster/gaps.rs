@@ -169,7 +169,7 @@ impl<'a> Gaps<'a> {
         self.evidence.entry(kind).or_insert_with(evidence);
     }
 
-    /// Adds strong evidence, unless the kind has some.
+    /// Records strong evidence that objects of a kind are missing, unless strong evidence is already recorded.
     fn strengthen(&mut self, kind: Kind, evidence: GapEvidence) {
         if !self.evidence.get(&kind).is_some_and(GapEvidence::is_strong) {
             self.replace(kind, evidence);
@@ -264,7 +264,8 @@ impl<'a> Gaps<'a> {
         self.dangling.insert((*kind, key.clone()));
     }
 
-    /// One message may be older than the removal of a node, so even the `fewest` must be more than the input has.
+    /// Records that Nodes are missing if the scheduler's messages count more nodes than the input has. `fewest` is the
+    /// lowest count in any message, because a single message may predate the removal of a node.
     fn add_uncounted_nodes(&mut self, fewest: Option<usize>) {
         let loaded = self.objects.nodes.len();
         if let Some(recorded) = fewest.filter(|recorded| *recorded > loaded && !self.is_listed(Kind::Node)) {

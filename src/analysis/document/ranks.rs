@@ -14,7 +14,7 @@ use super::block::Block;
 /// How much a part of a report matters, least first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
-    /// What most reports say, such as the name of the input. It goes without a hint at `-v`.
+    /// Text that most reports contain, such as the name of the input. Omitting it does not add a hint to use `-v`.
     Routine,
     /// What is true of the subject but decides nothing, such as a `Normal` Event.
     Background,
@@ -31,7 +31,8 @@ pub(super) struct Part {
     pub short_form: Vec<Block>,
 }
 
-/// Returns the parts to omit, so that `fits` holds for them. If it never does, these are all of them.
+/// Returns the parts that must be omitted for `fits` to return true, preferring the least important. Returns all parts
+/// if no selection is enough.
 pub(super) fn omissions(parts: &[Part], fits: impl Fn(&[&Part]) -> bool) -> Vec<&Part> {
     let mut omitted: Vec<&Part> = parts.iter().collect();
     omitted.sort_by_key(|part| (part.rank, Reverse(part.range.start)));

@@ -1,4 +1,5 @@
-//! The volumes that were bound as a result of a pod's binding, and so were no reason for it.
+//! Reconstructs claims and volumes as they were before their pod was scheduled. A `WaitForFirstConsumer` volume is
+//! bound as a result of the node selection, so it must not appear to have constrained it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,7 +41,8 @@ pub(super) fn versions(objects: &ObjectStore, lives: &[PodLife], start: Time) ->
     all
 }
 
-/// Returns whether a scheduler has bound the claim since `start`. An earlier binding would have an older claim and volume.
+/// Returns whether a `WaitForFirstConsumer` claim was bound for a pod after `start`. This is inferred from the creation
+/// times: after an earlier binding, both the claim and its volume would be older than `start`.
 fn has_waited(
     claim: &PersistentVolumeClaim,
     volume: &PersistentVolume,

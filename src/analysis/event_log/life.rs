@@ -20,7 +20,8 @@ pub(crate) enum StopTime {
 }
 
 impl StopTime {
-    /// Returns all, the most likely one first. Unless kubelets report that they stop containers, there were none to wait for.
+    /// Returns all variants, the most likely one first. If no Event shows a kubelet stopping a container, that is
+    /// `Immediate`, because the pods probably had no running containers.
     pub fn candidates(inventory: &Inventory) -> [Self; 3] {
         if inventory.lifecycle.iter().any(|event| matches!(event.step, LifecycleStep::Stopped(_))) {
             [Self::Prompt, Self::GracePeriod, Self::Immediate]
@@ -195,7 +196,8 @@ impl PodLife {
     }
 }
 
-/// Returns the second from which a pod is as the input has it: that of its binding, or else of its creation.
+/// Returns when a pod reached the state that it has in the input, to the second: the time of its binding, or else of
+/// its creation.
 pub(super) fn arrival(pod: &Pod) -> Option<Time> {
     let scheduled = pod.condition("PodScheduled").and_then(|condition| condition.last_transition_time);
     scheduled.max(pod.metadata.creation_timestamp)

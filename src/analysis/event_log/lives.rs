@@ -127,8 +127,8 @@ fn restore(life: &mut PodLife, namesake: Option<&Arc<Pod>>, workloads: Workloads
     });
 }
 
-/// Moves the creations of the pods that were bound at once into the order of the queue. Pods are created and bound
-/// concurrently, so the times of their Events have another order.
+/// Adjusts the creation times of the pods that were bound in their first attempt to match the order of their bindings.
+/// Pods are created and bound concurrently, so the timestamps of their Events can be out of order.
 fn order_first_attempts(lives: &mut [PodLife]) {
     let mut queue: Vec<&mut PodLife> =
         lives.iter_mut().filter(|life| life.version.is_some() && life.rejections.is_empty()).collect();
@@ -221,8 +221,8 @@ fn controller_key(life: &PodLife) -> NamespacedName {
     NamespacedName::new(life.key.namespace.clone(), life.controller_name())
 }
 
-/// Makes each pod leave before its name is used again. If nothing shows its deletion, it stays until the last binding or
-/// deletion among the pods of its controller.
+/// Sets the latest time at which each deleted pod was gone: before another pod took its name and, if no Event shows the
+/// deletion, no later than the last binding or deletion among the pods of its controller.
 fn limit_ends(lives: &mut [PodLife], objects: &ObjectStore) {
     let mut last_changes: BTreeMap<NamespacedName, Option<Time>> = BTreeMap::new();
     for life in lives.iter() {

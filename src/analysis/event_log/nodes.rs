@@ -73,7 +73,8 @@ impl NodeUse {
         versions
     }
 
-    /// Returns when a new node became ready. It can also have become ready again, after an outage, or after pods had selected it.
+    /// Returns when a new node first became ready. If the node has had an outage, or had pods before the last
+    /// transition of its Ready condition, that transition is not the first, and the creation time is used instead.
     fn joined(&self, node: &Node, inventory: &Inventory) -> Option<Time> {
         let ready =
             ready_condition(node).filter(|it| it.status == "True").and_then(|it| it.last_transition_time);
@@ -114,7 +115,8 @@ impl NodeUse {
         reported
     }
 
-    /// Returns when a node got into its present state, if no Event shows that. `previous` is the last one that does.
+    /// Estimates when a node's outage began or ended, for a transition that no Event reports. `previous` is the time of
+    /// the last reported transition.
     fn unreported(&self, node: &Node, outage: NodeOutage, previous: Option<Time>) -> Option<Time> {
         let last_binding = self.bindings.last().copied();
 

@@ -13,9 +13,10 @@ use crate::cluster::ClusterState;
 /// Maximum number of pod and node pairs that are evaluated. With a longer queue, `fix` still simulates the uncordon.
 const MAX_PAIRS: usize = 2_000;
 
-/// Returns the pods that take the node of `pod` and leave it no other, not even by preemption.
+/// Returns the Pending pods that are ahead of `pod` in the queue and take the node that it would get, so that it fits
+/// nowhere, even with preemption.
 ///
-/// It is evaluated once the terminating pods are gone, and the nodes `uncordoned` are schedulable.
+/// The simulation assumes that the terminating pods are gone, and that the nodes in `uncordoned` are schedulable.
 pub(super) fn taking_room(
     cluster: ClusterState<'_>,
     pod: &Pod,

@@ -77,7 +77,7 @@ pub enum Need {
     Resource(Str),
     /// The answer of this admission webhook.
     Webhook(Box<SilentWebhook>),
-    /// A node for this pod, which its pod affinity selects.
+    /// This other pod, which the required pod affinity selects, must get a node first.
     Neighbor(NamespacedName),
 }
 
@@ -118,8 +118,9 @@ pub enum Exclusion {
     Requirement(Str, NodeSelectorRequirement),
 }
 
-/// Returns the provider on which a cause depends, if its state says something. `nodes` are those of the cause, and
-/// `pod` is `None` if the cause is that it is not created.
+/// Returns what a pod needs from another component, and the state of that provider, if the provider is broken or is the
+/// only possible origin of `cause`. `nodes` are the nodes that the cause is about. `pod` is `None` if the cause is that
+/// the pod is not created.
 pub(super) fn find(
     cluster: ClusterState<'_>,
     pod: Option<&Pod>,
@@ -148,7 +149,7 @@ pub(super) fn find(
     (is_broken || blames_provider(cause)).then_some((need, provider))
 }
 
-/// Whether a cause is the provider's fault for certain. Otherwise only a broken provider is evidence.
+/// Whether a cause can only originate in the provider. For other causes, the provider is reported only if it is broken.
 fn blames_provider(cause: &Cause) -> bool {
     match cause {
         Cause::Taint { taint, .. } => known_taint(taint).is_some(),

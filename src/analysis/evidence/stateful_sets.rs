@@ -62,7 +62,8 @@ fn is_outdated(set: &Workload, spec: &StatefulSetSpec, pod: &Pod) -> bool {
         && pod.metadata.labels.get("controller-revision-hash").is_some_and(|it| **it != *current)
 }
 
-/// Asks the simulated controller, as `fix` does before it replaces Pending pods.
+/// Returns the evidence that an unbound pod has an old revision that its StatefulSet or DaemonSet does not replace by
+/// itself. The revision is checked with the simulated controller, as `fix` does before it replaces Pending pods.
 fn outdated_unbound_pod(cluster: ClusterState<'_>, pod: &Pod) -> Option<Evidence> {
     let workload = cluster.declared_workload(pod, false)?;
     let is_on_delete = match &workload.spec {

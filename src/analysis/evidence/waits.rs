@@ -50,7 +50,8 @@ pub enum Process {
 }
 
 impl Wait {
-    /// Returns the wait that the cause of a pod is, if it shows no error and the input has its start.
+    /// Interprets the cause of a pod as a wait for a process that ends by itself, such as an image pull. Returns `None`
+    /// if the cause is an error, or if the input does not show when the wait began.
     pub(super) fn find(
         cluster: ClusterState<'_>,
         pod: &Pod,
@@ -86,7 +87,7 @@ impl Wait {
     }
 }
 
-/// Returns the start of the newest node on which the cause is normal for a new node.
+/// If the cause is normal while a node starts, returns the startup of the newest affected node, with its creation time.
 fn node_start(cluster: ClusterState<'_>, cause: &Cause) -> Option<(Process, Time)> {
     let objects = cluster.objects();
     let names: Vec<&Str> = match cause {
@@ -149,7 +150,8 @@ fn for_pod(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<(Proce
     Some((process, start?))
 }
 
-/// A sandbox gives its own time to an object that has none in the input.
+/// Returns `time` if it comes from the input. A sandbox fills in missing timestamps from its own clock, so a time that
+/// is not before the capture of the input is discarded.
 fn reported(cluster: ClusterState<'_>, time: Option<Time>) -> Option<Time> {
     time.filter(|time| Some(*time) < cluster.inventory.captured_at)
 }

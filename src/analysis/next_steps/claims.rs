@@ -87,7 +87,8 @@ fn for_missing_claim(cx: Context<'_>, key: &NamespacedName, has_similar_name: bo
     })
 }
 
-/// A class that creates volumes is tried in the simulation.
+/// Returns what to do about a claim without a StorageClass, or `None` if it could use a class that provisions volumes.
+/// That change is simulated as a fix instead.
 fn for_no_class(cx: Context<'_>, claim: &str, classes: &[Str], is_opted_out: bool) -> Option<Instruction> {
     let provisions = |name: &&Str| {
         let class = cx.cluster.objects().storage_classes.get(&NamespacedName::cluster(Str::clone(name)));

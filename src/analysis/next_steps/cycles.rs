@@ -6,7 +6,7 @@ use super::commands::{describe, get};
 use crate::evidence::{Cycle, Need, SilentWebhook};
 use crate::instruction::Instruction;
 
-/// Returns the instruction and the command that remove the need that is cheapest to do without.
+/// Returns the instruction and the command that break a dependency cycle at the dependency that is easiest to remove.
 pub(super) fn break_cycle(cycle: &Cycle) -> Option<(Instruction, ShellCommand)> {
     let cost = |need: &Need| match need {
         Need::Webhook(_) => 0,

@@ -156,9 +156,9 @@ fn has_earlier_revision(other: &Pod, pod: &Pod) -> bool {
     revision(other) != revision(pod) && other.metadata.creation_timestamp < pod.metadata.creation_timestamp
 }
 
-/// Returns the instruction and the command for the state of a provider, or `None` if the cause itself says more. The
-/// evidence in `cx` is that after the provider's, which continues its chain. `has_instruction` is whether the
-/// provider has reported an error from which one follows.
+/// Returns the instruction and the command for the state of a provider, or `None` if the step for the cause itself is
+/// more specific. `cx` has the remaining evidence of the chain, after that about this provider. `has_instruction` is
+/// whether an error that the provider has reported already leads to an instruction.
 fn for_provider(
     cx: Context<'_>,
     need: &Need,
@@ -230,7 +230,7 @@ fn for_blocked(cx: Context<'_>, provider: &NamespacedName, cause: &Cause) -> (In
     (Instruction::administrator(format!("Fix {provider} first. {how}")), command)
 }
 
-/// Returns what can keep a provider that is ready from meeting a need.
+/// Returns what to check if the provider of a need is ready, and the need is still not met.
 const fn check_of(need: &Need) -> &'static str {
     match need {
         Need::Network => {

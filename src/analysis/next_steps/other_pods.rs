@@ -18,7 +18,8 @@ fn other_workloads(holders: &[Holder]) -> Option<String> {
     (!names.is_empty()).then(|| listed(&names, MAX_NAMES))
 }
 
-/// A generated workload comes back if it is removed, and the evidence names its source.
+/// Returns the instruction to move the workloads that a pod's anti-affinity matches. Returns `None` if a controller
+/// generates one of them: it would be recreated, and the evidence already names its source.
 pub(super) fn for_anti_affinity(holders: &[Holder], evidence: &[Evidence]) -> Option<Instruction> {
     let is_holder =
         |workload: &WorkloadName| holders.iter().any(|holder| !holder.is_own && holder.workload == *workload);

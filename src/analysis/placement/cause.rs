@@ -98,7 +98,7 @@ impl PlacementCause {
         })
     }
 
-    /// Returns whether the cause is a state of the cluster that can end, after which new replicas do better.
+    /// Returns whether the cause is temporary, such as a cordon, so that replicas created afterwards are placed better.
     pub const fn can_end(&self) -> bool {
         !matches!(
             self,

@@ -167,7 +167,7 @@ impl Experiment {
     }
 }
 
-/// Takes the effect from a term. A replica of another revision may not have it.
+/// Disables a scoring term in a pod spec. Does nothing if the spec lacks it, as that of another revision may.
 fn remove_term(spec: &mut PodSpec, term: PodTerm) {
     fn remove<T>(list: Option<&mut Vec<T>>, position: usize) {
         if let Some(list) = list.filter(|list| position < list.len()) {

@@ -32,7 +32,7 @@ pub(crate) struct Goal {
     pub(super) others: BTreeMap<Str, usize>,
     /// Selects the replicas that the rule counts, if that can exclude those of another revision.
     pub(super) selector: Option<Selector>,
-    /// The same rule over nodes, if its topology key tells no nodes apart.
+    /// The same rule with the hostname as its topology key. Set if its own key puts all nodes in the same domain.
     pub by_hostname: Option<Box<Self>>,
 }
 
@@ -40,7 +40,8 @@ pub(crate) struct Goal {
 pub(crate) enum Aim {
     /// A topology spread constraint of the pod.
     Spread { max_skew: usize },
-    /// A default constraint. Its `maxSkew` is generous, so a shared domain next to an empty one also misses it.
+    /// A default topology spread constraint. Its `maxSkew` is large, so the goal also counts as missed if replicas
+    /// share a domain while another domain is empty.
     DefaultSpread { max_skew: usize },
     /// Anti-affinity among the replicas.
     Apart,
@@ -115,7 +116,7 @@ impl Goal {
         !matches!(self.aim, Aim::DefaultSpread { .. } | Aim::Pack(_) | Aim::Balance(_))
     }
 
-    /// Returns whether the rule counted a replica that no longer exists.
+    /// Returns whether the rule's selector matches a replica, which may have been deleted since.
     pub(super) fn counts(&self, replica: &Pod) -> bool {
         self.selector.as_ref().is_none_or(|selector| selector.matches(&replica.metadata.labels))
     }

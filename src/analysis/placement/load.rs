@@ -81,8 +81,8 @@ impl NodeLoads {
         taken
     }
 
-    /// Returns the node that would be the emptiest with one more replica, and for each much fuller node the number of
-    /// replicas that make it so.
+    /// Returns the node that would be the least utilized after receiving one more replica and, for each node with
+    /// replicas, how many of them raise its utilization far above that level.
     pub fn imbalance(&self, replicas: &BTreeMap<Str, usize>) -> Option<(&Str, BTreeMap<Str, usize>)> {
         let n_on = |name: &Str| replicas.get(name).copied().unwrap_or(0);
         let with_room = self.0.iter().filter(|(name, load)| n_on(name) < load.capacity);

@@ -73,7 +73,8 @@ impl<'a> Placement<'a> {
         self.goals.first().filter(|goal| goal.n_misplaced(&self.nodes) > 0)
     }
 
-    /// Returns the goal that a fix must meet. If the unmet rule tells no nodes apart, that is the same rule over nodes.
+    /// Returns the goal that a fix must meet: the unmet rule or, if its topology key puts all nodes in the same domain,
+    /// the same rule by hostname.
     pub fn target(&self) -> Option<&Goal> {
         let unmet = self.unmet()?;
         let by_hostname = unmet.by_hostname.as_deref().filter(|goal| goal.n_misplaced(&self.nodes) > 0);
@@ -86,7 +87,8 @@ impl<'a> Placement<'a> {
         others.filter(|goal| goal.is_own() && !goal.lacks_domains())
     }
 
-    /// Returns a goal that speaks against another placement: the target if it is missed, or a rule that it makes worse.
+    /// Returns the goal that rules out placing the replicas on `nodes`: the target if that placement misses it, or else
+    /// another rule for which it misplaces more replicas than the current one.
     pub fn missed_by(&self, nodes: &[Arc<Node>]) -> Option<&Goal> {
         let missed = self.target().filter(|goal| goal.n_misplaced(nodes) > 0);
         missed.or_else(|| {

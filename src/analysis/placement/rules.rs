@@ -96,7 +96,8 @@ impl RuleResolver {
         keys.find(|key| self.eligible(pod, &Topology::Label(key.clone())).is_empty())
     }
 
-    /// Returns a goal only if a node no longer matches, because a selector leaves the choice among nodes to the profile.
+    /// Returns the goal for the node selector and required node affinity, but only if a replica runs on a node that no
+    /// longer matches them. Otherwise they express no preference among the matching nodes.
     fn required_nodes(&mut self, replicas: &Replicas) -> Option<Goal> {
         let is_misplaced = |pod: &Arc<Pod>| {
             let node = self.scheduler.objects().node(&pod.spec.node_name);
@@ -329,7 +330,8 @@ fn names_own_label(selector: &Selector, pod: &Pod) -> bool {
         .all(|requirement| requirement.operator() == Operator::In && requirement.values().iter().any(is_own))
 }
 
-/// Returns whether a selector excludes `pod` only by a value of its own, and so is meant to match nothing between rollouts.
+/// Returns whether a selector excludes `pod` only through `NotIn` requirements, as `mismatchLabelKeys` creates them.
+/// Such a selector is meant for other revisions, so it is normal that it matches no pod outside a rollout.
 fn selects_other_revisions(selector: &Selector, pod: &Pod) -> bool {
     let mut unmatched =
         selector.requirements().iter().filter(|it| !it.matches(&pod.metadata.labels)).peekable();

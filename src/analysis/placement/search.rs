@@ -135,7 +135,8 @@ impl CauseSearch<'_> {
         Ok(self.with_conflict(Attribution { repeated, ..attribution }))
     }
 
-    /// Replaces a cause among the scores with a conflict, if no weight could have satisfied all rules of the pods.
+    /// Replaces a cause that blames the scores with a conflict, if the goal and another rule of the pods cannot both be
+    /// met, whatever the weights of the plugins.
     fn with_conflict(&self, attribution: Attribution) -> Attribution {
         let is_among_scores = matches!(
             attribution.cause,
@@ -341,7 +342,8 @@ impl CauseSearch<'_> {
         })
     }
 
-    /// Ranks the factors that each decided a binding by their effect on all replicas today.
+    /// Ranks the factors that were each enough to decide a binding, by how few replicas are misplaced when all are
+    /// scheduled again on the current state without that factor.
     fn outweighed_by(&self, factors: Vec<Factor>) -> Result<PlacementCause, Canceled> {
         let mut results = Vec::new();
         for factor in factors {
@@ -374,7 +376,8 @@ impl CauseSearch<'_> {
         }
     }
 
-    /// Returns what suggests that the better nodes were not available, although the rebuilt state has them.
+    /// Returns the likely cause of a binding that the simulation does not reproduce. Looks for signs that the better
+    /// nodes were unavailable at the time, although they are available in the reconstructed state.
     fn without_reproduction(&self, binding: &MissedBinding<'_>) -> PlacementCause {
         let recovered = binding.better.iter().filter(|node| {
             ready_condition(node).and_then(|it| it.last_transition_time)
@@ -451,7 +454,7 @@ impl CauseSearch<'_> {
     }
 }
 
-/// Returns the cause of a departure that no binding has made up for.
+/// Returns the cause of a placement that became unbalanced because a replica was deleted or preempted.
 fn of_departure(event: &PodEvent, is_of_old_revision: bool) -> PlacementCause {
     if event.kind == PodEventKind::Preempted {
         PlacementCause::Preemption(event.pod.key(), event.pod.spec.node_name.clone())

@@ -45,7 +45,7 @@ pub(crate) enum StepKind {
     Departure {
         /// Whether a newer revision existed.
         is_of_old_revision: bool,
-        /// The last binding before it of a replica that is now in a domain with too many.
+        /// The last earlier binding of a replica to a domain that now has too many replicas.
         last_binding: Option<PodEvent>,
     },
 }
@@ -142,8 +142,8 @@ impl<'a> Walk<'a> {
         binding
     }
 
-    /// Returns the binding of a replica of today if it avoided the best domains, whether or not the pods that have left
-    /// since are counted. `before` are the replicas before it.
+    /// Returns the binding of a current replica if it went to none of the best domains at the time, both with and
+    /// without the replicas that have been deleted since. `before` has the nodes of the replicas before the binding.
     fn missed_binding(
         &self,
         step: &Move<'_>,

@@ -77,8 +77,8 @@ impl ImageCatalog {
         change
     }
 
-    /// Returns the images that a node lacks for a pod, each with the moment of its report. That counts from `binding`,
-    /// the moment at which the recording has bound the pod.
+    /// Returns the images that a node must pull for a pod, each with the moment at which the node lists it in its
+    /// status. The moments are on the recording's timeline, where the pod is bound at `binding`.
     pub fn pulls(
         &self,
         id: PodId,

@@ -10,7 +10,7 @@ pub(super) struct Moment {
 }
 
 impl Moment {
-    /// Returns when this happens in a rerun in which its `cause` happens at `now`.
+    /// Shifts this recorded moment to a rerun in which `cause` happens at `now`, keeping the delay between the two.
     pub fn after(self, cause: Self, now: Time) -> Self {
         Self { at: now.saturating_add(self.since(cause)), ..self }
     }

@@ -47,7 +47,8 @@ struct NewPod {
 
 /// A pod of the rerun.
 struct PlayedPod {
-    /// The recorded pod whose life it has. A replacement that only the rerun needs has that of its predecessor.
+    /// The recorded pod whose timings this pod follows. A replacement that exists only in the rerun uses those of the
+    /// pod that it replaces.
     id: PodId,
     key: NamespacedName,
     bound_at: Option<Time>,

@@ -64,8 +64,8 @@ pub(super) struct RecordedPod {
     /// The start of its termination, or its removal if it had none.
     pub departure: Option<(Moment, Departure)>,
     pub removed: Option<Moment>,
-    /// The first of the pods that have replaced each other. A rerun may disrupt fewer or more of them, so it takes them
-    /// for one.
+    /// The first pod in this pod's chain of replacements. A rerun may disrupt fewer or more pods than the recording, so
+    /// it treats the whole chain as one replica.
     pub replica: PodId,
     /// The pod that its controller created because this one was disrupted or had completed.
     pub next: Option<PodId>,
@@ -92,7 +92,8 @@ impl RecordedPod {
         self.binding.is_some() && self.removed.is_some() && self.stop_time().is_none()
     }
 
-    /// Returns the moment at which its controller can create the next pod. A StatefulSet needs the name for that.
+    /// Returns the moment from which the pod's controller can create a replacement. A StatefulSet reuses the name, so
+    /// it must wait until the pod is removed.
     pub fn vacancy(&self) -> Option<Moment> {
         if is_stateful(&self.initial) { self.removed } else { self.departure.map(|(moment, _)| moment) }
     }

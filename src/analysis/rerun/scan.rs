@@ -183,7 +183,7 @@ impl Scan {
         }
     }
 
-    /// Returns who has bound a pod, in case the next input is that of a binding.
+    /// Returns who made the binding, if `input` binds a pod. Call it before the recorded scheduler handles `input`.
     fn binder(&self, input: &Input) -> Binder {
         let scheduler = self.recorded.scheduler();
         match input {

@@ -221,7 +221,8 @@ impl<'a> Answer<'a> {
         PremiseCheck { sandbox: self.sandbox, warnings: builder.finish(), doubted, unschedulable }
     }
 
-    /// Returns what an answer takes for granted by stating that a pod without a node gets one, whatever its actions.
+    /// Returns the assumptions that follow from stating that an unbound pod can be scheduled, in addition to those of
+    /// the simulation's actions.
     fn implied_assumptions(&self, loaded: &ObjectStore) -> impl Iterator<Item = Assumption> {
         let objects = self.sandbox.api().objects();
         let fitting = self
@@ -240,7 +241,8 @@ impl<'a> Answer<'a> {
             .chain(released.map(|(pod, _)| Assumption::BindingSucceeds(PodSource::of(pod))))
     }
 
-    /// Returns those controllers of the answer's new pods for which `loaded` has a pod that admission treats alike.
+    /// Returns the controllers of the answer's new pods that already have an equivalent pod in `loaded`, which shows
+    /// that admission accepts such pods.
     fn owners_with_pods_in(&self, loaded: &ObjectStore) -> BTreeSet<OwnerKey<'_>> {
         let new = self.pods.iter().filter(|(pod, _)| !loaded.pods.contains_key(&pod.key()));
         let mut owners: BTreeMap<OwnerKey<'_>, &Pod> =
@@ -312,7 +314,8 @@ struct Review<'a> {
 }
 
 impl<'a> Review<'a> {
-    /// Turns a suspicion that pods are missing into evidence if a pod fits that the cluster had no capacity for.
+    /// Checks a suspicion that the input lacks pods. It is confirmed if a Pending pod fits in the simulation although
+    /// the cluster's scheduler rejected it because of other pods.
     fn confirm_missing_pods(&mut self) {
         let answer = self.answer;
         let needs_capacity = |(pod, outcome): &(Arc<Pod>, StatedOutcome)| {

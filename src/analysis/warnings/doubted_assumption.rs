@@ -172,7 +172,8 @@ fn evidence_against(
     }
 }
 
-/// Even an empty cluster has the Service `default/kubernetes`, which shows that other namespaces were listed.
+/// Whether all pods and Services of the input are in `kube-system`, which suggests a dump of that namespace only. A
+/// dump of all namespaces has at least the Service `default/kubernetes`.
 fn has_only_system_namespace(objects: &ObjectStore) -> bool {
     let mut namespaces = objects.pods.namespaces().chain(objects.services.keys().map(|key| &key.namespace));
     !objects.pods.is_empty() && namespaces.all(|name| &**name == "kube-system")

@@ -25,8 +25,9 @@ impl Feature {
         used.find(|feature| feature.is_ignored(sandbox) || feature.has_other_gates(sandbox.inventory()))
     }
 
-    /// An API server drops the fields of a disabled feature, so a pod of a cluster that has them shows that it is enabled.
-    /// The author of a handwritten group expects that too.
+    /// Whether the simulation has the feature's gate disabled although it is probably meant to be enabled. An API
+    /// server drops the fields of a disabled feature, so a pod from a cluster that has them shows that the gate is on.
+    /// So does a handwritten PodGroup or DeviceClass.
     fn is_ignored(self, sandbox: &Sandbox) -> bool {
         let objects = sandbox.api().objects();
         let (gate, is_defined) = match self {

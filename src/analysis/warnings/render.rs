@@ -48,8 +48,8 @@ fn write_warning(out: &mut Document, warning: &Warning) {
     }
 }
 
-/// Adds a report that has no word for an inconclusive result. That word then precedes it, with the cluster's messages
-/// that the simulation does not reproduce. Otherwise the cluster's verdicts follow it.
+/// Adds a report that cannot mark itself as inconclusive. If the result is inconclusive, a notice precedes the report,
+/// with the cluster's messages that the simulation does not reproduce. Otherwise the cluster's verdicts follow it.
 pub fn write_qualified(out: &mut Document, report: Document, warnings: &Warnings) {
     let warnings = &warnings.without_quoted(&report.to_text(None));
     if !warnings.is_inconclusive() {

@@ -107,7 +107,8 @@ impl UnknownValue {
     }
 }
 
-/// The gates of the controller manager are unknown, so it suffices that the release may have the gate.
+/// Whether the cluster may support the `Recreate` strategy for StatefulSets. The feature gates of
+/// kube-controller-manager are unknown, so it suffices that the release has the gate, or is unknown.
 fn may_recreate_stateful_sets(sandbox: &Sandbox) -> bool {
     let is_assumed = sandbox.inventory().version.is_none_or(|it| it.cluster.source == VersionSource::Default);
     is_assumed || sandbox.scheduler().gates().has_feature(Gate::StatefulSetRecreateStrategy)

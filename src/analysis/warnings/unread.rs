@@ -66,7 +66,7 @@ impl Unwatched {
         }
     }
 
-    /// Returns what could disprove an assumption.
+    /// Returns the groups of unwatched kinds whose objects could disprove an assumption.
     pub(super) const fn behind(assumption: &Assumption) -> &'static [Self] {
         match assumption {
             Assumption::AdmittedUnchanged(_) => &[Self::Quotas, Self::LimitRanges, Self::Webhooks],

@@ -117,7 +117,8 @@ pub enum WarningSubject {
 }
 
 impl WarningSubject {
-    /// Returns the severity that remains of `severity` if the verdict follows from the objects that the input has.
+    /// Returns the severity of the warning for a verdict that holds whatever the input lacks. The warning then makes
+    /// the answer inconclusive only if it puts the loaded objects themselves in doubt.
     pub(super) fn when_certain(&self, severity: Severity) -> Severity {
         if self.doubts_objects() { severity } else { severity.max(Severity::Warning) }
     }

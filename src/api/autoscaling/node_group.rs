@@ -179,7 +179,7 @@ pub struct NodeGroupStatus {
     pub n_registered: u32,
     /// Whether cluster-autoscaler waits for a node that it has requested.
     pub is_growing: bool,
-    /// Since when it has waited for one node or another without a pause.
+    /// Since when cluster-autoscaler has continuously been waiting for at least one requested node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub growing_since: Option<Time>,
     /// The number of instances that have not joined the cluster within cluster-autoscaler's time limit.

@@ -304,7 +304,7 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
         (problem, document)
     }
 
-    /// Returns the kind with which a list breaks off: that of its latest item that shows one.
+    /// Returns the kind of the objects in a truncated list, taken from the last item that shows its kind.
     fn truncated_kind(&mut self, items: &Items<'a>) -> Option<Item> {
         let decoded = || items.decoded.objects().last().map(|object| &*object.kind);
         let kind = text_at(self.item.partial(), 0, &["kind"]).or_else(decoded)?;

@@ -60,8 +60,9 @@ pub(super) fn is_stored(nodes: &[Node<'_>], root: usize) -> bool {
     fields.into_iter().any(|field| text_at(nodes, root, &["metadata", field]).is_some())
 }
 
-/// Returns whether a value is one object, whatever its kind and its `items`: a tenant chooses those of a custom
-/// resource. No custom resource has the version `v1`, and handwritten lists of that version may have a name.
+/// Returns whether a value is a single object and not a list. `kind` and `items` cannot decide that, because a tenant
+/// chooses them for a custom resource. A name or a UID does, except with the API version `v1`: no custom resource has
+/// that version, and a handwritten list may have a name.
 pub(super) fn is_single_object(nodes: &[Node<'_>], root: usize) -> bool {
     let has_identity =
         ["name", "uid"].into_iter().any(|field| text_at(nodes, root, &["metadata", field]).is_some());

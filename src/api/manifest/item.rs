@@ -55,7 +55,8 @@ pub(super) enum Rules {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Scrutiny {
     None,
-    /// Those without any sign of a cluster. The others were valid once, and a dump may have reduced or redacted them.
+    /// The objects that show no sign of coming from a cluster. The others were valid once, and a dump may have reduced
+    /// or redacted them.
     Handwritten,
     /// Those that no API server has stored. A user may have edited the others, which are searched for typing errors.
     Edited,

@@ -233,8 +233,8 @@ impl ConfigSelection {
         }
     }
 
-    /// Removes extenders that no flag may allow: those that the user has not named, and those for a recording, which
-    /// would respond for the present.
+    /// Removes the extenders even with `--allow-extenders`. This is for a configuration that the user has not named,
+    /// and for a recording, because an extender would respond based on the cluster's current state.
     pub fn without_extenders(mut self) -> Self {
         self.omitted_extenders = self.config.omit_extenders();
         if self.flags.allow_extenders && !self.omitted_extenders.is_empty() {

@@ -172,7 +172,8 @@ fn has_signed(root: &X509Certificate<'_>, leaf: &X509Certificate<'_>) -> bool {
         && leaf.verify_signature(Some(root.public_key())).is_ok()
 }
 
-/// Checks what rustls checks of the first certificate in a chain, except that it is no CA.
+/// Checks the validity period and the extended key usage of a server certificate, as rustls does. Unlike rustls,
+/// accepts a certificate that is also a CA.
 fn check_leaf(leaf: &X509Certificate<'_>, now: UnixTime) -> Result<(), CertificateError> {
     check_validity(leaf, now)?;
 

@@ -317,7 +317,8 @@ impl<'a> EvalContext<'a> {
         })
     }
 
-    /// Returns the outcome of a cycle that has run past the phase in question, and that the counts include too early.
+    /// Returns the cycle's outcome if the cycle has already run past the phase that is being evaluated. The scheduler's
+    /// counters then include that outcome too early, and must be corrected.
     fn later_outcome(&self) -> Option<&'a CycleOutcome> {
         match self.subject {
             Subject::Phase(trace, phase) if phase < trace.phase.min(Phase::Bind) => Some(&trace.outcome),

@@ -14,7 +14,7 @@ use crate::history::{BranchId, History, StoredOperation};
 use crate::operation::Operation;
 use crate::target::Target;
 
-/// What the user requested in a paused session, where the stored operations do not show it.
+/// The user's requests in a paused session that the stored operations do not show. The baseline run repeats them.
 #[derive(Debug, Default)]
 pub(crate) struct ManualMoves {
     /// The steps for which there was no pod, by the place of the request.

@@ -34,7 +34,7 @@ pub struct BranchComparison {
     pub sides: Sides,
     /// Number of operations before the branches diverge.
     pub diverged_at: usize,
-    /// The digest of the scheduler at the end of each branch, which is where the present is.
+    /// The digest of the scheduler at the end of each branch, before the comparison runs it any further.
     pub digests: [u64; 2],
     /// Number of cycles run on a clone past the end of each branch.
     pub beyond: [usize; 2],
@@ -59,7 +59,7 @@ impl BranchComparison {
         self.difference.pods.len() - self.n_named_once() + self.difference.pairs.n_moved
     }
 
-    /// Returns the part of [`Self::n_moved`] that is decided by the present.
+    /// Returns how many of [`Self::n_moved`] are decided in cycles that the branches have already run.
     pub fn n_moved_so_far(&self) -> usize {
         let decided = || self.difference.pods.iter().filter(|pod| !self.is_future(pod));
         let n_in_both = decided().filter(|pod| pod.ends.iter().all(Option::is_some)).count();

@@ -174,7 +174,8 @@ impl Run {
         history.job().check().ok()
     }
 
-    /// Returns the start of the run, or else the earlier position at which a cycle has not started.
+    /// Returns a position before the start of `cycle`: the start of the run, or an earlier one if the cycle began
+    /// before that.
     fn position_before(&self, history: &History<Target>, cycle: u64) -> usize {
         let Path { branch, stored, .. } = &self.path;
         let has_started =

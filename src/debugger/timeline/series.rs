@@ -151,7 +151,8 @@ impl Series {
         existing.map_or_else(|| self.idle(), Bin::merge)
     }
 
-    /// Returns whether the queues have hardly changed since they first held a pod, so that their chart is one slab.
+    /// Returns whether the queue depths have hardly changed since the first pod was queued, so that their chart is
+    /// flat.
     pub fn is_flat(&self) -> bool {
         let last = self.idle();
         let tolerance = last.n_queued() / 10;

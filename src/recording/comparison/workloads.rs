@@ -21,7 +21,8 @@ pub struct WorkloadDifference {
 }
 
 impl WorkloadDifference {
-    /// Returns the differences, largest first. The same numbers on other nodes are none, because ties lead to those.
+    /// Returns the differences, largest first. The same pod counts on different nodes are not a difference, because
+    /// they result from ties.
     pub fn all(runs: &[&RunOutcome]) -> Vec<Self> {
         let mut differences = Vec::new();
         for (workload, counts) in count_pods(runs, |_| true) {

@@ -169,7 +169,8 @@ impl Redactor {
     }
 
     /// Maps the messages in the conditions of unschedulable pods to those that the redacted scheduler generates. A
-    /// scheduler patches a condition only if the message has changed, so both must find their own.
+    /// scheduler patches a condition only if its message has changed, so the condition must match in both schedulers or
+    /// neither.
     fn map_condition_messages(&mut self, original: &Scheduler, redacted: &Scheduler) {
         let message =
             |scheduler: &Scheduler, pod: &Arc<Pod>| match scheduler.evaluate_with_post_filter(pod)?.outcome {
@@ -417,7 +418,7 @@ impl RedactionVerifier {
         ))
     }
 
-    /// Takes note of the device attributes that a coming input uses, so that the devices before it keep them.
+    /// Records which device attributes a later input uses, so that they are preserved in the devices that precede it.
     pub(crate) fn announce(&mut self, input: &Input) -> Result<(), RedactError> {
         if let Some(object) = new_object(input) {
             let is_new = self.redactor.names.attributes.add_object(object);

@@ -35,7 +35,8 @@ struct RewindLogs {
 /// The two schedulers whose decisions must agree.
 #[derive(Debug)]
 pub(crate) struct SessionRedaction {
-    /// Repeats the work of the session's scheduler, which has moved on by the time that an input is written.
+    /// A second scheduler that replays the unredacted inputs. The session's own scheduler cannot be used, because it is
+    /// already ahead by the time that an input is written.
     original: Replayer,
     pub verifier: RedactionVerifier,
     rewind_logs: Option<RewindLogs>,

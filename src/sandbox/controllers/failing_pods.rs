@@ -21,7 +21,7 @@ use crate::store::ObjectRef;
 use crate::store::eviction::is_ready;
 use crate::store::node_state::is_down;
 
-/// What a pod shares with its replacement, unless the template has changed in between.
+/// The key that matches a deleted pod with its replacement. It changes if the pod template does.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Replica {
     controller: ObjectRef,
@@ -44,7 +44,7 @@ pub(crate) struct FailingPods {
     pods: BTreeSet<Uid>,
     /// The number of failing pods that were deleted and have no replacement yet.
     unreplaced: BTreeMap<Replica, usize>,
-    /// The controllers of which no pod is ready and one fails, as in the input, by their top controller.
+    /// The controllers that have a failing pod and no ready pod in the input, keyed by their top-level workload.
     templates: BTreeMap<WorkloadKey, Vec<Arc<Workload>>>,
 }
 

@@ -49,7 +49,8 @@ struct Unstarted {
 }
 
 impl KubeletAdmission {
-    /// Tracks the pods that get a node. Returns the pods to try again.
+    /// Tracks newly bound pods. Returns the pods whose admission must be retried, because the event changes their node
+    /// or deletes a pod from it.
     pub fn observe(&mut self, event: &WatchEvent) -> Vec<NamespacedName> {
         let node = match event {
             WatchEvent::Added(Object::Pod(pod)) if is_created_on_node(pod) => {
@@ -118,7 +119,8 @@ impl KubeletAdmission {
         Some(failure)
     }
 
-    /// Repeats the checks of a scheduler, which may have skipped them or lost a race, in the kubelet's order.
+    /// Returns why the kubelet rejects a pod for its resources, node affinity, host ports or taints, checked in that
+    /// order. The kubelet repeats these filters because the scheduler may have been bypassed or may have lost a race.
     fn misfit(&self, objects: &ObjectStore, node: &Node, pod: &Pod) -> Option<KubeletRejection> {
         let on_node = objects.pods.on_node(node.name()).into_iter().map(AsRef::as_ref);
         let admitted: Vec<&Pod> =
@@ -158,7 +160,8 @@ fn is_critical(pod: &Pod) -> bool {
     pod.is_static() || pod.has_critical_priority()
 }
 
-/// Tolerating the taint of a pressure condition gets a pod past the scheduler, but only for memory past the kubelet.
+/// Returns the kubelet's rejection of a pod because of node pressure. A toleration satisfies the scheduler for any
+/// pressure taint, but the kubelet honors it only for MemoryPressure.
 fn pressure(node: &Node, pod: &Pod) -> Option<KubeletRejection> {
     if is_critical(pod) {
         return None;
@@ -179,7 +182,8 @@ fn pressure(node: &Node, pod: &Pod) -> Option<KubeletRejection> {
     Some(KubeletRejection::Pressure(condition.into()))
 }
 
-/// A kubelet ignores a request for an extended resource that its node does not advertise, or that a claim provides (KEP-5004).
+/// Returns the first resource of which the node has too little left for `pod`. Like the kubelet, ignores an extended
+/// resource that the node does not advertise, or that a ResourceClaim provides (KEP-5004).
 fn exhausted_resource(node: &Node, others: &[&Pod], pod: &Pod) -> Option<Str> {
     let requests = |pod: &Pod| {
         let mut list = pod_requests(pod, RequestOptions::default(), None);

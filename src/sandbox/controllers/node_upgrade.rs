@@ -141,9 +141,10 @@ impl NodeUpgrade {
 struct Reboot {
     /// A node that was cordoned before the upgrade stays so.
     was_cordoned: bool,
-    /// The node's own pods without a controller. Whatever has created one for each node does so again.
+    /// The per-node agent pods that have no controller. They are recreated after the reboot, as their operator would
+    /// do.
     agents: Vec<Arc<Pod>>,
-    /// The pods that the drain has left, and that served until the reboot.
+    /// The pods that stayed on the node during the drain and were ready until the reboot.
     stopped: Vec<Arc<Pod>>,
 }
 

@@ -133,7 +133,7 @@ impl Controller for PredictionController {
 }
 
 impl PredictionController {
-    /// Takes over the state that the input reports.
+    /// Starts the prediction by reading from the input which pods are still starting and which are failing.
     pub(super) fn begin(&mut self, cx: &mut ControllerContext<'_>, inventory: &Arc<Inventory>) {
         if self.start_times.is_some() || !is_enabled(cx) {
             return;
@@ -327,8 +327,8 @@ fn resume(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
     workloads::simulate(cx, key);
 }
 
-/// Returns the top controller of a pod if it has one of these kinds, does not run yet, and may do more than to replace
-/// the pod with a copy.
+/// Returns the top controller of a pod if it has one of these kinds and is not simulated yet, unless replacing the pod
+/// with a copy is all that it would do.
 fn idle_owner(cx: &ControllerContext<'_>, pod: &Pod, kinds: &[WorkloadKind]) -> Option<WorkloadKey> {
     let owner = cx.workloads.controller_of(&pod.metadata)?;
     let top = cx.workloads.parent(owner).unwrap_or(owner);

@@ -153,9 +153,9 @@ impl<'a> Flags<'a> {
         self.unused.iter().any(|flag| flag.name == name)
     }
 
-    /// Takes a flag for the change whose flags have these `positions`.
+    /// Removes and returns a flag that has one of `roles` and is within `positions`, the range of one change.
     ///
-    /// If it `may_be_distant`, one before or after all changes also serves.
+    /// With `may_be_distant`, a flag before the first change or after the last one is also accepted.
     pub fn take(
         &mut self,
         roles: &[Role],

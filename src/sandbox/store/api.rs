@@ -335,7 +335,8 @@ impl SandboxApi {
         generate_uid(kind.as_str(), key, self.deletions.get(&(kind, key.clone()))).into()
     }
 
-    /// Returns a pod of the past as admission completes it, or `None` if it is invalid. A quota may be used up only now.
+    /// Applies admission to a pod that existed in the past, or returns `None` if it is invalid. A denial is ignored,
+    /// because a quota that is exhausted now may not have been then.
     pub(crate) fn as_once_admitted(&self, pod: Pod) -> Option<Pod> {
         let object = Object::from(pod);
         let admitted = self.admission.admit(&self.objects, None, object.clone(), Time::ZERO);

@@ -127,7 +127,7 @@ pub struct ObjectQuota {
     pub limit: ObjectLimit,
     /// The number of objects that were loaded from the input. `None` while they are loaded.
     loaded: Option<usize>,
-    /// What the created objects count as beyond their number.
+    /// The sum of the weights above 1 of the created objects. A pod with many containers counts as several objects.
     excess_weight: usize,
     violation: Option<TooManyObjects>,
 }

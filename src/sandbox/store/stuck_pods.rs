@@ -15,7 +15,7 @@ const RESYNC_PERIOD: Duration = Duration::from_secs(300);
 /// The pods whose deletion no kubelet confirms.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct StuckPods {
-    /// By the time at which they are released.
+    /// The stuck pods that still count against ResourceQuotas, ordered by the time at which they stop counting.
     charged: BTreeSet<(Time, NamespacedName, Uid)>,
     released: BTreeSet<Uid>,
 }

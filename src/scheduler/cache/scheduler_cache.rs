@@ -121,8 +121,8 @@ pub struct Cache {
     images: Arc<ImageStates>,
     pods: SharedHashMap<Uid, Arc<PodInfo>>,
     assumed: BTreeSet<Uid>,
-    /// Set between [`Cache::prepare_snapshot`] and the first update, to whether the order of the nodes or
-    /// their images have changed meanwhile.
+    /// `Some` between [`Cache::prepare_snapshot`] and the first update. The value is whether the order of the nodes or
+    /// their images have changed since the snapshot was prepared.
     has_prepared_stale_nodes: Option<bool>,
     /// Kept for display, and not saved.
     last_update: Option<SnapshotUpdate>,

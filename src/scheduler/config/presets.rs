@@ -79,8 +79,8 @@ impl Preset {
         Self::SCHEDULER_NAMES.into_iter().find(|(known, _)| *known == name).map(|(_, preset)| preset)
     }
 
-    /// Returns texts of which one occurs in a version or in a node's label key in every cluster of the distribution.
-    /// Empty if no scheduler name selects the preset.
+    /// Returns substrings that identify the distribution: every such cluster has one of them in its version or in a
+    /// node label key. Empty if no scheduler name selects the preset.
     pub const fn distribution_marks(self) -> &'static [&'static str] {
         match self {
             Self::GkeDefault | Self::GkeOptimizeUtilization => &["-gke", "cloud.google.com/"],

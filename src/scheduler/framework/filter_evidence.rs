@@ -1,4 +1,5 @@
-//! What a Filter plugin holds against a node. Reports and the console render it, and evaluate no rule themselves.
+//! The detailed reasons for which a Filter plugin rejects a node. Reports and the console only render them, and
+//! evaluate no rule themselves.
 
 use std::sync::Arc;
 

@@ -31,7 +31,8 @@ pub struct NodeInfo {
     generation: Generation,
 }
 
-/// The generation of the cache at a node's last change. It is not part of the node's value, so all are equal.
+/// The generation of the cache at a node's last change. All generations compare equal, so that this field does not
+/// affect the comparison of nodes.
 #[derive(Clone, Copy, Debug, Default)]
 struct Generation(u64);
 

@@ -70,7 +70,8 @@ impl PodInfo {
         has_plain_requests(&self.pod).then_some(&self.resources)
     }
 
-    /// Returns whether this pod, if it is nominated to a node, counts there when `other` is filtered.
+    /// Returns whether `other` must leave room for this pod on its nominated node, which it must unless it has a higher
+    /// priority.
     pub fn takes_precedence_over(&self, other: &Self) -> bool {
         self.priority >= other.priority && self.uid() != other.uid()
     }

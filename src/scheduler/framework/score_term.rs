@@ -29,7 +29,8 @@ impl ScoreTerm {
 pub enum ScoreOrigin {
     /// In the spec of the pod that is scheduled.
     Pod(PodTerm),
-    /// In the spec of this running pod and of its like: pod affinity and anti-affinity work in both directions.
+    /// In the spec of this running pod, or of one like it. The pod affinity terms of existing pods also affect the
+    /// scores of the incoming pod.
     OtherPod(Arc<Pod>),
     /// Nowhere: kube-scheduler applies it unless it is configured otherwise.
     Default,

@@ -54,7 +54,8 @@ fn feasible(scheduler: &Scheduler, cycle: &Cycle) -> Vec<OtherNode> {
     others
 }
 
-/// Only a trace keeps the candidates.
+/// Returns the preemption candidates other than the selected one, best first. They are read from the trace, so the
+/// result is empty without tracing.
 fn candidates(scheduler: &Scheduler, input: &Input) -> Vec<OtherNode> {
     let mut copy = scratch_copy(scheduler);
     copy.handle(scheduler.now(), input.clone());

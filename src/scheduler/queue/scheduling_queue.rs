@@ -748,7 +748,7 @@ impl SchedulingQueue {
     }
 }
 
-/// Returns the events that the update of a queued pod is for that pod's own hints.
+/// Converts the update of a queued pod to the cluster events that its own queueing hints receive.
 fn own_events(new: &Pod, old: &Pod, gates: &FeatureGates) -> Vec<ClusterEvent> {
     let mut events = pod_scheduling_properties_change(new, old, gates);
     if SchedulingOperation::of(new).is_resize() {

@@ -116,8 +116,8 @@ impl DiskRing {
         Ok((own, others))
     }
 
-    /// Returns the processes in the middle of a crash loop, whose history would otherwise displace that of the first crash.
-    /// They are those, except for the latest, that ran for less than the age limit, as did their predecessor.
+    /// Returns the processes in the middle of a crash loop: those, other than the latest, that ran for less than the
+    /// age limit and whose predecessor did too. Their segments would otherwise displace the history of the first crash.
     fn repeated_restarts(&self, files: &[SegmentFile]) -> BTreeSet<u64> {
         // The last segment of each process replaces its earlier ones.
         let uptimes: BTreeMap<u64, Duration> = files

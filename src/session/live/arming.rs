@@ -68,9 +68,11 @@ pub(super) struct Arming {
     watchdog: Arc<Watchdog>,
     /// The election task's copy of whether scheduling is paused.
     is_paused: Arc<AtomicBool>,
-    /// Whether the arming prompt has named another leader, and so has announced a standby.
+    /// Whether the arming prompt has shown that another instance is the leader, so that the user expects to be on
+    /// standby.
     has_shown_leader: bool,
-    /// The binding that has disarmed the session. No Lease explains it, because this session was the holder.
+    /// The binding by another scheduler that disarmed the session. It is kept as evidence of a rival, because this
+    /// session held the Lease at the time.
     rival: Option<ForeignBinding>,
     /// Set in a headless session.
     monitor: Option<UnboundedSender<HeadlessEvent>>,

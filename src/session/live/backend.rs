@@ -290,7 +290,7 @@ impl LiveBackend {
         Ok(())
     }
 
-    /// Gives way if pods have waited too long for an operator who presses no key.
+    /// Disarms the session or resumes scheduling if pods have waited too long without a key press from the operator.
     fn poll_absence(&mut self) {
         match self.absence_timer.poll(self.engine.waits_for_operator(), Instant::now()) {
             Some(GiveWay::Resume) => self.resume_unattended("Pods waited and no key was pressed"),
@@ -402,7 +402,8 @@ impl LiveBackend {
         }
     }
 
-    /// Handles the watch events that have already arrived, which commands and the events of the election overtake.
+    /// Handles the watch events that are already queued. Commands and election events have a higher priority, and would
+    /// otherwise act on an outdated cache.
     fn handle_queued_reports(&mut self) {
         for _ in 0..self.reports.len() {
             let Ok((kind, report)) = self.reports.try_recv() else { break };

@@ -11,7 +11,7 @@ use crate::editor::EditorCommand;
 use crate::error::CommandError;
 use crate::fetcher::{Fetcher, TIMEOUT};
 
-/// How long a read serves the commands that act on its answer.
+/// How long a read of the cluster is reused for a command that applies the result of an analysis.
 const MAX_AGE: Duration = Duration::from_secs(60);
 /// How long a step waits. A scheduling cycle reads nothing that is not watched.
 const STEP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -19,9 +19,9 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Why a command needs a read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Purpose {
-    /// It answers a question, and fails without the read.
+    /// The command runs an analysis, and fails if the cluster cannot be read.
     Question,
-    /// It forks the cluster for any later question. Without the read, those say what they lack.
+    /// The command forks the cluster. If the read fails, later analyses of the fork warn about the missing objects.
     Fork,
     /// It forks the cluster to apply what the user has just seen.
     FollowUp,

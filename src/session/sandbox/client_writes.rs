@@ -9,7 +9,8 @@ use schedscope_sandbox::store::requests::ClientRequest;
 
 /// The pause after which a write is another change. The default rate limit of client-go spaces requests by 200 ms.
 const PAUSE: Duration = Duration::from_millis(500);
-/// The resources that controllers write all the time. Such a write must not take the place of the user's last change.
+/// The resources that controllers write constantly. Such a write is not recorded as a change, so that undo still
+/// reverts the user's last one.
 const BOOKKEEPING: [&str; 2] = ["events", "leases"];
 
 #[derive(Debug, Default)]

@@ -102,7 +102,7 @@ impl Decision {
     }
 }
 
-/// The search for the best answer: what the session has seen, and else what the present and its Events show.
+/// The search for an explanation. It tries the session's history first, and then the current state and its Events.
 struct Search<'a> {
     debugger: &'a Debugger,
     log: &'a dyn WatchLog,
@@ -237,7 +237,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Returns the pod and the cycle of the step since which the workload of a report misses a rule.
+/// Returns the pod and the scheduling cycle that best explain why the workload of a report violates a placement rule.
 fn cycle_of_step(debugger: &Debugger, report: &ExplainReport) -> Option<(NamespacedName, ExplainedCycle)> {
     let key = report.explanation().diagnosis.placement.as_ref()?.step.as_ref()?.cycle_of.clone()?;
 

@@ -154,7 +154,8 @@ pub(super) fn change_with(call: &Invocation<'_>, verb: &str, args: &[&str]) -> P
     })
 }
 
-/// Returns what to ask before a change, and the details, unless it does only what the user has typed.
+/// Returns the confirmation prompt for a change and its details. There is one only if the change deletes an object,
+/// ignores a flag, or applies to a node that the user did not name.
 fn question(call: &Invocation<'_>, completed: &Completed) -> ParseResult<Option<(String, String)>> {
     let line = [&[call.name], call.args].concat().join(" ");
     let prompt = match &completed.added_node {

@@ -247,8 +247,8 @@ impl Course {
         }
     }
 
-    /// Whether the panes uncover the evidence of the open question: after a step outside the inspector, where the cycle
-    /// pane would state its result anyway.
+    /// Whether the panes may reveal the evidence for the open question. They may once the learner has taken a step,
+    /// because the cycle pane then shows the result anyway. This does not apply to a question about the inspector.
     pub(crate) fn may_see_evidence(&self) -> bool {
         let has_stepped =
             self.played_question().is_some_and(|question| self.n_operations > question.posed_at);

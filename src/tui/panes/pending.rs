@@ -71,13 +71,13 @@ struct Listing {
     /// The groups, with one in place of all that simply fit.
     folded: Vec<Arc<Group>>,
     n_pods: usize,
-    /// The number of those pods that get a node without any change.
+    /// The number of Pending pods that the simulation schedules without any change.
     n_fitting: usize,
     /// The pods that have a node and have not started. `n_pods` does not include them.
     n_unstarted: usize,
     /// The pods that have started, and are listed because they are stuck.
     n_stuck: usize,
-    /// The number of those that were too many to schedule together with the others.
+    /// The number of pods that fit individually, but were too many to be simulated together with the others.
     n_fitting_alone: usize,
     n_uncreated: usize,
     warning: Option<String>,

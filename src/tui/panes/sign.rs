@@ -58,7 +58,8 @@ impl Sign {
         }
     }
 
-    /// Returns how little the nodes with this sign add to an answer. A pod is not meant for those of a high rank.
+    /// Returns how irrelevant the nodes with this sign are to the result, from 0 to 2. A high rank marks nodes that the
+    /// pod is not meant for, such as those that its selector excludes.
     pub(super) const fn rank(self) -> u8 {
         match self {
             Self::Load | Self::Selector | Self::NotEvaluated | Self::Unchanged => 2,

@@ -213,8 +213,8 @@ impl Model {
         std::mem::replace(&mut self.notice, next).map(|notice| notice.text)
     }
 
-    /// Removes the notice, which is about an earlier key. A problem stays until the user has had time to read it,
-    /// unless the reply to this key replaces it. A notice that the line of a job covers has not been read.
+    /// Dismisses the notice about an earlier key press. A warning or an error stays until the user has had time to read
+    /// it, unless the reply to this key replaces it. So does a notice that a job's progress line hides.
     pub(super) fn dismiss_notice(&mut self) {
         self.notice.take_if(|notice| {
             let is_read = notice.level == NoticeLevel::Info || self.now - notice.since >= NOTICE_MIN_TIME;

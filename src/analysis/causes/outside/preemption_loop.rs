@@ -12,7 +12,8 @@ use schedscope_api::{Duration, NamespacedName, Str};
 use super::cause::PERIODIC_RETRY;
 use crate::wording::counted;
 
-/// How often a pod must have lost its room. Once is a race.
+/// How often other pods must have taken the capacity that a pod freed by preemption for that to count as a loop. A
+/// single occurrence can be a race.
 const MIN_LOSSES: usize = 2;
 
 /// The repeated preemptions of one pod.

@@ -42,7 +42,7 @@ pub struct SkippedRequeue {
 enum Relief {
     /// The binding of this pod.
     Binding(NamespacedName),
-    /// The end of this victim of its preemption.
+    /// The termination of this pod, which the Pending pod had preempted.
     Victim(NamespacedName),
 }
 
@@ -64,7 +64,8 @@ impl SkippedRequeue {
         })
     }
 
-    /// Repeats what has happened since the cluster's scheduler rejected a pod. `loaded` has the objects of the input.
+    /// Looks for a change since the cluster's scheduler rejected a pod that lets the pod fit, but has not requeued it:
+    /// the termination of its last victim, or the binding of another pod. `loaded` has the objects of the input.
     pub(crate) fn in_cluster(
         loaded: &Scheduler,
         inventory: &Inventory,

@@ -21,7 +21,8 @@ use crate::cluster::recorded::RecordedVerdict;
 const DEFAULT_SCHEDULER: &str = "default-scheduler";
 const KUBE_SCHEDULER: &str = "kube-scheduler";
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
-/// How long a schedscope leader may attempt no pod before it is suspected. No change of leader explains its silence.
+/// How long a schedscope leader may go without a scheduling attempt before it is assumed to be paused. The time is
+/// short because the scheduler already holds the Lease, so no leader election can cause the delay.
 const MAX_LEADER_SILENCE: Duration = Duration::from_secs(5);
 /// Maximum number of pods that are evaluated in search of one with a given cause.
 pub(crate) const MAX_EVALUATIONS: usize = 8;

@@ -45,8 +45,8 @@ enum HolderRole {
     Other,
 }
 
-/// A pod of another workload that has the ReadWriteOnce volume of a pod, and what that pod lacks to join it.
-/// `Display` gives one sentence without a final period.
+/// A pod of another workload that uses the ReadWriteOnce volume of a waiting pod, and the settings that the waiting pod
+/// needs to run on the same node. `Display` gives one sentence without a final period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VolumeHolder {
     /// The holder.

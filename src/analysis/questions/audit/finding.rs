@@ -8,7 +8,8 @@ use super::disruption::{Disruption, DisruptionKind};
 use super::importance::Importance;
 use crate::whatif::{Harm, Problem, ProblemCause};
 
-/// How many tiers the further problems of a workload are ranked below its worst, so that it does not fill the top.
+/// The number of tiers by which each problem of a workload other than its worst is demoted, so that one workload does
+/// not fill the top of the list.
 const REPETITION: usize = 2;
 
 /// The disruptions that harm one workload in the same way.

@@ -76,7 +76,8 @@ impl Importance {
         }
     }
 
-    /// Returns 0 if the whole cluster depends on the workload, and more the less does.
+    /// Returns the workload's rank by importance: 0 if the whole cluster depends on it, and higher for less important
+    /// ones.
     pub(super) fn tier(&self) -> usize {
         let by_signals = match self.signals[..] {
             [Signal::Dns | Signal::Webhook, ..] => return 0,

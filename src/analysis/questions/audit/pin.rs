@@ -65,7 +65,8 @@ pub(super) fn local_volumes(objects: &ObjectStore) -> BTreeMap<Str, Str> {
     local.collect()
 }
 
-/// Returns what a drain does not show: the node's role, its data, and the wishes of its owners.
+/// Returns a reason to keep a node that a simulated drain does not reveal: it is part of the control plane, has local
+/// data, or it or one of its pods is annotated against scale-down.
 pub(super) fn inherent_pin(
     cluster: &Sandbox,
     node: &Node,

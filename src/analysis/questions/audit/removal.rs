@@ -23,7 +23,7 @@ use crate::whatif::{Harm, PodOutcome, Problem, ProblemCause, Sampling, Verdict, 
 /// Up to this many simulations, every check is repeated for every candidate.
 const MAX_THOROUGH_CHECKS: usize = 1500;
 
-/// The nodes that can go. The search is greedy, so a larger set may exist.
+/// The nodes that can be removed from the cluster. The search is greedy, so a larger set may exist.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RemovalPlan {
     /// The nodes that one `kubectl drain` can drain in this order, and that can then be deleted.
@@ -258,7 +258,8 @@ impl Removal {
     }
 }
 
-/// Returns the problems of a report, and what its verdict tolerates only because a node usually returns.
+/// Returns why the drained nodes of a report cannot be removed permanently: its problems, plus the effects that are
+/// acceptable for a temporary drain only, such as a pod that needs a new node.
 fn needs(report: &WhatIfReport) -> Vec<Problem> {
     let mut problems = problems_of(report);
     let mut add = |workload, cause| problems.push(Problem::new(Harm::Disrupted, Some(workload), cause));

@@ -51,14 +51,16 @@ pub(super) fn reasons(trace: &CycleTrace, decisive: Option<&str>) -> Vec<String>
     sentences
 }
 
-/// A feasible node is cordoned only if the pod tolerates that, which a toleration without a key does.
+/// Returns a sentence if the node is cordoned or not ready, and is feasible only because the pod tolerates that, for
+/// example with a toleration that has no key.
 fn tolerated_outage(node: &Node) -> Option<String> {
     let states = [(NodeOutage::Cordon, "cordoned"), (NodeOutage::NotReady, "not ready")];
     let (_, state) = states.into_iter().find(|(outage, _)| has_outage(node, *outage))?;
     Some(format!("{} is {state}, but the pod tolerates that.", node.name()))
 }
 
-/// Users take the terms of a required node affinity for conditions that must all hold.
+/// Returns a sentence if the node fails one of the pod's required `nodeSelectorTerms`. The terms are ORed, but users
+/// often expect that all of them must match.
 fn alternative_term(pod: &Pod, node: &Node) -> Option<String> {
     let terms = required_terms(pod);
     let matches = |term: &NodeSelectorTerm| {
@@ -139,7 +141,8 @@ pub(super) fn rejections(trace: &CycleTrace) -> Option<String> {
     (!counts.is_empty()).then(|| listed(&counts, MAX_NAMED))
 }
 
-/// Returns what a scoring strategy of NodeResourcesFit compares. Users expect it to follow the usage, and to count GPUs.
+/// Describes what the scoring strategy of NodeResourcesFit compares. Users often assume that it uses actual usage
+/// instead of requests, and that it includes GPUs.
 fn allocation(trace: &CycleTrace, term: &ScoreTerm) -> Option<String> {
     let ScoreRule::Allocation { packs, resources, .. } = &term.rule else { return None };
     let scored: Vec<&str> = resources.iter().map(|(name, _)| &**name).collect();

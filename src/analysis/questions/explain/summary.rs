@@ -376,7 +376,8 @@ impl Summary {
     }
 }
 
-/// Returns whether two replicas have the same result. They differ in the names of their token volumes.
+/// Returns whether two replicas have the same labels, affinity and claims, and so are scheduled alike. Their specs
+/// cannot be compared as a whole, because the names of their service account token volumes differ.
 fn has_same_constraints(a: &Pod, b: &Pod) -> bool {
     a.metadata.labels == b.metadata.labels
         && a.spec.affinity == b.spec.affinity

@@ -127,7 +127,8 @@ fn write_evidence(out: &mut Document, report: &FixReport) {
     }
 }
 
-/// What keeps a pool from growing is the root cause, and a fix that needs no node only works around it.
+/// Whether a fix is high-risk, or is only a workaround: the root cause is that a pool cannot add a node, and the fix
+/// avoids the need for one.
 fn is_last_resort(fix: &Fix, report: &FixReport) -> bool {
     let needs_node = fix.consequences.iter().any(|it| matches!(it, Consequence::NeedsNode { .. }));
     fix.risk == Risk::High || report.summary.is_led_by_pool && !needs_node

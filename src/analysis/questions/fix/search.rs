@@ -232,8 +232,8 @@ pub fn find_fixes(
     })
 }
 
-/// Returns whether Pending pods of `base` have a node in `settled`, and the cause of `pod` reads differently there.
-/// The pod's siblings do not count, because a fix is for the whole workload.
+/// Returns whether the cause of `pod` changes once the other Pending pods of `base` are scheduled, as they are in
+/// `settled`. Pods of the same workload are ignored, because a fix is for the whole workload.
 fn depends_on_other_pods(base: &Sandbox, settled: &Sandbox, pod: &Pod, diagnosis: &Diagnosis) -> bool {
     let pending = base.api().objects().pods.unassigned();
     let Some(original) = pending.get(&pod.key()) else { return false };
@@ -294,8 +294,9 @@ fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_inconclusive: bool,
-    /// A rollout that its old revision blocks is blocked again next time, unless the way it rolls out changes.
-    /// Likewise, pods that reach the right nodes only in some runs may have to be restarted again.
+    /// Whether the problem is likely to recur after the fix: a rollout that its old revision blocks is blocked again
+    /// next time unless its strategy changes, and pods that reach the right nodes only in some runs may need another
+    /// restart.
     is_workaround: bool,
     /// No risk to the workload itself justifies the downtime of another.
     stops_other_workload: bool,
@@ -314,7 +315,8 @@ struct Candidate {
     changes: Vec<Change>,
     /// The proposals that `changes` combines, each with its position in the list that it came from.
     parts: Vec<(usize, Proposal)>,
-    /// What the last proposal was meant to resolve. `None` for a fix without one of its parts, which is not extended.
+    /// What the last proposal was meant to resolve. `None` if the candidate was derived from a working fix by leaving
+    /// out one proposal. Such a candidate is not extended.
     target: Option<Target>,
 }
 
@@ -518,7 +520,8 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Adds a candidate that holds, and queues it without each of its parts. One of those that holds replaces it.
+    /// Records a candidate that works as a fix, and queues each variant of it that leaves out one proposal. If such a
+    /// simpler variant works too, it replaces the fix.
     fn add_fix(&mut self, candidate: Candidate, plan: Plan, success: Success) {
         let Candidate { rank, changes, parts, .. } = candidate;
 

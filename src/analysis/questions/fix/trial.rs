@@ -218,8 +218,8 @@ impl Baseline<'_> {
         })
     }
 
-    /// Lets those pools add nodes for the workload from which the changes have removed an obstacle. A pool that adds
-    /// none for a reason that is not simulated would otherwise make any change appear to be a fix.
+    /// Lets a pool add nodes for the workload, but only if the changes have improved that pool's answer. Otherwise a
+    /// pool that does not grow for a reason that is not simulated would make any change appear to be a fix.
     fn grow_pools(&self, run: &mut Run, job: &JobHandle) -> Result<Vec<NewNode>, AnalysisError> {
         if self.pools.is_empty() {
             return Ok(Vec::new());

@@ -284,7 +284,8 @@ fn fit_together(
     Ok(())
 }
 
-/// Gives each pod that a run has left over the cause that blocks it there, if its reason `is_due` to be checked.
+/// Marks as displaced each pod that is still unschedulable at the end of `run`, with the cause that blocks it there.
+/// Only pods whose current reason satisfies `is_due` are checked.
 fn mark_displaced(run: &JointRun, entries: &mut [&mut DiagnosedPod<'_>], is_due: fn(&PendingReason) -> bool) {
     let turnover = LazyCell::new(|| Arc::new(run.turnover()));
     let mut by_identity: BTreeMap<Option<usize>, Option<Arc<PendingReason>>> = BTreeMap::new();
@@ -481,8 +482,8 @@ fn symptoms(cluster: ClusterState<'_>, groups: &[PendingGroup]) -> BTreeSet<Work
     symptoms
 }
 
-/// Returns whether a need stays unmet for want of the pods of a group that would meet it. A second replica of a
-/// controller is not needed, and the operator of a network plugin is not the agent that each node needs.
+/// Returns whether `need` is unmet because the pods of `group`, which provide it, are Pending. That holds for a
+/// DaemonSet. For another workload, all replicas must be Pending, and the need must not require a pod on each node.
 fn leaves_unmet(group: &PendingGroup, need: &Need) -> bool {
     &*group.workload.kind == "DaemonSet" || !need.is_per_node() && group.count == group.total
 }

@@ -87,7 +87,7 @@ struct WarningSearch<'a> {
     premises: &'a PremiseCheck<'a>,
     end: &'a Sandbox,
     units: Units<'a>,
-    /// The pods that do not simply run again, by unit.
+    /// The effects on the pods that fail to run again, by workload. The members of a peer group share one entry.
     failures: BTreeMap<&'a WorkloadName, Vec<&'a PodEffect>>,
 }
 
@@ -168,12 +168,14 @@ impl<'a> WarningSearch<'a> {
         self.premises.against(premise).or_else(about_new_node)
     }
 
-    /// Returns the warning against the statement that at least one of several failures occurs, given the warning about each.
+    /// Returns a warning that puts in doubt that any of several failures occurs, which requires a warning for each of
+    /// them. `warnings` has one entry per failure.
     fn about_any(&self, warnings: &[Option<&'a Warning>]) -> Option<&'a Warning> {
         if warnings.contains(&None) { None } else { self.about_all(warnings) }
     }
 
-    /// Returns the warning against the statement that all of several failures occur. A harm that none explains may depend on anything.
+    /// Returns the first warning that puts one of several failures in doubt. If there is no failure to explain a harm,
+    /// any warning about the simulation does.
     fn about_all(&self, warnings: &[Option<&'a Warning>]) -> Option<&'a Warning> {
         if warnings.is_empty() {
             return self.premises.against(Premise::Simulation);

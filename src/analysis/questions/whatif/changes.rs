@@ -122,7 +122,7 @@ impl Changes {
         deleted.filter(|pod| pod.is_static()).map(|pod| pod.key()).collect()
     }
 
-    /// Returns the nodes that the edits take out of service, unless they also do something else.
+    /// Returns the nodes that the edits cordon, drain, fail or remove, or `None` if there is any other kind of edit.
     pub fn closed_nodes(&self) -> Option<BTreeSet<Str>> {
         let mut closed = self.vacated.clone();
         for edit in self.edits.iter() {

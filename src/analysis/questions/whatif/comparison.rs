@@ -77,7 +77,8 @@ impl Comparison<'_> {
         effects
     }
 
-    /// Returns the effects on the DaemonSet pods that stop serving other nodes while an upgrade reboots their own.
+    /// Returns the effects of an in-place upgrade on DaemonSet pods that are behind a Service. They are not evicted,
+    /// but are unavailable while their node reboots.
     fn rebooted(&self) -> Vec<PodEffect> {
         if !self.changes.is_in_place {
             return Vec::new();
@@ -194,7 +195,9 @@ impl Comparison<'_> {
         measured.into_values().collect()
     }
 
-    /// Returns the lost pods that served. Jobs serve no requests.
+    /// Groups by workload the affected pods whose loss can reduce availability: those that were bound and not
+    /// terminating before the change. Pods of Jobs, placeholders and node agents are left out, because they handle no
+    /// client requests.
     fn losses<'e>(&'e self, effects: &'e [PodEffect]) -> BTreeMap<&'e WorkloadName, Vec<Loss<'e>>> {
         let objects = self.start.api().objects();
 
@@ -219,7 +222,8 @@ impl Comparison<'_> {
         losses
     }
 
-    /// Returns `None` if the workload only loses pods that it is meant to lose.
+    /// Computes a workload's availability from its ready pods over time. Returns `None` if it only loses pods that are
+    /// removed on purpose.
     fn measure(
         &self,
         workload: &WorkloadName,

@@ -119,7 +119,7 @@ pub enum DrainNote {
 }
 
 impl DrainNote {
-    /// Whether the note is about something that goes as anyone expects.
+    /// Whether the note describes the normal behavior of a drain, such as that DaemonSet pods stay.
     pub const fn is_routine(&self) -> bool {
         matches!(
             self,

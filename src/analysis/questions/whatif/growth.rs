@@ -31,7 +31,7 @@ pub struct Growth {
 
 /// Where and for whom the pools may grow.
 pub(crate) struct GrowthScope<'a> {
-    /// The pods for which nodes are added. Others may take their room.
+    /// Selects the pods for which nodes are added. Other Pending pods may still be scheduled on the new nodes.
     pub is_served: &'a dyn Fn(&Pod) -> bool,
     pub review: Review<'a>,
     /// The zones in which no node starts.

@@ -12,14 +12,15 @@ use super::budgets::budgets_of;
 use crate::causes::WorkloadName;
 use crate::cluster::ClusterState;
 
-/// The word for a member whose data no other has.
+/// The word in a name or a label key that marks a workload as a shard. Shards have different data, so they cannot
+/// replace each other.
 const SHARD: &str = "shard";
 /// The labels, with any prefix, that tell apart pods which run one program for different purposes.
 const ROLE_LABELS: [&str; 3] = ["component", "role", SHARD];
 /// The labels, with any prefix, that name an application.
 const APPLICATION_LABELS: [&str; 2] = ["app", "app.kubernetes.io/name"];
 
-/// Several workloads that are all of those behind a Service or under a budget, and do the same work.
+/// Interchangeable workloads that together own all pods behind a Service or under a PodDisruptionBudget.
 pub(super) struct PeerGroup {
     /// The Service or the PodDisruptionBudget.
     pub name: WorkloadName,
@@ -63,7 +64,8 @@ impl PeerGroup {
             && self.agrees_on(|_, pod| labels_named(pod, &ROLE_LABELS))
     }
 
-    /// A budget may cover a whole release, so it alone does not show that its pods do the same work.
+    /// Whether the members are instances of one application, judging by their Services, labels and names. A shared
+    /// PodDisruptionBudget is not enough, because it may cover all components of a release.
     fn is_one_application(&self, member: &Pod, cluster: &Sandbox) -> bool {
         let share_labels = |names: &[&str]| {
             !labels_named(member, names).is_empty() && self.agrees_on(|_, pod| labels_named(pod, names))
@@ -77,7 +79,8 @@ impl PeerGroup {
         }
     }
 
-    /// A Service that selects only some of the members, such as that of a primary, has no other endpoints.
+    /// Whether the same Services select all members. If a Service selects only some, such as the primary of a database,
+    /// the other members cannot take over its traffic.
     fn has_same_services(&self, cluster: &Sandbox) -> bool {
         self.agrees_on(|_, pod| Vec::from_iter(services_of(pod, cluster).map(|it| &it.metadata.name)))
     }

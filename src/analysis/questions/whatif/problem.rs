@@ -129,7 +129,8 @@ impl Problem {
         }
     }
 
-    /// Whether `other` does the same to the workload, or worse. A blocked drain and a loss of pods do not compare.
+    /// Whether `other` is an equal or worse problem of the same workload. A blocked drain is only compared with another
+    /// blocked drain.
     pub(crate) fn is_implied_by(&self, other: &Self) -> bool {
         let is_comparable = (self.harm == Harm::Blocked) == (other.harm == Harm::Blocked);
         let severity = |it: &Self| (it.harm, !it.loses_majority);
@@ -224,8 +225,8 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
     found.into_values()
 }
 
-/// Returns the problems that single pods show. Where a lack of ready replicas accounts for a pod, the harm is left
-/// to that measurement.
+/// Returns one problem per workload from the outcomes of its individual pods. If the workload also ends with too few
+/// ready replicas, the harm is usually left `Unknown`, because its measured availability determines it.
 fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
     let short = report.workloads.iter().filter(|it| it.ready.after() < it.required);
     let short: BTreeSet<&WorkloadName> = short.map(|it| &it.workload).collect();

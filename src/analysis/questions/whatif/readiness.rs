@@ -26,7 +26,8 @@ pub(super) struct ReadinessLog {
 }
 
 enum Entry {
-    /// Whether a pod serves from this time on. It may repeat the pod's state.
+    /// Whether a pod is ready to receive traffic from this time on. Consecutive entries for a pod may have the same
+    /// value.
     State { at: Time, pod: Uid, is_serving: bool },
     /// The workload waits for a new node.
     Wait,
@@ -68,7 +69,8 @@ impl ReadinessLog {
         self.n_entries += 1;
     }
 
-    /// Counts the pods of some workloads together. Those in `serving` served at the time `start`.
+    /// Returns the total number of ready pods of `workloads` over time. `serving` are the pods that were ready at
+    /// `start`.
     pub fn count(&self, workloads: &[WorkloadName], serving: &BTreeSet<Uid>, start: Time) -> ReadyCount {
         let mut entries: Vec<_> = workloads.iter().filter_map(|it| self.entries.get(it)).flatten().collect();
         entries.sort_by_key(|(position, _)| *position);
@@ -95,7 +97,7 @@ pub(super) fn whole_seconds(duration: Duration) -> Duration {
     Duration::from_secs(duration.saturating_add(Duration::from_millis(500)).as_secs())
 }
 
-/// The pods that serve before a change, by workload. All runs of a query share them.
+/// The pods that are ready to receive traffic before a change, by workload. All runs of a query share this cache.
 #[derive(Default)]
 pub(super) struct ServingPods {
     pods: RefCell<BTreeMap<WorkloadName, Rc<BTreeSet<Uid>>>>,
@@ -138,7 +140,8 @@ fn replicas(sandbox: &Sandbox, workload: &WorkloadName, member: &Arc<Pod>) -> Ve
     own.flatten().copied().cloned().collect()
 }
 
-/// A pod that the simulation binds stays in the phase Pending, so the phase counts only for a pod of the input.
+/// Whether a pod is ready to receive traffic. The phase Pending rules that out only for a pod of the input, because a
+/// pod that the simulation binds never leaves that phase.
 fn serves(sandbox: &Sandbox, pod: &Pod) -> bool {
     is_serving(sandbox.api().objects(), pod)
         && counts_as_ready(sandbox.api(), pod)

@@ -93,7 +93,8 @@ pub struct WhatIfReport {
     pub workloads: Vec<Availability>,
     /// What the verdict follows from, worst first.
     pub problems: Vec<Problem>,
-    /// The problems that only the other runs have, worst first. They decide if those above do not count.
+    /// The problems that occur only in other runs, worst first. They determine the verdict if those in `problems` are
+    /// disregarded.
     pub problems_of_other_runs: Vec<Problem>,
     /// The affected pods, sorted by outcome, workload and name.
     pub pods: Vec<PodEffect>,
@@ -123,7 +124,8 @@ pub struct WhatIfReport {
     pub totals: [Totals; 2],
     /// Why the result may not hold in the cluster.
     pub warnings: Warnings,
-    /// Evidence against an assumption on which no problem depends, so that there may be more of them.
+    /// A warning about an assumption on which none of `problems` depends. If it is set, the cluster may have problems
+    /// that the simulation does not show.
     pub other_warning: Option<Warning>,
 }
 
@@ -192,8 +194,8 @@ impl WhatIfReport {
         })
     }
 
-    /// Whether a workload's availability is known and is the same in all runs. If they differ in the verdict or in any
-    /// workload, the change can take more courses than they cover, so their agreement about the others may be chance.
+    /// Whether a workload's availability is known and is the same in all runs. Returns false for all workloads if the
+    /// runs differ in the verdict or in any workload, because they may then not cover every possible outcome.
     pub fn is_certain_about(&self, workload: &Availability) -> bool {
         let is_doubted = match self.problem_of(workload) {
             Some(problem) => problem.warning().is_some() || problem.ends_with_repair,
@@ -210,14 +212,15 @@ impl WhatIfReport {
             && self.workloads.iter().all(|it| it.in_other_runs.is_none())
     }
 
-    /// Returns the name under which each workload that has peers is measured.
+    /// Maps each workload in a peer group to the Service or PodDisruptionBudget under which its availability is
+    /// reported.
     pub(crate) fn units(&self) -> Units<'_> {
         let pairs =
             self.workloads.iter().flat_map(|it| it.members.iter().map(|member| (member, &it.workload)));
         Units(pairs.collect())
     }
 
-    /// Returns the problem that a workload's lack of ready pods is.
+    /// Returns the problem that reports a workload as down, temporarily down or degraded, if there is one.
     pub(super) fn problem_of(&self, availability: &Availability) -> Option<&Problem> {
         let is_measured = |it: &&Problem| matches!(it.harm, Harm::Down | Harm::Downtime | Harm::Degraded);
         self.problems
@@ -238,7 +241,8 @@ impl WhatIfReport {
         (repaired > self.checked_verdict()?).then_some(repaired)
     }
 
-    /// Returns a doubt about the recovery of the workloads, if the verdict is negative but relies on that.
+    /// Returns a warning that the outcome may be worse than a verdict of `Downtime` or `Degraded`, which assumes that
+    /// the workloads recover at least in part.
     pub(super) fn risk_of_worse(&self) -> Option<&Warning> {
         match self.verdict() {
             Verdict::Downtime | Verdict::Degraded => self.other_warning.as_ref(),

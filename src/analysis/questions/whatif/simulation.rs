@@ -82,7 +82,8 @@ pub(super) fn apply_edit(sandbox: &mut Sandbox, edit: &Edit) -> Result<String, A
     }
 }
 
-/// A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
+/// Moves all queued pods to activeQ, as kube-scheduler's periodic flush does within minutes. Adding a node does not
+/// requeue every pod that fits on it.
 pub(super) fn activate_all(sandbox: &mut Sandbox) -> Result<(), AnalysisError> {
     let scheduler = sandbox.scheduler();
     let queued = scheduler.objects().pods.unassigned().values().filter(|pod| scheduler.is_queued(pod.uid()));

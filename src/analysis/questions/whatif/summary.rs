@@ -57,7 +57,7 @@ pub fn summary(report: &WhatIfReport) -> String {
 /// The clauses that give the reasons for a verdict, worst first.
 #[derive(Default)]
 struct Reasons {
-    /// If the verdict is unknown, these are all reasons.
+    /// The reasons that are stated as facts. If the verdict is unknown, this includes those that are in doubt.
     stated: Vec<String>,
     doubted: Vec<String>,
 }

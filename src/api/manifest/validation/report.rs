@@ -194,7 +194,8 @@ impl Report {
         });
     }
 
-    /// Returns whether the next field is dropped. The last one then stands for it, and so is decisive.
+    /// Returns whether the report has reached its limit, so that further fields are dropped. If so, marks the last
+    /// field as decisive, because a dropped one might have been.
     fn is_full(&mut self) -> bool {
         let Some(last) = self.fields.get_mut(MAX_FIELDS - 1) else { return false };
         last.is_decisive = true;

@@ -61,7 +61,8 @@ pub(super) const fn whole(checks: &'static [Check]) -> Rule {
 }
 
 impl Rule {
-    /// Checks the field of an object. Returns it if it is omitted, and the rules of its type apply nevertheless.
+    /// Checks a field of an object. Returns the field if it is omitted but must still be checked by the rules of its
+    /// type.
     pub fn apply<'t>(&self, object: Cursor<'t>, report: &mut Report) -> Option<Cursor<'t>> {
         let value = if self.field.is_empty() { object } else { object.get(self.field) };
 

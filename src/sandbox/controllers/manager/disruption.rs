@@ -118,7 +118,8 @@ impl NewBudgetController {
         self.budgets.keys()
     }
 
-    /// An update of the status alone is left as it is, because an eviction makes one.
+    /// Starts or stops maintaining a budget's status after a watch event. An update of only the status is ignored,
+    /// because every eviction causes one.
     fn observe_budget(
         &mut self,
         cx: &mut ControllerContext<'_>,
@@ -320,7 +321,7 @@ pub(crate) struct BudgetEstimator {
 struct Baseline {
     spec: PodDisruptionBudgetSpec,
     status: PodDisruptionBudgetStatus,
-    /// By how many the healthy pods have grown since.
+    /// The change in the number of healthy pods since `status` was computed.
     change: i32,
 }
 

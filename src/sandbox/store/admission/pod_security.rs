@@ -103,7 +103,8 @@ struct Subject<'a> {
 }
 
 impl Subject<'_> {
-    /// Returns whether the pod violates each baseline control. One with a stricter form is reported only in that.
+    /// Returns each baseline control, and whether the pod violates it. If the restricted level applies and has a
+    /// stricter form of a control, the violation is reported only there.
     fn baseline(&self) -> [(&'static str, bool); 12] {
         let spec = &self.pod.spec;
         let allows =

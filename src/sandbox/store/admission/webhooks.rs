@@ -10,7 +10,7 @@ use schedscope_api::{NamespacedName, ObjectStore};
 use crate::store::denial::Denial;
 use crate::store::node_state::is_serving;
 
-/// The webhooks that fail closed, and whose pods the input can show.
+/// The admission webhooks with `failurePolicy: Fail` whose backing pods can be identified in the input.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::store) struct Webhooks(Vec<Arc<PodWebhook>>);
 

@@ -104,7 +104,7 @@ impl ExplainPlugin for NodeAffinity {
 
 const EMPTY_TERM: &str = "an empty term matches no node";
 
-/// States what the node has in place of a requirement that it does not meet.
+/// Describes the node's actual label or field value for a requirement that the node does not meet.
 fn found(unmet: &NodeRequirement, node: &Node) -> String {
     let key = &unmet.declared.key;
     match (unmet.source, node.label(key)) {

@@ -21,8 +21,9 @@ impl<'a> Usage<'a> {
         Self { requested: Cow::Borrowed(node.requested()), n_pods: Some(node.num_pods()) }
     }
 
-    /// Returns the usage beside the `desired` requests of a pod on the node (KEP-5836). Other deferred resizes do not
-    /// count, or one pod would preempt for all of them.
+    /// Returns a node's usage without the `desired` requests of a pod that is being resized on it (KEP-5836). Other
+    /// pods with a deferred resize count with their allocated resources, or this pod would preempt for their resizes
+    /// too.
     pub fn beside_resize(
         node: &NodeInfo,
         pod: &PodInfo,

@@ -63,7 +63,8 @@ impl NodeVolumeLimits {
 #[derive(Clone, Debug)]
 struct IncomingVolumes {
     with_csi_node: Result<Arc<Volumes>, VolumeError>,
-    /// `None` in releases in which no node lacks only Portworx.
+    /// The volumes for nodes that have migrated every plugin except Portworx. `None` in releases in which the Portworx
+    /// migration is not opt-in.
     without_portworx: Option<Result<Arc<Volumes>, VolumeError>>,
     without: Result<Arc<Volumes>, VolumeError>,
 }

@@ -131,7 +131,8 @@ fn check_length(playback: &Playback<'_>) -> Result<(), ExportError> {
     Ok(())
 }
 
-/// Copies of the frames at the ends of cycles, whose notices name the changes that the move there has passed.
+/// Copies of the frames at the ends of cycles, for a jump to the next cycle. Their notices list the changes that the
+/// jump has skipped over.
 #[derive(Default)]
 struct Repeats {
     frames: Vec<Frame>,

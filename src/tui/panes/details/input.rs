@@ -72,7 +72,7 @@ pub(super) fn write_report(page: &mut Page, report: &ExplainReport) {
     });
 }
 
-/// Returns the reason for a pod whose room other Pending pods are known to take.
+/// Returns the reason for a pod that would fit by itself, but not after the Pending pods ahead of it are scheduled.
 fn displacement(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<PendingReason>> {
     let reason = cx.view.diagnoser.as_ref()?.displacement(&pod.key())?;
 

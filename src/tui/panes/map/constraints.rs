@@ -1,4 +1,4 @@
-//! What a pod needs apart from resources, for which a bar has no length.
+//! Labels for the constraints that the resource bars cannot show: node labels, host ports and claims.
 
 use std::collections::BTreeSet;
 

@@ -49,7 +49,7 @@ pub(super) struct Class {
     pub(super) brief: String,
     /// Whether the nodes are part of the result, so that even one of them is the note of its row.
     pub(super) is_result: bool,
-    /// Whether any node has the sign. Otherwise, all of them are drawn as more notable classes.
+    /// Whether any node is drawn with this class's sign. A node in several classes is drawn only as the most notable.
     pub(super) is_drawn: bool,
 }
 

@@ -11,9 +11,9 @@ use schedscope_session::Diagnoser;
 use crate::panes::Cx;
 use crate::prepared::{Freshness, JobRequest, Prepared, ViewStamp};
 
-/// The number of pairs of pod and node that are evaluated for one state of the cluster, within a frame and on
-/// another thread. Pods beyond the limit show the scheduler's message.
+/// Maximum number of pod and node pairs that are evaluated while a frame is drawn, for one state of the cluster.
 const MAX_INLINE_EVALUATIONS: usize = 2_000;
+/// The same limit for a background thread. Pods beyond it show the scheduler's message.
 const MAX_BACKGROUND_EVALUATIONS: usize = 15_000;
 
 /// Keeps the root causes of the visible pods up to date.

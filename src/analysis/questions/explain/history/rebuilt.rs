@@ -114,7 +114,8 @@ pub(super) fn rebuild(
     })
 }
 
-/// Returns whether the Events of a life explain the pod that has its name now, or else its absence.
+/// Returns whether `life` describes the current state of its pod name: either the same pod exists on the same node and
+/// has an Event for its binding or preemption, or the pod was deleted and no other has its name.
 fn is_current(life: &PodLife, now: &ObjectStore) -> bool {
     match now.pods.get(&life.key) {
         Some(pod) => {

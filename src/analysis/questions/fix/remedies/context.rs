@@ -95,7 +95,7 @@ impl<'a> Context<'a> {
         rejections.filter(|it| !ignored.contains(&it.plugin)).count()
     }
 
-    /// Asks a plugin what it holds against a node in this state.
+    /// Returns a plugin's detailed reasons for rejecting `node`, which may be a modified copy.
     pub(crate) fn evidence<'n>(&'n self, plugin: &str, node: &'n NodeInfo) -> FilterEvidence<'n> {
         self.evaluation.as_ref().map(|it| it.trace.evidence(plugin, node)).unwrap_or_default()
     }

@@ -151,7 +151,8 @@ pub(super) fn is_in_service(node: &Node) -> bool {
         && !classes.any(|class| class.is_lifecycle() && class != TaintClass::Cordon)
 }
 
-/// Returns whether replacing one selected label by another keeps the pod's dependence on a fact.
+/// Returns whether the selected label `from` may be replaced with `to`. A label that describes a node's hardware or
+/// location may only have its spelling corrected, because the pod may depend on that property.
 pub(super) fn keeps_fact(from: (&str, &str), to: (&str, &str)) -> bool {
     !(labels::is_fact(from.0) || labels::is_fact(to.0)) || labels::is_same_fact(to.0, from.1, to.1)
 }

@@ -59,7 +59,8 @@ fn edit(pool: &Pool, risk: Risk, setting: PoolSetting) -> Proposal {
     Proposal::new(risk, [Change::Pool(PoolEdit { pool: pool.group.id(), setting })])
 }
 
-/// The autoscaler uses new room for any Pending pod, so the limits have to suffice for all that the pool can take.
+/// Proposes higher limits for a pool. The autoscaler adds nodes for any Pending pod, so the new limits must suffice for
+/// all Pending pods that the pool can run.
 fn raise_limits(cx: &Context<'_>, pool: &Pool) -> Option<Proposal> {
     let id = pool.group.id();
     let mut estimator = Estimator::new(cx.cluster).without_limits(&id);
@@ -144,7 +145,8 @@ fn offer_label(cx: &Context<'_>, pool: &Pool, conflict: &LabelConflict) -> Optio
     }
 }
 
-/// The pool has the labels that the pod selects, since those are checked before its taints.
+/// Proposes a toleration for a pool's taint. The pool is known to have the labels that the pod selects, because labels
+/// are checked before taints.
 fn tolerate(cx: &Context<'_>, taint: &Taint) -> Proposal {
     let edit = TemplateEdit::AddToleration(taints::toleration(taint));
     let mut devices = cx.pod_info.resources.requests.scalar_resources.keys();

@@ -51,7 +51,8 @@ fn with_template<'a>(cx: &Context<'a>, key: &NamespacedName) -> Option<[&'a Pers
     Some([cx.objects().persistent_volume_claims.get(key)?, cx.cluster.claim_template(cx.pod, key)?])
 }
 
-/// Returns whether a volume was provisioned for this very pod, which has not run, and another would follow the pod.
+/// Returns whether a claim's volume can be discarded: it was provisioned for this pod, which has never run, and its
+/// `WaitForFirstConsumer` class would provision a new one wherever the pod is scheduled.
 fn is_unused(cx: &Context<'_>, key: &NamespacedName) -> Option<bool> {
     /// A StatefulSet creates a pod right after its claims.
     const MAX_LEAD: Duration = Duration::from_secs(5);

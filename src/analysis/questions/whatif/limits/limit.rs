@@ -45,7 +45,8 @@ pub enum Limit {
     AdmissionWebhook(Str, WorkloadName),
     /// This mutating webhook fails open, and has no ready pod at some time while this workload gets a new one.
     SkippedWebhook(Str, WorkloadName),
-    /// A pod of this workload is taken to start at once with a volume of this CSI driver that another node has.
+    /// A pod of this workload needs a volume of this CSI driver that is attached to another node. The simulation
+    /// assumes that moving the volume takes no time.
     VolumeAttachment(WorkloadName, Str),
     /// A pod of this workload returns with a revision that no ready pod has, and perhaps with this other image.
     UntriedRevision(WorkloadName, Option<Str>),
@@ -73,7 +74,7 @@ pub enum Limit {
     SlowStart(WorkloadName, Duration),
     /// A pod lacks room, and this other workload is replacing its pods on nodes that it selects.
     RolloutUnderWay(WorkloadName),
-    /// A pod lacks a node, and this one has just become ready and still has its taint.
+    /// A pod is unschedulable, and this node has just become ready but still has its not-ready taint.
     LingeringTaint(Str),
 }
 

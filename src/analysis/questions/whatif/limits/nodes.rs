@@ -1,4 +1,4 @@
-//! The limits that the loss of nodes reaches.
+//! Finds the limitations of the simulation that apply when a change takes nodes away.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The limits that applying, restarting or scaling a workload reaches.
+//! Finds the limitations of the simulation that apply when a workload is applied, restarted or scaled.
 
 use schedscope_api::dump::removed_facts::has_applied_replicas;
 use schedscope_api::objects::IntOrString;

@@ -1,4 +1,4 @@
-//! The limits that starting a pod reaches.
+//! Finds the limitations of the simulation that apply when it starts a pod.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};

@@ -247,7 +247,8 @@ fn answer<'a>(report: &VersionReport, end: &'a Sandbox) -> Answer<'a> {
     Answer { sandbox: end, pods, aspects }
 }
 
-/// Returns a backport that the target may have, if it is newer than the release table and all harm is for lack of one.
+/// Returns a backported fix that the target may already contain. Applies if the target's patch version is newer than
+/// the simulated one, and every harmful finding is caused by a missing backport.
 fn possible_fix(report: &VersionReport) -> Option<Behavior> {
     let target = report.target;
     if !target.is_supported() || target.cluster.version <= target.release {

@@ -187,7 +187,8 @@ impl Rehearsal<'_> {
 type Experiment<'a> =
     &'a dyn Fn(&FeatureGates, &[(usize, &VersionFinding)]) -> Result<Vec<bool>, VersionError>;
 
-/// Returns whether a decision is that of the target release, in the respect in which the releases differ.
+/// Returns whether `decision` shows the same change from the current release as the finding does. For a change of the
+/// node or the message, it must equal the target release's decision.
 fn reproduces(finding: &VersionFinding, decision: &ReleaseDecision) -> bool {
     let is_about_outcome =
         !matches!(finding.change, DecisionChange::Moves | DecisionChange::MayMove | DecisionChange::Message);
@@ -209,7 +210,7 @@ fn outcome(end: &Sandbox, key: &NamespacedName) -> Option<ReleaseDecision> {
     ))
 }
 
-/// Returns whether the pod of a finding has a node at the end of a run exactly if it has one in `expected`.
+/// Returns whether the pod of a finding ends a run as `expected` predicts: bound if it fits, and otherwise unbound.
 fn ends_like(end: &Sandbox, finding: &VersionFinding, expected: &ReleaseDecision) -> bool {
     let pod = end.api().objects().pods.get(&finding.pod.key());
     pod.is_some_and(|pod| pod.is_assigned() == matches!(expected, ReleaseDecision::Fits(_)))

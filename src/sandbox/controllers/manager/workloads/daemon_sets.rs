@@ -187,7 +187,8 @@ impl DaemonSync<'_> {
         pods
     }
 
-    /// Creates and deletes the pods of a node, as far as the limits of a rolling update do not apply.
+    /// Creates and deletes the DaemonSet's pods for one node, except for the replacements that `maxUnavailable` and
+    /// `maxSurge` limit.
     fn visit(&mut self, cx: &mut ControllerContext<'_>, name: &Str) {
         let node = cx.api.objects().node(name).cloned();
         let should_run = node.as_ref().is_some_and(|node| self.eligibility.should_run(node));

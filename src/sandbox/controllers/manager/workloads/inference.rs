@@ -155,7 +155,8 @@ pub(super) fn from_replica_sets(
     })
 }
 
-/// Returns on which nodes a DaemonSet has pods. A node that its taints or labels exclude anyway reveals nothing.
+/// Records which nodes have a pod of an inferred DaemonSet, and which have none although its tolerations and node
+/// selector allow one. The latter indicate a node affinity that the pods do not show.
 pub(super) fn observed_nodes(objects: &ObjectStore, managed: &Managed, pods: &[Arc<Pod>]) -> ObservedNodes {
     let covered: BTreeSet<Str> = pods.iter().filter_map(|pod| daemon_nodes::target(pod)).collect();
     let eligibility = Eligibility::new(managed);

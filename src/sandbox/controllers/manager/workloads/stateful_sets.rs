@@ -133,7 +133,8 @@ impl<'a> ObservedSet<'a> {
         self.pods.iter().rev().filter(move |(number, _)| !desired.contains(*number)).map(|(_, pod)| pod)
     }
 
-    /// Sets a timer if the pod lacks only `minReadySeconds`, so call it only for a pod that the set would wait for.
+    /// Whether a pod is available and not terminating. If it lacks only `minReadySeconds`, this sets a timer, so call
+    /// it only for a pod that the StatefulSet would wait for.
     fn is_healthy(&self, cx: &mut ControllerContext<'_>, pod: &Pod) -> bool {
         !pod.is_terminating() && is_available(cx, self.managed, pod)
     }

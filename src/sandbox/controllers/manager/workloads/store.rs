@@ -86,7 +86,8 @@ impl ObservedNodes {
         labels
     }
 
-    /// Whether the node had a pod, or differs from all nodes that had none.
+    /// Whether the DaemonSet is assumed to select a node: the node had one of its pods, or has other labels than every
+    /// eligible node that had none.
     pub fn includes(&self, node: &Node) -> bool {
         self.covered.contains(node.name()) || !self.skipped.contains(&Self::labels(node))
     }

@@ -56,7 +56,7 @@ impl Unit {
         if features.fractional_capacity_range && is_exact { Self::Milli } else { Self::Whole }
     }
 
-    /// Whether an amount can be computed with in this unit.
+    /// Whether an amount can be represented in this unit: exactly in milli-units, or without overflow in whole units.
     fn holds(self, amount: Quantity) -> bool {
         match self {
             Self::Milli => self.quantity(self.count(amount)) == amount,

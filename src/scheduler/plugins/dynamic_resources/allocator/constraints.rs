@@ -104,7 +104,8 @@ impl<'a> Constraint<'a> {
         }
     }
 
-    /// Matching devices all have one element in common, and distinct ones have none, pair by pair (KEP-5491).
+    /// Whether a device's list attribute satisfies the constraint, given those of the `earlier` devices (KEP-5491). For
+    /// `matchAttribute`, all lists must share an element. For `distinctAttribute`, no two lists may share one.
     // DIVERGES: Since v1.38, kube-scheduler fails the cycle for device objects that an API server rejects, such as an
     // attribute without a value in a constraint, or a negative consumed capacity; here they are not checked.
     fn allows_set<'d>(
