@@ -273,7 +273,7 @@ impl fmt::Display for Reply {
             Self::IncompleteRecording { reason } => write!(f, "the recording is incomplete: {reason}"),
             Self::Recording { file } => write!(f, "recording to {file}"),
             Self::RecordingStopped { file, n_inputs: Some(n) } => {
-                write!(f, "recorded {n} inputs to {file}; schedscope replay opens it")
+                write!(f, "recorded {} to {file}; schedscope replay opens it", counted(*n as usize, "input"))
             }
             Self::RecordingStopped { file, n_inputs: None } => write!(f, "the recording {file} is complete"),
             Self::Exported { path, n_branches, is_redacted } => {
@@ -286,10 +286,14 @@ impl fmt::Display for Reply {
                 write!(f, "exported {part} to {}{redaction}", path.display())
             }
             Self::Saved { file, n_inputs, n_branches: 0 | 1 } => {
-                write!(f, "saved {n_inputs} inputs to {file}")
+                write!(f, "saved {} to {file}", counted(*n_inputs as usize, "input"))
             }
             Self::Saved { file, n_inputs, n_branches } => {
-                write!(f, "saved {n_inputs} inputs to {file}, in {n_branches} branches")
+                write!(
+                    f,
+                    "saved {} to {file}, in {n_branches} branches",
+                    counted(*n_inputs as usize, "input")
+                )
             }
 
             Self::LiveQueueEmpty => f.write_str(NO_POD),
