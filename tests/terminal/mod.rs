@@ -18,4 +18,5 @@ mod speed;
 mod steps;
 mod stories;
 mod suspend;
+pub mod tutorial;
 mod workflows;
