@@ -165,7 +165,7 @@ fn shop() -> String {
 
 /// A cluster with kubelets of v1.34.4 and v1.35.12. kube-scheduler binds its pod `cache` to node-b up to v1.35 and to
 /// node-a from v1.36, where `report` then no longer fits.
-const UPGRADE: &str = include_str!("../docs/files/upgrade.yaml");
+const UPGRADE: &str = include_str!("../../examples/upgrade.yaml");
 
 /// The line that ends a report about cluster.yaml, if that file has no version and no configuration.
 const SOURCE: &str = "Source: cluster.yaml; Kubernetes v1.36.8 (assumed); default scheduler configuration";

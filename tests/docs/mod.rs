@@ -87,7 +87,10 @@ fn check(pages: Vec<Page>) {
     let only = std::env::var_os("DOCS_PAGE").unwrap_or_default().display().to_string();
     let mut failures = Vec::new();
     for page in pages.into_iter().filter(|page| !page.examples.is_empty() && page.name.contains(&only)) {
-        let (errors, outdated) = run_page(&page, &Shell::new(&fixtures, &page));
+        let is_help = page.name.ends_with("--help");
+        let shell = if is_help { Shell::for_help(&fixtures, &page) } else { Shell::new(&fixtures) };
+
+        let (errors, outdated) = run_page(&page, &shell);
         failures.extend(errors);
         if is_updating() && !outdated.is_empty() {
             fs::write(root().join(&page.name), page.with_outputs(&outdated)).unwrap();
@@ -149,7 +152,7 @@ fn mentioned_commands_exist_and_no_block_is_unchecked() {
 #[test]
 fn gallery_images_are_up_to_date() {
     let (fixtures, page) = (Fixtures::start(), read_page(GALLERY));
-    let shell = Shell::new(&fixtures, &page);
+    let shell = Shell::new(&fixtures);
     let generated = shell.directory().join(IMAGES);
     fs::create_dir_all(&generated).unwrap();
     let (mut failures, _) = run_page(&page, &shell);
@@ -185,9 +188,9 @@ fn readme_opens_with_an_animation_whose_first_frame_shows_a_scored_cycle() {
 fn errors_in_a_page_are_found() {
     let text = "```console\n$ schedscope --version\nschedscope 0.0.0\n$ schedscope run -f nowhere.yaml | cat\n\
                 $ schedscope serve --no-such-flag\n$ schedscope attach\nattached\n$ no-such-tool\n\
-                $ schedscope run -f cluster.yaml\n```\n\n```text\nsome output\n```\n\n    schedscope run\n";
+                $ schedscope run -f examples/cluster.yaml\n```\n\n```text\nsome output\n```\n\n    schedscope run\n";
     let (fixtures, page) = (Fixtures::start(), Page::parse("page", text));
-    let (failures, outdated) = run_page(&page, &Shell::new(&fixtures, &page));
+    let (failures, outdated) = run_page(&page, &Shell::new(&fixtures));
     let lines: Vec<&str> = failures.iter().map(|failure| failure.split(':').nth(1).unwrap()).collect();
     assert_eq!(lines, ["4", "5", "6", "8"], "{failures:#?}");
     assert_eq!(page.with_outputs(&outdated), text.replace("0.0.0", env!("CARGO_PKG_VERSION")));

@@ -13,6 +13,15 @@ pub struct Example {
     output_start: usize,
 }
 
+impl Example {
+    /// Returns the words that follow `>` or a flag that names an output.
+    pub fn written_files(&self) -> impl Iterator<Item = &str> {
+        let words = self.command.split_whitespace();
+        let pairs = words.clone().zip(words.skip(1));
+        pairs.filter(|(flag, _)| ["-o", "--record", ">"].contains(flag)).map(|(_, name)| name)
+    }
+}
+
 /// The checkable contents of a page. Line numbers start at 1.
 #[derive(Debug, Default)]
 pub struct Page {
@@ -20,7 +29,7 @@ pub struct Page {
     pub examples: Vec<Example>,
     /// Inline code, and the console commands in blocks, with their lines.
     pub mentions: Vec<(usize, String)>,
-    /// The name and text of each source block that starts with `# NAME`.
+    /// The path and the remaining text of each source block that starts with `# PATH`.
     pub files: Vec<(String, String)>,
     /// The lines of blocks that cannot be checked and give no reason.
     pub unchecked: Vec<usize>,
@@ -75,7 +84,7 @@ impl Page {
             }
             _ if SOURCE_LANGUAGES.contains(&language) => {
                 let name = lines[0].strip_prefix("# ").filter(|name| !name.contains(' '));
-                self.files.extend(name.map(|name| (name.to_owned(), lines.join("\n") + "\n")));
+                self.files.extend(name.map(|name| (name.to_owned(), lines[1..].join("\n") + "\n")));
             }
             _ => self.unchecked.push(start),
         }

@@ -14,14 +14,17 @@ use crate::support::process::{Command, Process, program};
 use crate::support::pty::{PtyCommand, Terminal};
 
 /// Programs of other projects. A command that uses only these is not run.
-const EXTERNAL: &[&str] = &["cargo", "dist", "docker", "export", "kube-scheduler", "kubectl"];
+const EXTERNAL: &[&str] = &["cargo", "deploy/release", "docker", "export", "kube-scheduler", "kubectl"];
 /// Standard programs that are run.
 const STANDARD: &[&str] = &["cat", "head", "mkdir", "printf", "rm", "tee", "yes"];
 
 /// Scripts on `PATH`. Exit codes are logged, because a pipeline hides them.
 const SCRIPTS: [(&str, &str); 4] = [
     ("schedscope", r#""$PROGRAM" "$@"; code=$?; echo "$code $*" >> "$CODES"; exit $code"#),
-    ("kubectl", r#"case "$1" in get) cat "$FILES/dump.yaml";; kustomize) cat "$FILES/release.yaml";; esac"#),
+    (
+        "kubectl",
+        r#"case "$1" in get) cat "$FILES/cluster.yaml";; kustomize) cat "$FILES/release.yaml";; esac"#,
+    ),
     ("helm", r#"cat "$FILES/release.yaml""#),
     ("jq", "cat"),
 ];
@@ -41,16 +44,7 @@ impl Fixtures {
             fs::write(bin.join(name), format!("#!/bin/sh\n{script}\n")).unwrap();
             fs::set_permissions(bin.join(name), fs::Permissions::from_mode(0o755)).unwrap();
         }
-        fs::create_dir(&files).unwrap();
-        for path in files_in(&root().join("tests/docs/files")) {
-            fs::copy(&path, files.join(path.file_name().unwrap())).unwrap();
-        }
-        for (from, to) in [("shop", "dump"), ("broken", "broken"), ("scheduler", "scheduler")] {
-            let from = root().join(format!("tests/cli/dumps/{from}.yaml"));
-            fs::copy(from, files.join(format!("{to}.yaml"))).unwrap();
-        }
-        let skewed = root().join("tests/data/placement/skew-after-rollout/cluster.yaml");
-        fs::copy(skewed, files.join("skewed.yaml")).unwrap();
+        copy_files(&root().join("examples"), &files);
 
         let command = |arguments: &str| {
             let mut command = Command::schedscope();
@@ -76,20 +70,25 @@ pub struct Shell<'a> {
 }
 
 impl<'a> Shell<'a> {
-    /// Creates a directory with the page's own files and the fixtures that it does not write itself.
-    pub fn new(fixtures: &'a Fixtures, page: &Page) -> Self {
+    /// Creates a directory with `examples/`, as in a clone of the repository or in the release archive.
+    pub fn new(fixtures: &'a Fixtures) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        for path in files_in(&fixtures.directory.path().join("files")) {
-            let name = path.file_name().unwrap().to_str().unwrap();
-            let writes = |example: &Example| {
-                ["-o", "--record", ">"].iter().any(|flag| example.command.contains(&format!("{flag} {name}")))
-            };
-            if !page.examples.iter().any(writes) {
-                fs::copy(&path, directory.path().join(name)).unwrap();
+        copy_files(&root().join("examples"), &directory.path().join("examples"));
+
+        Self { fixtures, directory }
+    }
+
+    /// Creates a directory for the examples of `--help`, whose file names stand for the user's own files.
+    pub fn for_help(fixtures: &'a Fixtures, page: &Page) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        copy_files(&fixtures.directory.path().join("files"), directory.path());
+
+        // A command does not overwrite a file.
+        for name in page.examples.iter().flat_map(Example::written_files) {
+            let path = directory.path().join(name);
+            if path.exists() {
+                fs::remove_file(path).unwrap();
             }
-        }
-        for (name, text) in &page.files {
-            fs::write(directory.path().join(name), text).unwrap();
         }
         Self { fixtures, directory }
     }
@@ -140,6 +139,13 @@ impl<'a> Shell<'a> {
             program().display(),
             codes.display()
         )
+    }
+}
+
+fn copy_files(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for path in files_in(from).into_iter().filter(|path| path.is_file()) {
+        fs::copy(&path, to.join(path.file_name().unwrap())).unwrap();
     }
 }
 

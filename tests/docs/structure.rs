@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use super::{assert_none, page_names, root};
+use super::{assert_none, page_names, pages, root};
 
 fn read(name: &str) -> String {
     fs::read_to_string(root().join(name)).unwrap()
@@ -42,6 +42,33 @@ fn every_link_leads_to_a_file_and_a_heading() {
     assert_none(&failures);
 }
 
+/// This also covers the commands that no test runs, such as those of kubectl.
+#[test]
+fn every_manifest_that_a_command_reads_is_in_the_repository_or_written_on_its_page() {
+    let mut failures = Vec::new();
+    for page in pages() {
+        let mut written = Vec::new();
+        for example in &page.examples {
+            written.extend(example.written_files());
+
+            let manifests = example.command.split([' ', ',']).filter(|word| word.ends_with(".yaml"));
+            let missing = manifests.filter(|path| !written.contains(path) && !root().join(path).exists());
+            failures.extend(missing.map(|path| format!("{}: add {path} to examples/", page.locate(example))));
+        }
+    }
+    assert_none(&failures);
+}
+
+#[test]
+fn a_block_that_names_a_file_shows_its_contents() {
+    let files: Vec<_> = pages().into_iter().flat_map(|page| page.files).collect();
+
+    assert!(!files.is_empty());
+    for (path, text) in files {
+        assert_eq!(read(&path), text, "{path}");
+    }
+}
+
 #[test]
 fn index_lists_every_page() {
     let index = read("docs/README.md");
@@ -53,9 +80,32 @@ fn index_lists_every_page() {
 }
 
 #[test]
+fn each_reference_page_starts_with_its_purpose_and_an_example() {
+    let mut failures = page_names();
+    failures.retain(|name| {
+        let text = read(name);
+        let introduction = text.split("\n## ").next().unwrap();
+        let purpose = introduction.split_once("```").map_or("", |(purpose, _)| purpose);
+
+        name.starts_with("docs/reference/")
+            && !purpose.lines().any(|line| line.starts_with(char::is_alphabetic) || line.starts_with('`'))
+    });
+    assert_none(&failures);
+}
+
+fn count_words(pages: impl IntoIterator<Item = String>) -> usize {
+    pages.into_iter().map(|name| read(&name).split_whitespace().count()).sum()
+}
+
+#[test]
 fn tutorial_and_guides_have_under_12000_words() {
     let pages = ["tutorial", "guides/operate", "guides/learn", "guides/debug", "guides/record"];
-    let n_words: usize =
-        pages.iter().map(|page| read(&format!("docs/{page}.md")).split_whitespace().count()).sum();
+    let n_words = count_words(pages.map(|page| format!("docs/{page}.md")));
     assert!(n_words < 12_000, "{n_words} words");
+}
+
+#[test]
+fn reference_has_under_50000_words() {
+    let n_words = count_words(page_names().into_iter().filter(|name| name.starts_with("docs/reference/")));
+    assert!(n_words < 50_000, "{n_words} words");
 }

@@ -3,7 +3,7 @@
 
 `record` stores the answers of an oracle. `compare` compares schedscope with all stored answers, and exits with code 1
 if a difference remains. `search` does both, on the given seeds or on as many fresh ones as fit in a time.
-docs/reference/conformance.md describes the method.
+docs/development/oracle.md describes the method.
 """
 
 import argparse

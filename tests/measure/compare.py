@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the scheduler benchmarks that docs/reference/performance.md describes, and prints their tables.
+"""Runs the scheduler benchmarks that docs/development/benchmarks.md describes, and prints their tables.
 
 The runs that a table compares alternate, so that background load affects them equally, and each figure is the median of
 the rounds. Exits with code 1 if a target is missed or the placements of batch and per-node evaluation differ.

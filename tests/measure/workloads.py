@@ -3,7 +3,7 @@
 
 The workload `arrivals` is a scenario for `schedscope run` instead: DIR/scenario.json.
 
-docs/reference/performance.md describes the workloads.
+docs/development/benchmarks.md describes the workloads.
 """
 
 import argparse

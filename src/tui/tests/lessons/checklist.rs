@@ -1,4 +1,4 @@
-//! Plays the table of mechanisms in docs/reference/internals.md.
+//! Plays the table of mechanisms in `mechanisms.md`.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use schedscope_session::{spawn_replay, spawn_sandbox};
 
 use super::console::Console;
 
-const PAGE: &str = include_str!("../../../../docs/reference/internals.md");
+const PAGE: &str = include_str!("mechanisms.md");
 
 /// An extender that rejects node `a` and prefers node `c`.
 #[derive(Debug)]

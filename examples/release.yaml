@@ -1,3 +1,4 @@
+# A Deployment to add to a cluster, as kustomize or Helm would render it.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: checkout}

@@ -1,3 +1,4 @@
+# A scheduler configuration that fills nodes before it uses empty ones.
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
 profiles:

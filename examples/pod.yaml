@@ -1,3 +1,4 @@
+# A pod that examples/cluster.yaml does not have yet.
 apiVersion: v1
 kind: Pod
 metadata: {name: report}
