@@ -1,4 +1,4 @@
-# Builds the archives of dist-workspace.toml and the image. For a version tag, also creates a draft release with them, their
+# Runs deploy/release for each target. For a version tag, also creates a draft release with the archives, the images, their
 # checksums and the krew manifest.
 name: Release
 
@@ -14,59 +14,27 @@ defaults:
   run:
     shell: bash
 
-env:
-  DIST_VERSION: 0.34.0
-
 jobs:
   # Fails before the long builds.
   notes:
     runs-on: ubuntu-24.04
-    outputs:
-      version: ${{ steps.notes.outputs.version }}
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
       - name: Extract the release notes
-        id: notes
         run: |
           version=$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml)
-          echo "version=$version" >> "$GITHUB_OUTPUT"
+          if [ "$GITHUB_REF_TYPE" = tag ] && [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "error: the tag is $GITHUB_REF_NAME, but Cargo.toml has the version $version" >&2
+            exit 1
+          fi
           awk -v version="$version" '/^## / { on = $2 == version; next } on' CHANGELOG.md > notes.md
           grep -q . notes.md || { echo "error: CHANGELOG.md has no section for $version" >&2; exit 1; }
       - uses: actions/upload-artifact@v4
         with:
           name: notes
           path: notes.md
-
-  image:
-    needs: notes
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - {architecture: amd64, runner: ubuntu-24.04}
-          - {architecture: arm64, runner: ubuntu-24.04-arm}
-    runs-on: ${{ matrix.runner }}
-    env:
-      ARCHITECTURE: ${{ matrix.architecture }}
-      IMAGE: schedscope:${{ needs.notes.outputs.version }}
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          persist-credentials: false
-      - name: Build, run and save the image
-        run: |
-          docker build --platform "linux/$ARCHITECTURE" -f deploy/Dockerfile -t "$IMAGE" .
-          docker run --rm --read-only --cap-drop ALL "$IMAGE" --version
-          archive=image-linux-$ARCHITECTURE.tar.gz
-          docker save "$IMAGE" | gzip > "$archive"
-          sha256sum "$archive" > "$archive.sha256"
-      - uses: actions/upload-artifact@v4
-        with:
-          name: image-${{ matrix.architecture }}
-          if-no-files-found: error
-          path: image-linux-*
 
   build:
     needs: notes
@@ -86,21 +54,16 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - name: Install the C compiler for musl
+      - name: Install the tools for the static binary and the image
         if: runner.os == 'Linux'
-        run: sudo apt-get update && sudo apt-get install -y musl-tools
-      - name: Install Rust and dist
+        run: sudo apt-get update && sudo apt-get install -y buildah musl-tools
+      - name: Install Rust
         run: |
           rust=$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
-          rustup toolchain install stable "$rust" --profile minimal --target "$TARGET" --no-self-update
+          rustup toolchain install "$rust" --profile minimal --target "$TARGET" --no-self-update
           rustup default "$rust"
-          cargo +stable install cargo-dist --locked --version "$DIST_VERSION"
-      - name: Build the archive
-        run: |
-          cargo fetch --locked
-          # dist fails if the tag is not the version in Cargo.toml.
-          if [ "$GITHUB_REF_TYPE" = tag ]; then set -- --tag "$GITHUB_REF_NAME"; fi
-          dist build --artifacts=local --target "$TARGET" "$@"
+      - name: Build the release
+        run: python deploy/release --target "$TARGET"
       - name: Unpack the archive and run the binary
         run: |
           cd "$(mktemp -d)"
@@ -109,6 +72,12 @@ jobs:
           if [ "$RUNNER_OS" = Linux ]; then file schedscope | grep -E 'statically linked|static-pie linked'; fi
           ./schedscope --version
           ./schedscope learn --check
+          ./schedscope replay --check preemption-pdb
+      - name: Run the image
+        if: runner.os == 'Linux'
+        run: |
+          image=$(docker load --quiet --input target/distrib/schedscope-image-*.tar.gz | sed 's/^Loaded image: //')
+          docker run --rm --read-only --cap-drop ALL "$image" --version
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.target }}
@@ -120,7 +89,7 @@ jobs:
 
   release:
     if: github.ref_type == 'tag'
-    needs: [build, image]
+    needs: build
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -4,10 +4,11 @@ use std::fs;
 
 use super::manifests::App;
 use super::real_cluster::{RealCluster, stdout_of};
+use super::release;
 use crate::support::process::{Command, program};
 use crate::support::wait::wait_for;
 
-/// The nodes have the image only under this name, as if it had been pushed there.
+/// The nodes get the image under this name, as if it had been pushed there.
 const REPOSITORY: &str = "registry.example/team/schedscope";
 
 const LOCAL_STORAGE: &str = r#"
@@ -32,8 +33,13 @@ spec:
 
 /// Sets the image's name in a copy of a kustomization, and applies it.
 fn install(cluster: &RealCluster, directory: &str) {
-    let image = format!("{REPOSITORY}:{}", env!("CARGO_PKG_VERSION"));
-    stdout_of(cluster.script("image").arg(image).arg(program()));
+    let [built, pushed] = ["docker.io/library/schedscope", REPOSITORY]
+        .map(|name| format!("{name}:{}", env!("CARGO_PKG_VERSION")));
+    stdout_of(cluster.script("image").arg(release::file("schedscope-image-linux-")));
+    for node in ["n1", "n2"] {
+        cluster.on_node(node, &format!("ctr -n k8s.io images tag {built} {pushed}"));
+        cluster.on_node(node, &format!("ctr -n k8s.io images remove {built}"));
+    }
 
     let original = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy");
     stdout_of(Command::new("cp").args(["-r", original]).arg(cluster.path("deploy")));
@@ -46,7 +52,7 @@ fn install(cluster: &RealCluster, directory: &str) {
 
 #[test]
 #[ignore = "requires real nodes"]
-fn on_real_nodes_the_scheduler_starts_the_example_pod_and_is_recognized() {
+fn on_real_nodes_the_released_scheduler_starts_the_example_pod_and_is_recognized() {
     let cluster = RealCluster::start();
     install(&cluster, "deploy");
     cluster.kubectl("rollout status -n schedscope deployment/schedscope --timeout=3m");
@@ -72,7 +78,7 @@ fn on_real_nodes_the_scheduler_starts_the_example_pod_and_is_recognized() {
 
 #[test]
 #[ignore = "requires real nodes"]
-fn on_real_nodes_the_observer_explains_a_decision_and_an_eviction_from_its_volume() {
+fn on_real_nodes_the_released_observer_explains_a_decision_and_an_eviction_from_its_volume() {
     let cluster = RealCluster::start();
     cluster.on_node("n1", "mkdir /var/lib/history");
     cluster.apply(LOCAL_STORAGE);

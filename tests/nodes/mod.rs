@@ -5,4 +5,5 @@ mod deployments;
 mod diagnoses;
 mod manifests;
 mod real_cluster;
+mod release;
 mod timing;

@@ -1,12 +1,12 @@
-//! Checks that the release files agree: the dist configuration, the workflow, the metadata for cargo-binstall, the
-//! krew manifest, the changelog and the installation guide.
+//! Checks that the release files agree: the script, the workflow, the metadata for cargo-binstall, the krew manifest, the
+//! changelog and the installation guide.
 
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use serde_json::{Value, json};
 
-use crate::support::process::Command;
+use crate::support::process::{Command, program};
 
 const REPOSITORY: &str = "https://example.com/owner/schedscope";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -27,7 +27,7 @@ fn workflow() -> Value {
     serde_saphyr::from_str(&read(".github/workflows/release.yml")).unwrap()
 }
 
-/// A release archive, named and laid out as by dist.
+/// A release archive, named and laid out as by `deploy/release`.
 struct Archive {
     target: String,
     name: String,
@@ -35,20 +35,22 @@ struct Archive {
     binary: String,
 }
 
-fn archives() -> Vec<Archive> {
-    let dist = &read_toml("dist-workspace.toml")["dist"];
-    let archive = |target: &Value| {
-        let target = target.as_str().unwrap().to_owned();
-        let (format, binary) = if target.contains("windows") {
-            ("windows-archive", "schedscope.exe")
+impl Archive {
+    fn of(target: &str) -> Self {
+        let (extension, binary) = if target.contains("windows") {
+            ("zip", "schedscope.exe".to_owned())
         } else {
-            ("unix-archive", "schedscope")
+            ("tar.gz", format!("schedscope-{target}/schedscope"))
         };
-        let extension = dist[format].as_str().unwrap();
-        let directory = if extension == ".zip" { String::new() } else { format!("schedscope-{target}/") };
-        Archive { name: format!("schedscope-{target}{extension}"), binary: directory + binary, target }
-    };
-    dist["targets"].as_array().unwrap().iter().map(archive).collect()
+        Self { name: format!("schedscope-{target}.{extension}"), binary, target: target.to_owned() }
+    }
+}
+
+/// Returns the archives that the workflow builds.
+fn archives() -> Vec<Archive> {
+    let workflow = workflow();
+    let jobs = workflow["jobs"]["build"]["strategy"]["matrix"]["include"].as_array().unwrap();
+    jobs.iter().map(|job| Archive::of(job["target"].as_str().unwrap())).collect()
 }
 
 fn download_url() -> String {
@@ -59,15 +61,44 @@ fn krew_manifest(directory: &Path) -> Output {
     Command::new("sh").arg(path("deploy/krew/manifest")).arg(directory).arg(download_url()).output().unwrap()
 }
 
+/// The Linux archive, which has the same layout as that for macOS, is tested in `nodes::release`.
 #[test]
-fn workflow_builds_every_target_with_the_configured_version_of_dist() {
-    let workflow = workflow();
-    let jobs = workflow["jobs"]["build"]["strategy"]["matrix"]["include"].as_array().unwrap();
-    let built: Vec<&Value> = jobs.iter().map(|job| &job["target"]).collect();
-    let dist = &read_toml("dist-workspace.toml")["dist"];
-    assert_eq!(json!(built), dist["targets"]);
-    assert_eq!(workflow["env"]["DIST_VERSION"], dist["cargo-dist-version"]);
-    assert!(dist["include"].as_array().unwrap().iter().all(|file| path(file.as_str().unwrap()).is_file()));
+#[ignore = "slow"]
+fn script_writes_archives_with_the_binary_its_documentation_and_a_checksum() {
+    for Archive { target, name, binary } in
+        ["aarch64-apple-darwin", "x86_64-pc-windows-msvc"].map(Archive::of)
+    {
+        let out = tempfile::tempdir().unwrap();
+        let run = |command: &mut Command| {
+            let output = command.envs(std::env::vars_os()).current_dir(&out).output().unwrap();
+            assert!(output.status.success(), "{output:?}");
+        };
+
+        run(Command::new(path("deploy/release"))
+            .args(["--target", &target, "--out", ".", "--binary"])
+            .arg(program()));
+        run(Command::new("sha256sum").args(["--check", &format!("{name}.sha256")]));
+        let module = if name.ends_with(".zip") { "zipfile" } else { "tarfile" };
+        run(Command::new("python3").args(["-m", module, "--extract", &name, "."]));
+
+        let binary = out.path().join(binary);
+        assert!(binary.is_file(), "{}", binary.display());
+        for (file, text) in [
+            ("LICENSE", "Apache License"),
+            ("licenses/crates.txt", "The Ratatui Developers"),
+            ("licenses/crates.txt", "Mozilla Public License Version 2.0"),
+            ("licenses/rust.html", "Rust"),
+            ("completions/_schedscope", "#compdef schedscope"),
+            ("man/schedscope-explain.1", ".SH EXAMPLES"),
+            ("examples/cluster.yaml", "kind: Node"),
+            ("deploy/k9s/k9s-plugin.yaml", "schedscope"),
+        ] {
+            assert!(
+                std::fs::read_to_string(binary.with_file_name(file)).unwrap().contains(text),
+                "{file}: {text}"
+            );
+        }
+    }
 }
 
 #[test]
@@ -169,10 +200,8 @@ fn installation_guide_lists_every_target() {
 }
 
 #[test]
-fn the_image_has_the_versions_of_the_package_and_its_compiler() {
+fn the_image_has_the_version_of_the_package() {
     for manifest in ["deploy/scheduler.yaml", "deploy/observer/observer.yaml"] {
         assert!(read(manifest).contains(&format!("image: schedscope:{VERSION}\n")), "{manifest}");
     }
-    let compiler = format!("BUILD_IMAGE=rust:{}-", env!("CARGO_PKG_RUST_VERSION"));
-    assert!(read("deploy/Dockerfile").contains(&compiler));
 }

@@ -1,8 +1,8 @@
-//! Checks that the README's commands share their build.
+//! Checks that the commands of the README share their build, and that each crate can be built alone.
 
 use std::collections::BTreeSet;
 
-use super::root;
+use super::{root, sources};
 use crate::support::process::Command;
 
 /// Returns the edges of a dependency graph, each as `PARENT FEATURES -> CHILD FEATURES`.
@@ -44,4 +44,23 @@ fn cargo_test_reuses_every_package_that_cargo_run_built() {
         "tests enable more features of these packages; enable them in [dependencies] of Cargo.toml too:\n{}",
         rebuilt.join("\n")
     );
+}
+
+/// `cargo package` finds this too, but only after building every crate again.
+#[test]
+fn a_crate_embeds_only_its_own_files() {
+    let mut violations = Vec::new();
+    for (file, text) in sources().into_iter().filter(|(file, _)| !file.ends_with("/tests.rs")) {
+        let code: String = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+        let depth = file.matches('/').count().saturating_sub(1);
+
+        for arguments in code.split("include_str!").skip(1).chain(code.split("include_bytes!").skip(1)) {
+            let path = arguments.split('"').nth(1).unwrap();
+            // The root package includes this page, whose examples are its documentation tests.
+            if path.matches("../").count() > depth && !path.ends_with("plugins.md") {
+                violations.push(format!("{file}: {path}"));
+            }
+        }
+    }
+    assert!(violations.is_empty(), "these are not in the published package:\n{}", violations.join("\n"));
 }
