@@ -1,4 +1,4 @@
-//! Resolves the name in a question to what the answer is about.
+//! Resolves a name from a command, such as `deploy/web`, to the pod or workload that the report is about.
 //!
 //! The command line and the console both pass the name as the user has typed it, so every name that a report prints
 //! selects the same pod in each of them.
@@ -265,7 +265,8 @@ impl Subject {
         }
     }
 
-    /// Returns the pod of which copies are scheduled. Only those count, so a hypothetical pod is deleted again.
+    /// Returns the pod of which a capacity analysis schedules copies. A hypothetical pod is deleted from `cluster`,
+    /// because only the copies may use capacity.
     ///
     /// # Errors
     /// Returns an error if the subject is not from [`Question::Capacity`] and `cluster`.

@@ -1,4 +1,5 @@
-//! What a cluster states beyond the objects that a scheduler reads, and when it could not be watched.
+//! Facts: observations that the scheduler does not read, such as `Preempted` Events, the final status of pods and watch
+//! outages.
 //!
 //! A history records facts among the watch events. They affect no scheduling decision.
 
@@ -18,7 +19,7 @@ pub const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a dead connection can go unnoticed, until its pings or keep-alive probes time out.
 pub const MAX_DETECTION_TIME: Duration = Duration::from_secs(60);
 
-/// A statement for the history.
+/// An observation that a history records, but that affects no scheduling decision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Fact {

@@ -27,7 +27,7 @@ const OTHER_REJECTIONS: [(&str, &str); 9] = [
 /// Maximum length of a resource name with its prefix.
 const MAX_NAME_LEN: usize = 317;
 
-/// A pod that no scheduler sees any more.
+/// A pod in the phase `Succeeded` or `Failed`, which a scheduler's watch excludes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FinishedPod {

@@ -69,9 +69,9 @@ pub struct NodeTransition {
     pub at: Time,
     /// The node.
     pub node: Str,
-    /// What began or ended.
+    /// The kind of outage that began or ended.
     pub outage: NodeOutage,
-    /// Whether it began.
+    /// Whether the outage began, rather than ended.
     pub is_start: bool,
 }
 

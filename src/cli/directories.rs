@@ -12,7 +12,7 @@ pub(super) fn environment(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
-/// The places for one kind of files.
+/// The environment variables and the default below the home directory that locate one base directory.
 struct BaseDirectory {
     xdg_variable: &'static str,
     windows_variable: &'static str,

@@ -19,7 +19,7 @@ pub enum GiveWay {
     Resume,
 }
 
-/// When and how a session gives way.
+/// When and how a session stops waiting for an inactive operator.
 #[derive(Clone, Copy, Debug)]
 pub struct AbsencePolicy {
     /// The time for which pods may wait without a key press.
@@ -37,9 +37,9 @@ impl Default for AbsencePolicy {
 /// What a console shows until its operator presses a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Absence {
-    /// The session gives way after this time.
+    /// The session disarms or resumes after this time, unless a key is pressed.
     Countdown(GiveWay, Duration),
-    /// The session has given way.
+    /// The timeout has expired, and the session has disarmed or resumed.
     Expired(GiveWay),
 }
 

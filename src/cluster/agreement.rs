@@ -160,7 +160,7 @@ impl AgreementTracker {
     }
 }
 
-/// A part of a number of decisions.
+/// A count of decisions out of a total.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Share {
     /// The size of the part.

@@ -2,8 +2,9 @@
 //!
 //! A pod group is held and released as a whole, because its other members would select the same victims.
 //!
-//! The message of a hold names the victims of the declined plan, so the pod's condition takes them to the next leader.
-//! Another pod whose plan evicts one of them gets a hold with the same message, and all of these are released together.
+//! The message of a hold lists the victims of the declined plan. It is written to the pod's condition, from which the
+//! next leader reads them. Another pod whose plan evicts one of these victims gets a hold with the same message, and
+//! all of these holds are released together.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -105,7 +105,7 @@ pub enum PartialView {
     /// A kind is watched in this namespace only.
     #[error("{} are visible only in namespace {namespace}", kind.resource())]
     Namespace {
-        /// The kind. `Pod` if pods are among several.
+        /// The kind. If several kinds are limited to the namespace and pods are among them, this is `Pod`.
         kind: Kind,
         /// The watched namespace.
         namespace: Str,

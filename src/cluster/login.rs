@@ -104,7 +104,7 @@ impl Login {
         Some(LoginProblem { command: state.plugin.as_ref()?.name(), error, message })
     }
 
-    /// Prepares a run on the terminal, whatever the backoff.
+    /// Prepares an interactive run of the credential plugin on the terminal, ignoring the backoff.
     ///
     /// # Errors
     /// Returns an error if there is no plugin, or it requires a terminal and there is none.

@@ -86,11 +86,11 @@ pub(crate) struct Changes {
     by_id: BTreeMap<ChangeId, Change>,
     /// For each change, the position just before it on a branch that does not contain it, if there is such a branch.
     baselines: BTreeMap<ChangeId, (BranchId, Place)>,
-    /// The latest is last.
+    /// The undone changes that can be redone, oldest first.
     undone: Vec<Undone>,
     /// For each branch that was created to leave out a change, the description of that change.
     omitted: BTreeMap<BranchId, Str>,
-    /// What the branches are whose changes do not tell.
+    /// Explicit names of branches, for those that their changes do not describe.
     names: BTreeMap<BranchId, Str>,
 }
 

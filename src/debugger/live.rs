@@ -48,7 +48,7 @@ pub struct LiveCheckpoint {
     pub at: Time,
     /// Number of inputs since the start of the session.
     pub n_inputs: u64,
-    /// A scheduler is not `Sync`.
+    /// In a mutex only because `Scheduler` is not `Sync`.
     scheduler: Mutex<Scheduler>,
     pending: PendingEffects,
     inventory: Arc<Inventory>,

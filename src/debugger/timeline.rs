@@ -47,7 +47,7 @@ pub struct Timeline {
     pub total: Bin,
     /// Where the queues first held the most pods.
     pub peak_at: Point,
-    /// The ways of the pods.
+    /// The stages that each pod passed through.
     pub lanes: Lanes,
     /// Start of the timeline, relative to the start of the session.
     pub begin: Duration,

@@ -1,7 +1,7 @@
-//! Where known collectors store API objects.
+//! The paths at which known support bundle collectors store API objects.
 //!
-//! Their other directories hold text that tenants choose: logs, the output of commands, copied files and the values of
-//! ConfigMaps. Such text can imitate any object, so only its place shows that it is none.
+//! Their other directories hold text that tenants control: logs, the output of commands, copied files and the values of
+//! ConfigMaps. Such text can imitate any manifest, so only its path distinguishes it from a real object.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
-//! What the path of a file shows in the layouts of known collectors: the kind of objects that have none, which
-//! lists are complete, and which could not be collected.
+//! Derives information from file paths in the layouts of known support bundle collectors: the kind of the objects that
+//! have no `kind` field, which lists are complete, and which could not be collected.
 //!
-//! Velero backups need no entry: their objects have kinds, and their paths prove no list complete.
+//! Velero backups need no entry: their objects have a `kind`, and their paths do not show whether a list is complete.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -13,7 +13,7 @@ pub(crate) fn is_late(happened: Time, received: Time) -> bool {
     received.saturating_since(happened) > MAX_DELAY
 }
 
-/// A period without any event of a pod.
+/// A period in which the pod watch delivered no event.
 #[derive(Clone, Copy, Debug)]
 struct Silence {
     start: Time,
@@ -22,7 +22,7 @@ struct Silence {
     first_change: Option<Time>,
 }
 
-/// Follows all events of pods, in their order.
+/// Detects a stalled pod watch. It must receive every pod event, in order.
 #[derive(Debug)]
 pub struct DelayDetector {
     watched_since: Time,

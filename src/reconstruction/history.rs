@@ -52,8 +52,9 @@ pub trait WatchLog {
     /// Returns the segments, oldest first.
     fn segments(&self) -> Vec<Segment>;
 
-    /// Returns the inputs of some segments. Those other than watch events and facts may be omitted. With `name`, so may those
-    /// that concern neither an object of that name nor a pod of a workload or a node of that name.
+    /// Returns the inputs of a range of segments. An implementation may omit inputs other than watch events and facts.
+    /// If `name` is set, it may also omit those that concern neither an object with that name nor a pod whose workload
+    /// or node has that name.
     ///
     /// # Errors
     /// Returns an error if a segment cannot be read, or the inputs together exceed the log's limit on memory.

@@ -10,7 +10,7 @@ use crate::profiles::{Alternative, ProfileChoice, ProfileTrial, Tally};
 const MIN_LEAD: usize = 3;
 /// Number of bindings that confirm the recorded profile if it reproduces them all.
 const MIN_TESTED: usize = 5;
-/// Number of bindings that are tested otherwise.
+/// Maximum number of bindings that are tested if the recorded profile does not reproduce them all.
 pub(crate) const MAX_TESTED: usize = 24;
 
 /// A profile that reproduces more of the bindings around a decision than the recorded one.

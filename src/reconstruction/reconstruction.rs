@@ -76,7 +76,7 @@ pub struct Reconstruction {
     pub gap_start: Option<Time>,
     /// See [`PodEvent::received`].
     pub received: Time,
-    /// The state.
+    /// The scheduler's state just before the decision.
     pub before: Scheduler,
     /// A dry run on that state, with the real outcome. It has a selection only if the real node is among the best, and
     /// a selected candidate for preemption only if that is reproduced.

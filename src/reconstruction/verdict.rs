@@ -186,7 +186,7 @@ fn rejection(trace: &CycleTrace, node: &Str) -> Option<String> {
     }
 }
 
-/// The lead of the best node over another.
+/// The score difference between the best node and another node.
 #[derive(Clone, Debug)]
 pub struct Margin {
     leader: Str,

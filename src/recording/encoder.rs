@@ -131,7 +131,8 @@ impl<W: Write> Encoder<W> {
         }
     }
 
-    /// Continues from a state that the inputs do not lead to, by writing a snapshot.
+    /// Writes a snapshot to continue the recording from a state that replaying the earlier inputs would not produce,
+    /// such as the state after a gap.
     ///
     /// # Errors
     /// Returns an error if the state cannot be saved or redacted, or writing to the sink fails.

@@ -181,13 +181,13 @@ impl Header {
         Self { observed: true, ..self }
     }
 
-    /// Stores what the objects cover.
+    /// Stores the inventory of the input, such as which kinds it covers.
     #[must_use]
     pub fn with_coverage(self, inventory: &Inventory) -> Self {
         Self { coverage: RecordedInventory::of(inventory), ..self }
     }
 
-    /// Returns what is known about the objects.
+    /// Returns the inventory of the recorded input, such as which kinds it covers.
     pub fn inventory(&self) -> Inventory {
         let inventory = match &self.coverage {
             Some(stored) => stored.to_inventory(self.observed),

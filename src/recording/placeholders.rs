@@ -34,8 +34,9 @@ impl Default for Placeholders {
 }
 
 impl Placeholders {
-    /// Derives the numbers with a random key that is never stored, for a session on a live cluster. Its segments are
-    /// written separately and must agree when they are joined, and a table of all values would grow without limit.
+    /// Creates placeholders that are an HMAC of the value, with a random key that is never stored. A live session needs
+    /// this instead of sequential numbers: its segments are written separately and must agree when they are joined, and
+    /// a table of all values would grow without limit.
     ///
     /// # Errors
     /// Returns an error if no key can be generated.

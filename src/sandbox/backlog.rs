@@ -15,11 +15,11 @@ use crate::job::{Canceled, JobHandle};
 use crate::missed_requeue::LOCAL_FILTERS;
 use crate::store::admission::UNREACHABLE_TAINT;
 
-/// Returns a copy of `start` in which the Pending pods that are not `is_related` have had their turn, or `None` if
-/// one of them preempts. `closed` are the nodes that the caller is going to cordon, stop or remove.
+/// Returns a copy of `start` in which each Pending pod that is not `is_related` has been attempted, or `None` if one of
+/// them preempts. `closed` are the nodes that the caller is going to cordon, stop or remove.
 ///
-/// A pod that would go to a closed node stays in the queue. One that fits nowhere is withheld from the scheduler until
-/// that can change.
+/// A pod that would be bound to a closed node stays in the queue. A pod that fits on no node is withheld from the
+/// scheduler until a change can make it fit.
 ///
 /// # Errors
 /// Returns an error if the job is canceled.

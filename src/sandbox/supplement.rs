@@ -20,7 +20,8 @@ pub struct Supplement {
 }
 
 impl Supplement {
-    /// Decodes a read of a cluster. Unless it `has_all_pods`, it has the Pending and the failed ones.
+    /// Decodes the objects listed from a live cluster. If `has_all_pods` is false, the only pods in `dump` are the
+    /// Pending and the failed ones.
     ///
     /// # Errors
     /// Returns an error if the dump is not valid JSON. An invalid object is only recorded as skipped.

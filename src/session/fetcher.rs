@@ -1,6 +1,6 @@
-//! Reads what a live console shows and a scheduler does not watch, for as long as a pane asks for it.
+//! Fetches the objects that a live console shows and the scheduler does not watch, for as long as a pane requests them.
 //!
-//! A call returns the latest result at once, and starts a read on the runtime if one is due.
+//! A call returns the latest result immediately, and starts a read on the runtime if one is due.
 
 use std::error::Error;
 use std::sync::mpsc::RecvTimeoutError;

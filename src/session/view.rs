@@ -92,7 +92,7 @@ pub struct SessionView {
     pub cycle_source: Option<CycleSource>,
     /// Set while the session is being recorded.
     pub recorder: Option<RecorderView>,
-    /// The user's work that is in no file.
+    /// The counts of the user's changes, notes and markers that are not saved.
     pub unsaved: Unsaved,
     /// Whether saved and exported files must have pseudonyms. The view itself has the real names.
     pub redacts_files: bool,

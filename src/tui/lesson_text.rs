@@ -41,7 +41,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Appends a paragraph that is an anchor.
+    /// Appends a paragraph whose first line is a scroll anchor.
     fn heading(&mut self, prefix: (Role, &str), body: &str, role: Role) {
         self.gap();
         let first = self.lines.len();

@@ -10,7 +10,7 @@ use schedscope_session::{ForkView, RunState, SessionView};
 use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 
-/// One statement about the session.
+/// A status bar label that shows one aspect of the session's mode.
 pub(crate) struct ModeLabel {
     /// Labels with a higher rank are omitted first if space is short.
     pub rank: u8,

@@ -44,10 +44,12 @@ pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
     }
 }
 
-/// Returns the best of `answers` if that, and not the `cause` on the existing nodes, is why a pod is Pending.
+/// Returns the best of the autoscaled pools' `answers` if it should be reported as the reason why a pod is Pending,
+/// instead of the `cause` on the existing nodes.
 ///
-/// An autoscaler leads only if a new node would remove the cause. That holds for any lack of room, which is normal
-/// with an autoscaler. It does not if the pool's nodes would reject the pod too, or if the pod has an evident mistake.
+/// That is the case if a new node would remove the cause. It holds for any lack of free capacity, which is normal with
+/// an autoscaler. It does not hold if the pool's nodes would reject the pod too, or if the pod's spec has an evident
+/// error.
 pub(crate) fn leading_answer<'a>(cause: &Cause, answers: &'a [PoolAnswer]) -> Option<&'a PoolAnswer> {
     let best = answers.first().filter(|best| best.is_informative())?;
     let lacks_room = matches!(cause, Cause::Full(_) | Cause::Fragmented(_) | Cause::PodLimit { .. });

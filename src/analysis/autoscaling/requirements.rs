@@ -1,7 +1,8 @@
 //! Finds the labels that a new node needs to satisfy both a pod and a pool.
 //!
-//! Requirements on different labels are independent, and those on one label can tell apart only the values that they
-//! mention, the neighbors of their bounds, any other value, and no value. Trying these is therefore exact.
+//! Requirements on different labels are independent. For one label, the only cases that they can distinguish are the
+//! values that they list, the integers next to their `Gt` and `Lt` bounds, any other value, and a missing label.
+//! Testing those cases is therefore exhaustive.
 
 use std::collections::BTreeSet;
 

@@ -76,10 +76,11 @@ impl ComponentState {
         Self { component, before, after, needed, outage }
     }
 
-    /// Examines all components, and returns those that are down or whose instances change.
+    /// Returns the control plane components that are down, or whose instances are affected by `changes`.
     ///
-    /// Leases that expired together may only show that the clocks or the files of the input disagree. That is left to
-    /// a doubt about the answer.
+    /// If the Leases of the scheduler and the controller manager expired at about the same time, the clocks or the
+    /// files of the input may only be inconsistent. That is not counted as an outage here, and is left to the report's
+    /// warnings.
     pub(crate) fn affected(
         objects: &ObjectStore,
         inventory: &Inventory,

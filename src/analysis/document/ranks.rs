@@ -1,10 +1,10 @@
-//! Shortens a report by importance.
+//! Shortens a report by omitting its least important parts.
 //!
-//! A writer marks the parts that a reader can do without, each with a [`Rank`] and possibly a shorter form. What it
-//! does not mark, such as the deciding fact or the title of a fix, always stays.
+//! The code that builds a report marks each optional part with a [`Rank`] and possibly a shorter form. Unmarked parts,
+//! such as the main result or the title of a fix, are never omitted.
 //!
-//! Parts go from the lowest rank up, and within a rank from the end, until the report fits. The last one to go can free
-//! more rows than were needed, so the others then return, the most important first, as far as there is room.
+//! Parts are omitted from the lowest rank up, and within a rank from the end, until the report fits. The last omission
+//! can free more rows than were needed, so the other parts are then restored, most important first, while they fit.
 
 use std::cmp::Reverse;
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! Rebuilds the watch events of the last hour from the Events of a dump or a live cluster.
 //!
-//! What is undone: changes to pods, the creation and the outages of nodes, and the binding of claims that wait for a pod. All
-//! other objects and fields stay as they are in the input.
+//! Only these changes are reconstructed: changes to pods, the creation and the outages of nodes, and the binding of
+//! `WaitForFirstConsumer` claims. All other objects and fields stay as they are in the input.
 
 mod claims;
 mod life;

@@ -1,7 +1,7 @@
 //! Finds what the cluster's own components report about a stuck pod or workload.
 //!
-//! The walk follows ownership, claims, labels and annotations, so it needs no knowledge of the components. It finds
-//! noise for many healthy objects, which is why it requires a cause.
+//! The search follows owner references, claims, labels and annotations, so it needs no knowledge of the components.
+//! Many healthy objects have irrelevant Events and conditions too, so it runs only once a cause has been diagnosed.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,6 +1,6 @@
-//! The waits that end by themselves, and how long each normally takes.
+//! Transient states that resolve without intervention, such as an image pull, and how long each normally takes.
 //!
-//! Within that time, the answer is to wait. After it, the wait is a fault.
+//! Within that time, the report advises waiting. After it, the state is reported as a failure.
 
 use std::fmt::{self, Display, Formatter};
 

@@ -1,7 +1,7 @@
-//! Selects the evidence in a cause from which an instruction follows.
+//! Derives the instruction for the user from the details of a cause.
 //!
-//! A cause that is only a shortage or a conflict of rules has none. What resolves it can be simulated, so it is either
-//! a verified fix or a change that was tried without success.
+//! A cause that is only a resource shortage or a conflict of scheduling rules gets no instruction. Its remedies can be
+//! simulated, so they are reported as verified fixes or as changes that were tried without success.
 
 use super::context::Context;
 use super::{claims, commands, control_plane, finished_pods, kubelet, nodes, other_pods, resizes};

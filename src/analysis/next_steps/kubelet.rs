@@ -1,6 +1,6 @@
-//! What follows from the errors with which a kubelet fails to start or to stop a pod.
+//! Instructions for the errors with which a kubelet fails to start or to stop a pod.
 //!
-//! Nothing follows from an error that is not recognized. The report then quotes it.
+//! An unrecognized error gets no instruction. The report then quotes it.
 
 use schedscope_api::Str;
 use schedscope_api::inventory::UnreadyContainer;

@@ -1,4 +1,4 @@
-//! What follows from the answer of an autoscaled pool.
+//! Next steps for a Pending pod, derived from whether and why an autoscaled pool adds a node for it.
 //!
 //! A limit, a label or a taint of a pool has no instruction, because the search for fixes tries to change it.
 

@@ -1,8 +1,8 @@
-//! Finds out why a goal is not met.
+//! Finds out why a workload's placement goal, such as spreading across zones, is not met.
 //!
-//! If a history has the step since which it is unmet, that step is the cause: a deletion speaks for itself, and a binding is
-//! repeated on the state before it, without one factor at a time. Otherwise, the same experiments run on the present
-//! state, which shows only what would go wrong again.
+//! If the history contains the binding or deletion since which the goal is unmet, that event is the cause. A deletion
+//! needs no further analysis. A binding is simulated again on the state before it, with one factor removed at a time.
+//! Without such an event, the same experiments run on the current state, which shows only what would go wrong again.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

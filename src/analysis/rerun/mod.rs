@@ -73,7 +73,8 @@ impl<'a> Rerun<'a> {
         Ok(Player::play(self.script, self.sandbox(None)?))
     }
 
-    /// Plays the script, and returns it as a recording too. `version` is that for which the release of the configuration was selected.
+    /// Plays the script, and also returns the rerun as a recording. `version` is the Kubernetes version for which the
+    /// configuration was loaded, and is stored in the header.
     ///
     /// # Errors
     /// Returns an error if no scheduler can be created from the configuration.

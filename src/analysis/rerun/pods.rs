@@ -167,10 +167,10 @@ impl RecordedPods {
         self.link();
     }
 
-    /// Finds the pods that fill the place of another pod of their controller.
+    /// Links each new pod to the earlier pod of the same controller that it replaces.
     ///
-    /// No field says which pod a new one replaces. It takes the oldest recent vacancy, because the pods of a controller are
-    /// interchangeable, or in a StatefulSet, that of its name.
+    /// No API field records that. The pods of a controller are interchangeable, so a new pod is matched with the oldest
+    /// one that ended shortly before it was created. In a StatefulSet, the names must also be equal.
     fn link(&mut self) {
         let mut vacancies: BTreeMap<(Str, Str), Vec<(Moment, PodId)>> = BTreeMap::new();
         for (index, pod) in self.pods.iter().enumerate() {

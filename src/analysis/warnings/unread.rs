@@ -1,7 +1,7 @@
-//! The objects that decide an answer although no scheduler watches them, and whether the source has read them.
+//! The kinds that affect a result although no scheduler watches them, and whether the source has read them.
 //!
-//! A dump without quotas most likely comes from a cluster that has none. A source that never lists quotas, or may not,
-//! says nothing about them, so an answer that depends on them is unknown.
+//! A dump without ResourceQuotas most likely comes from a cluster that has none. If the source never lists them, or is
+//! forbidden to, their absence proves nothing, so a result that depends on them is unknown.
 
 use schedscope_api::admission_policies::ADMISSION_KINDS;
 use schedscope_api::inventory::{Coverage, Inventory};

@@ -129,7 +129,7 @@ pub struct NodeGroupSpec {
     /// What all nodes of the group have. A NodePool gives only labels and taints, and cluster-autoscaler nothing.
     #[serde(default, deserialize_with = "nullable")]
     pub template: Node,
-    /// In what the nodes may differ.
+    /// The constraints within which the autoscaler chooses each node.
     #[serde(skip)]
     pub rules: PoolRules,
 }

@@ -74,7 +74,7 @@ fn insert(dump: &mut ClusterDump, position: usize, resource: ResourceType, mut o
     }
 }
 
-/// What the objects so far require of others.
+/// The objects and owners that the objects processed so far refer to.
 #[derive(Default)]
 struct Referenced {
     /// The fields of each Namespace, PriorityClass and RuntimeClass that the dump lacks, by name.

@@ -12,14 +12,14 @@ const MAX_TENANT_LEAD: Duration = Duration::from_secs(600);
 /// The same for an input with only creation times, in which Events are the only sign of how long a pod has waited.
 const MAX_LEAD_WITHOUT_HEARTBEAT: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// The times of an input, by who can write them.
+/// Estimates when an input was captured from its timestamps, separating those that a tenant can write.
 #[derive(Default)]
 pub(super) struct CaptureTime {
     /// The newest time that no tenant can write.
     trusted: Option<Time>,
     /// Whether a node or a component of the control plane has written a time.
     has_heartbeat: bool,
-    /// The other times that may be newer.
+    /// The timestamps that a tenant can write, and that may be newer than `trusted`.
     claimed: Vec<Time>,
 }
 

@@ -69,10 +69,10 @@ impl DecodeBudget {
         }
     }
 
-    /// Checks that the budget covers everything that was deducted.
+    /// Checks that the total deducted so far is within the budget.
     ///
     /// # Errors
-    /// Returns an error from the time at which it does not.
+    /// Returns an error once the budget is exceeded.
     pub fn check(&self) -> Result<(), DecodedTooLarge> {
         let is_covered = self.spent.load(Ordering::Relaxed) <= self.limit_mib.saturating_mul(1 << 20);
         if is_covered { Ok(()) } else { Err(DecodedTooLarge { limit_mib: self.limit_mib }) }

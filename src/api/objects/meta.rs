@@ -93,7 +93,7 @@ pub struct Condition {
     pub status: String,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
     pub reason: String,
-    /// Decoding masks its URLs.
+    /// The message. Credentials and paths in its URLs are masked during decoding.
     #[serde(default, deserialize_with = "masked", skip_serializing_if = "String::is_empty")]
     pub message: String,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Option::is_none")]

@@ -62,7 +62,7 @@ pub enum Channel {
     Routine,
 }
 
-/// One statement about an object.
+/// An Event, a condition or a container message that a cluster component reported about an object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Observation {

@@ -87,7 +87,7 @@ struct SeedRun {
     notes: Vec<String>,
 }
 
-/// All runs, with the reasons to doubt them.
+/// The runs of all configurations, with the warnings about their reliability.
 #[derive(Default)]
 struct Runs {
     candidates: Vec<Candidate>,

@@ -159,7 +159,7 @@ struct Printer {
     format: OutputFormat,
     provenance: Provenance,
     server: String,
-    /// What the view of the cluster lacks.
+    /// The last printed warning that the watched cluster state is incomplete.
     warning: Option<String>,
 }
 

@@ -38,7 +38,7 @@ pub(super) fn runtime(name: &str) -> anyhow::Result<Runtime> {
     built.with_context(|| format!("starting the threads of {name}"))
 }
 
-/// A cluster that responds.
+/// A connection to a cluster whose API server has responded.
 pub(super) struct Cluster {
     pub client: ReadOnlyClient,
     pub target: ConnectionInfo,

@@ -38,7 +38,7 @@ pub(crate) struct Printer<'a> {
     next_commands: Vec<String>,
 }
 
-/// A report with what surrounds it.
+/// A report with its suggested next commands and its caveats.
 struct Page {
     report: Document,
     next: Document,

@@ -18,7 +18,7 @@ use super::schedulers::SchedulerFinder;
 /// Limits the requests that the pods of a tenant can cause.
 const MAX_SCHEDULER_NAMES: usize = 8;
 
-/// What the objects of one read have shown so far.
+/// Strips the listed objects down to the fields of a dump, and collects what later list requests depend on.
 pub(super) struct Reducer {
     options: ReadOptions,
     pub owners: OwnerReferences,

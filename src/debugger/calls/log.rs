@@ -102,7 +102,7 @@ pub struct PluginCall {
     pub written: BTreeSet<TypeId>,
     /// The entries after the call, of the state that it was passed.
     pub state: CycleState,
-    /// What that state is a copy for.
+    /// Whether `state` is a copy for a preemption dry run or for the Filter pass with nominated pods.
     pub scope: StateScope,
 }
 

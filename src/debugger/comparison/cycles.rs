@@ -14,7 +14,7 @@ use crate::history::{BranchId, History};
 use crate::operation::Operation;
 use crate::target::Target;
 
-/// The way to each cycle that a comparison lists.
+/// The operations and positions needed to open each cycle of a comparison in the debugger.
 #[derive(Debug)]
 pub struct ComparedCycles {
     sides: Sides,

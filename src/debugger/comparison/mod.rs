@@ -218,7 +218,7 @@ fn differing_attempts(attempts: [&[Attempt]; 2]) -> [Option<&Attempt>; 2] {
     })
 }
 
-/// Gives each victim the cycles of its preemptor.
+/// Maps each preemption victim to the positions of its preemptor's cycles.
 fn add_cycles_of_victims(positions: &mut Positions, pods: &[PodDifference], runs: &[Run; 2]) {
     for difference in pods {
         let Some(Preempted { side, by, .. }) = &difference.preempted else { continue };

@@ -18,7 +18,7 @@ const EXPLAINED_MAX: usize = 200;
 /// For each pod, the position on each side at which the cycle that explains its difference is over.
 pub(super) type Positions = BTreeMap<NamespacedName, [Option<usize>; 2]>;
 
-/// The operations of a run, which repeat it.
+/// The sequence of operations that reproduces a run.
 #[derive(Debug)]
 pub(super) struct Path {
     pub branch: BranchId,

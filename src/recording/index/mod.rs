@@ -133,7 +133,7 @@ impl IndexedSegment {
 }
 
 /// Appends the records of consecutive segments to `records`, without decoding their inputs. The first snapshot of each
-/// file is one that no input leads to.
+/// file does not follow from the preceding inputs, so a replay must restore it.
 ///
 /// # Errors
 /// Returns the error that ended the reading.

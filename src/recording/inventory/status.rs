@@ -50,7 +50,7 @@ pub(super) struct RecordedStatus {
     autoscaling: RecordedAutoscaling,
 
     skipped_objects: Vec<(Str, Option<NamespacedName>)>,
-    /// Only the decisive ones.
+    /// The invalid objects whose correction can change where pods run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     invalid_objects: Vec<(Str, NamespacedName)>,
     truncated_kinds: BTreeSet<Str>,

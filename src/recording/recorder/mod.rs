@@ -301,7 +301,7 @@ impl WriterThread {
         }
     }
 
-    /// Breaks if a message has ended the recording.
+    /// Writes a batch of messages. Returns `Break` if one of them ends the recording.
     fn write_batch(&mut self, batch: Vec<Message>) -> Result<ControlFlow<()>, EncodeError> {
         for message in batch {
             if self.shared.is_canceled.load(Ordering::Relaxed) {

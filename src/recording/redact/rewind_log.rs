@@ -28,7 +28,7 @@ impl RewindLog {
         self.tree.push();
     }
 
-    /// Stores a state that the inputs do not lead to.
+    /// Stores a state that replaying the earlier inputs would not produce, such as the state after a gap.
     pub(crate) fn push_state(&mut self, state: Replayer) {
         self.restored.insert(self.tree.inputs() + 1, state);
     }

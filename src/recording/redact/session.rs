@@ -1,8 +1,8 @@
-//! Redacts the recording of a running session, which cannot start again as the redaction of a file does.
+//! Redacts the recording of a running session. Unlike the redaction of a file, it cannot restart from the beginning.
 //!
 //! How an object is redacted can depend on later inputs. Claims determine which attributes a device keeps, and a cycle
 //! shows whether the message in a pod's condition is the scheduler's own. The objects that a session loads are
-//! therefore held until all are known. After that, a snapshot revises what has been written.
+//! therefore buffered until all are known. Later corrections are written as a new snapshot.
 
 use std::io::Write;
 

@@ -1,7 +1,8 @@
 //! The pods that never become ready in a prediction: those that fail in the input, and their identical replacements.
 //!
-//! A pod fails if its containers report an error. If no pod of its controller is ready, it also fails by being late, and
-//! the fault is taken to be in the template. Every pod of that template then fails, also after `kubectl rollout restart`.
+//! A pod fails if its containers report an error. If no pod of its controller is ready, a pod that is overdue to become
+//! ready also counts as failing, and the pod template is assumed to be at fault. Every pod of that template then fails,
+//! also after `kubectl rollout restart`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,8 +1,8 @@
-//! Gives the new objects of a manifest an identity of their own, as an API server does. The output of `kubectl get` has
-//! that of another object when it is applied after a deletion, or under another name.
+//! Assigns fresh UIDs to the new objects of a manifest, as an API server does. The output of `kubectl get` carries the
+//! UID of another object when it is applied after a deletion, or under another name.
 //!
-//! A pod always gets a new one. Any other object keeps a UID that is not in use: it may be one that a dump lacks, and to
-//! which the dump's objects refer.
+//! A pod always gets a new UID. Any other object keeps its UID unless that is in use: it may be an object that a dump
+//! lacks, and to which the dump's objects refer.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};

@@ -95,8 +95,8 @@ impl Plan {
         scheduler.group.is_some() || scheduler.next_cycle_phase() == Some(Phase::PostFilter)
     }
 
-    /// Checks that the plan for `input` is still this one, and that it suits the cluster as it is now. A cycle works
-    /// on the snapshot from its start. Extenders are not called again.
+    /// Checks that `input` would still produce this plan, and that the plan is valid on the current cluster, which may
+    /// have changed since the cycle took its snapshot. Extenders are not called again.
     ///
     /// # Errors
     /// Returns the first reason for which the plan no longer holds.

@@ -35,7 +35,7 @@ pub struct OutputStatus {
     pub name: Str,
     /// What has been written to the current file.
     pub stats: RecorderStats,
-    /// What will never be written.
+    /// The inputs that the ring evicted before they were written.
     pub loss: Loss,
     /// The error that is being retried, or that has stopped the output.
     pub failure: Option<Str>,

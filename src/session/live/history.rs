@@ -75,7 +75,7 @@ pub struct HistoryView {
     pub what_if: Option<Arc<WhatIfView>>,
     /// The latest explanation of what the cluster did.
     pub explained: Option<Arc<Explained>>,
-    /// The user's work that is in no file.
+    /// The counts of the user's changes, notes and markers that are not saved.
     pub unsaved: Unsaved,
     /// The latest notice.
     pub notice: Option<Notice>,

@@ -17,7 +17,7 @@ const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// The ratio of that interval to the duration of a comparison, which limits its share of the session's time.
 const IDLE_RATIO: u32 = 50;
 
-/// The review of the informers' cache.
+/// The warnings and the cluster's verdicts, which are recomputed periodically from the informers' cache.
 pub(super) struct Review {
     /// The coverage that the informers last reported.
     pub inventory: Arc<Inventory>,

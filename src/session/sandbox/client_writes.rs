@@ -18,7 +18,7 @@ pub(super) struct ClientWrites {
     open: Option<Burst>,
 }
 
-/// The successful writes of the latest change.
+/// Successful client writes in quick succession, which count as one undoable change.
 #[derive(Debug)]
 struct Burst {
     first: String,
@@ -56,7 +56,7 @@ impl ClientWrites {
         result
     }
 
-    /// Makes the next write a new change.
+    /// Ends the current group of writes, so that the next write starts a new undoable change.
     pub fn end(&mut self) {
         self.open = None;
     }

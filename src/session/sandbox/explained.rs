@@ -45,7 +45,7 @@ pub struct Explained {
     pub result: Result<ExplainReport, CommandError>,
     /// What happened to the pods of a workload, if the report is about its present.
     pub events: Option<HistoryReport>,
-    /// How the name has led to the pod of the report.
+    /// The choices that were made in resolving the given name to the report's pod.
     pub notices: Vec<SubjectNotice>,
     /// The pod that stands for the subject.
     pub pod: Option<NamespacedName>,

@@ -19,7 +19,7 @@ pub enum Export {
     Animation(animation::AnimationOptions),
     /// An asciicast.
     Cast(cast::CastOptions),
-    /// A web page that steps.
+    /// An interactive web page for stepping through the recording.
     Html(html::PageOptions),
     /// A report of the cycles.
     Markdown(markdown::MarkdownOptions),

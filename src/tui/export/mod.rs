@@ -32,7 +32,7 @@ const MAX_FRAMES: usize = 300;
 /// The kind of file that an export writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// A web page that steps.
+    /// An interactive web page for stepping through the recording.
     Html,
     /// A report of the cycles.
     Markdown,

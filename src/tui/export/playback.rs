@@ -45,14 +45,14 @@ pub struct Playback<'a> {
     marks: Vec<PlacedMark>,
 }
 
-/// What an export needs of a playback.
+/// Where a playback stops, and what the export reads at each stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stops {
     /// The scheduler after each operation and at each mark.
     Traces,
-    /// The console at the same places.
+    /// The rendered console after each operation and at each mark.
     Operations,
-    /// The console also after each phase.
+    /// Like `Operations`, and also after each phase of a cycle.
     Phases,
 }
 
@@ -204,10 +204,10 @@ impl<'a> Playback<'a> {
         next.is_some_and(|placed| placed.position == place.position)
     }
 
-    /// Opens a session at the operation with which the range starts.
+    /// Opens a session at the first operation of the range.
     ///
-    /// It only moves forward by single operations. What a seek keeps of earlier cycles depends on the checkpoints, and
-    /// their spacing on the speed of the machine.
+    /// It steps there one operation at a time instead of seeking, so that exports are reproducible. Which earlier
+    /// cycles a seek retains depends on the checkpoints, whose spacing depends on the speed of the machine.
     fn start(&self, stops: Stops) -> Result<Player<'_>, ExportError> {
         let limits = HistoryLimits { checkpoints_max: 0, ..HistoryLimits::default() };
         let mut debugger = open(self.recorded, self.registry, Some(self.branch), limits)?;
@@ -378,7 +378,7 @@ pub(super) struct Caption {
     /// Empty if there is no notice.
     pub text: String,
     pub level: NoticeLevel,
-    /// `None` for the view that follows the steps.
+    /// The saved console view of a note, or `None` for the default view, which follows the current cycle.
     pub view: Option<SavedView>,
 }
 

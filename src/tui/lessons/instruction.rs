@@ -19,7 +19,7 @@ pub(crate) struct Instruction<'a> {
 pub(crate) enum Input<'a> {
     /// A key, and how often to press it.
     Repeat(Key, u8),
-    /// A key to press until the panes have the row.
+    /// A key to press repeatedly until this row appears in a pane.
     Until(Key, EvidenceRow),
     /// A command line without its colon.
     Command(&'a str),

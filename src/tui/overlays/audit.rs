@@ -29,7 +29,7 @@ const COLUMNS: [GridColumn; 4] = [
 ];
 /// The lines for the selected row. They do not vary, so that the map stays in place.
 const DETAIL_ROWS: u16 = 3;
-/// The lines of the table that come before the map.
+/// The number of table rows that get space before the map gets any.
 const FIRST_ROWS: u16 = 12;
 
 /// A workload of a finding, with its rank.

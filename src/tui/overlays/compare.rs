@@ -57,7 +57,7 @@ struct ComparedPod<'c> {
 }
 
 impl ComparedPod<'_> {
-    /// A victim has the cycles of its preemptor.
+    /// Returns whether the pod has a cycle to open on that side. For a victim, that is its preemptor's cycle.
     fn has_cycle(&self, side: usize) -> bool {
         self.difference.preempted.is_some() || self.difference.decisions[side].is_some()
     }

@@ -29,7 +29,7 @@ pub(super) const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 pub(super) const WIDTH: u16 = 150;
 /// The fewest rows of a map that is worth its space.
 pub(super) const MIN_MAP_ROWS: u16 = 5;
-/// The rows of pods that come before the map.
+/// The number of pod rows that get space before the map gets any.
 const FIRST_POD_ROWS: u16 = 12;
 /// Maximum number of answers of autoscalers above the table.
 const MAX_REFUSALS: usize = 3;

@@ -625,7 +625,7 @@ struct TreeDrawer<'a> {
     find: &'a Find,
     /// The phases whose plugin rows can be visible.
     labeled: &'a [Phase],
-    /// The phase in brackets.
+    /// The current phase, which is drawn in brackets. `None` if the pipeline above the tree marks it.
     current: Option<Phase>,
     width: usize,
     cx: &'a Cx<'a>,

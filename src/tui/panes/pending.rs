@@ -214,7 +214,7 @@ impl Group {
         }
     }
 
-    /// Sums up groups that simply fit.
+    /// Merges the groups whose pods fit without any change into one summary row.
     fn sum(first: &Self, all: &[Arc<Self>]) -> Self {
         let common = |of: fn(&Self) -> &str, mixed: &str| {
             if all.iter().all(|it| of(it) == of(first)) { of(first) } else { mixed }.to_owned()

@@ -12,7 +12,7 @@ use crate::widgets::glyphs::Glyphs;
 /// How a class of nodes is drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sign {
-    /// A level for the node's fullest resource.
+    /// A glyph that is filled in proportion to the utilization of the node's fullest resource.
     Load,
     /// A level for the node's score, between the lowest and the highest.
     Score,
@@ -105,7 +105,7 @@ impl Sign {
         self.look().2
     }
 
-    /// Returns the glyph, which is empty for a level.
+    /// Returns the glyph. It is empty for `Load` and `Score`, whose glyph depends on a percentage.
     pub(crate) const fn glyph(self, glyphs: &Glyphs) -> &'static str {
         let (unicode, ascii, _) = self.look();
         if glyphs.is_ascii { ascii } else { unicode }

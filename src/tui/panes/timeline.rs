@@ -1,4 +1,4 @@
-//! The timeline pane: the queues, bindings, failures and waits over time, and the ways of single pods.
+//! The timeline pane: the queues, bindings, failures and waits over time, and the stages of individual pods.
 //!
 //! The axis is time, or operation order when time is uninformative: cycles that the user stepped through are
 //! microseconds apart. The cursor is the session's position, so moving it seeks.

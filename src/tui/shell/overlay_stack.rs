@@ -19,7 +19,7 @@ use crate::overlays::what_if::WhatIfOverlay;
 use crate::overlays::{Contents, Overlay, OverlayCx};
 use crate::panes::map::finished_audit;
 
-/// The pause that ends a typed text.
+/// The pause after which a key no longer counts as part of a text that the user is typing at a prompt.
 const TEXT_PAUSE: Duration = Duration::from_millis(1_500);
 
 /// The input that an overlay expects.

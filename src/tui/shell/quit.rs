@@ -61,7 +61,7 @@ impl QuitGuard {
         self.requested = self.requested.max(work);
     }
 
-    /// Returns the work that has just been finished.
+    /// Sets whether a reply from the session is outstanding. If none is, returns the work that has just finished.
     pub(super) fn set_awaiting_reply(&mut self, is_awaiting_reply: bool) -> Option<Work> {
         if is_awaiting_reply {
             self.running = self.requested;

@@ -90,7 +90,7 @@ impl Workspace {
         f(self.panes[id.index()].as_mut(), &cx)
     }
 
-    /// Returns the selection as a pane is to see it.
+    /// Returns the subject that a pane shows as selected.
     fn subject_of(&self, id: PaneId, model: &Model) -> Option<Subject> {
         match id {
             PaneId::Nodes | PaneId::Matrix => self.preview.subject.clone(),

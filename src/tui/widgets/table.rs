@@ -120,7 +120,7 @@ impl<T> Deref for Rows<T> {
 pub(crate) struct Table<K> {
     pub(crate) query: Query,
     pub(crate) cursor: Cursor<K>,
-    /// The order of the rows that the cursor is in.
+    /// The sort order of the rows when the cursor was last updated.
     cursor_sort: Option<Sort>,
     /// The index, column and area of each heading that was last drawn.
     headings: Vec<(usize, GridColumn, Rect)>,

@@ -107,10 +107,12 @@ fn last_victim(objects: &ObjectStore, inventory: &Inventory, pod: &Pod) -> Optio
     if victims.clone().any(exists) { None } else { victims.next_back().map(|victim| victim.pod.clone()) }
 }
 
-/// Finds the pod whose binding let `pod` fit and did not requeue it, and the plugins whose queueing hints decided that.
+/// Finds the pod whose binding made `pod` schedulable without requeuing it, and the plugins whose queueing hints
+/// skipped that event.
 ///
-/// `later` are the pods that were bound after its rejection, newest first. They are removed until `pod` no longer fits. It
-/// is then attempted, and the last removal is undone.
+/// `later` are the pods that were bound after `pod` was rejected, newest first. They are removed from a copy of the
+/// scheduler until `pod` no longer fits. `pod` is then attempted, and the last removed pod is added again to see
+/// whether that requeues it.
 fn skipped_binding(
     scheduler: &Scheduler,
     pod: &Arc<Pod>,

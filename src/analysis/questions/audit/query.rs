@@ -39,7 +39,8 @@ impl AuditQuery {
         Self { workers, is_exhaustive: false, max_candidates: 100, scope: AuditScope::ALL }
     }
 
-    /// Runs the checks. Returns the report without its `removal`, and the search for that if the scope has one.
+    /// Runs the audit's checks. Returns the report with `removal` unset, and the search for removable nodes that
+    /// computes that field. There is no search if the audit is limited to namespaces or the cluster has no nodes.
     ///
     /// # Errors
     /// Returns an error if the scope is invalid or the job is canceled.

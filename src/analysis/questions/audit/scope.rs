@@ -41,7 +41,8 @@ impl AcceptedFinding {
     /// Parses the YAML or JSON `text` of a `file`.
     ///
     /// # Errors
-    /// Returns an error if the text is not a list of entries, or an entry would accept more than it seems to.
+    /// Returns an error if the text is not a list of entries, or if an entry is too broad: it has a workload but no
+    /// namespace, or none of namespace, harm and cause.
     pub fn parse_all(file: &str, text: &str) -> Result<Vec<Self>, AcceptedFindingsError> {
         let error = |detail| AcceptedFindingsError { file: file.to_owned(), detail };
 

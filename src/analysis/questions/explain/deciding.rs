@@ -1,6 +1,6 @@
-//! Says in words what decided the node of a bound pod, and what would change that.
+//! Describes what decided the node of a bound pod, and what would change that decision.
 //!
-//! The user's hope is unknown, so this is the answer for a pod that meets its rules.
+//! This is the report for a pod that meets its placement rules, where it is not known which node the user expected.
 
 use std::sync::Arc;
 

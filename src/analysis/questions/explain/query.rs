@@ -118,7 +118,8 @@ impl ExplainQuery {
         Self { subject, against: None, is_detailed: false, competition: None }
     }
 
-    /// Runs the query on the cluster in which its subject was resolved. `past` is that of the same cluster.
+    /// Runs the query on the cluster in which its subject was resolved. `past` must be the history of that same
+    /// cluster.
     ///
     /// # Errors
     /// Returns an error if the pod or the node to compare with does not exist, or the job is canceled.

@@ -1,4 +1,4 @@
-//! Words a report on fixes as a document.
+//! Formats a fix report as a document.
 //!
 //! By default it has the cause, the best fix with its commands, and one line for each other fix.
 

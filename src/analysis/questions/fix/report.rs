@@ -39,10 +39,11 @@ impl FixQuery {
     /// The default for `max_fixes`.
     pub(crate) const DEFAULT_MAX_FIXES: usize = 3;
 
-    /// Creates the search for a subject, or returns the pods that it lacks, for which no fix can be simulated.
+    /// Creates the fix query for a subject.
     ///
     /// # Errors
-    /// Returns those pods.
+    /// Returns the missing pods if the subject is a workload whose pods are not created. No fix can be simulated for
+    /// it.
     pub fn of(subject: Subject) -> Result<Self, Box<MissingPods>> {
         match subject {
             Subject::Pod(pod) | Subject::Replica(pod) | Subject::Ended(pod) => Ok(Self::new(pod)),

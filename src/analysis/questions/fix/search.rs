@@ -69,7 +69,8 @@ impl Analysis for FixQuery {
     }
 }
 
-/// Runs a query on a cluster of whose past more is known than its Events.
+/// Runs a fix query with an explicit history, `past`, which can include the log of a recording or a session in addition
+/// to the cluster's Events.
 ///
 /// # Errors
 /// See [`Analysis::run`].

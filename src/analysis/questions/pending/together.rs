@@ -49,8 +49,8 @@ impl JointRun {
         Ok(run)
     }
 
-    /// Lets the terminating pods go, unless they are stuck, and attempts the pods that are left again. That can preempt
-    /// others, which go too. Returns the pods that have gone.
+    /// Removes the terminating pods that are not stuck, and attempts the remaining Pending pods again. Victims that
+    /// these attempts preempt are removed in the next round. Returns all removed pods.
     ///
     /// # Errors
     /// Returns an error if the job is canceled.

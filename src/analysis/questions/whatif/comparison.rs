@@ -1,7 +1,8 @@
-//! Finds the effects of changes: what happens in the run with them, less what also happens in the run without.
+//! Finds the effects of what-if changes by comparing a run that has the changes with a baseline run. What happens in
+//! both runs is not an effect.
 //!
-//! The two runs break ties differently as soon as they diverge. Pods that were not running are therefore compared
-//! by their numbers per workload, not by name or node.
+//! The two runs break ties differently as soon as they diverge. Pods that were not running are therefore compared by
+//! their numbers per workload, not by name or node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,6 +1,6 @@
-//! Lets the autoscaled pools add nodes in a run.
+//! Simulates the scale-up of autoscaled pools during a what-if run.
 //!
-//! A node comes only once the run is idle, because it takes longer than a pod, by a time that is not known.
+//! Nodes are added only once the run is idle, because a node takes longer to start than a pod, by an unknown time.
 
 use std::collections::{BTreeMap, BTreeSet};
 

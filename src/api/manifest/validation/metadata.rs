@@ -121,7 +121,7 @@ fn node_fields(list: Cursor<'_>, report: &mut Report) {
     }
 }
 
-/// A preferred term may have any values.
+/// Validates the label values in required node selector terms. Those of preferred terms are not validated.
 fn required_label_values(terms: Cursor<'_>, report: &mut Report) {
     for expression in terms.items().flat_map(|term| term.get("matchExpressions").items()) {
         optional("values", &[LABEL_VALUE]).apply(expression, report);

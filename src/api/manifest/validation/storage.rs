@@ -126,7 +126,7 @@ fn single_source(volume: Cursor<'_>, type_name: &str, report: &mut Report) -> bo
     has_source
 }
 
-/// A volume without a source is an `emptyDir`.
+/// Validates the source of a pod's volume. A volume without a source is valid, and defaults to `emptyDir`.
 fn pod_volume_source(volume: Cursor<'_>, report: &mut Report) {
     single_source(volume, "core.v1.Volume", report);
 

@@ -162,7 +162,7 @@ fn job_selector(spec: Cursor<'_>, report: &mut Report) {
     }
 }
 
-/// The name of a Job becomes the value of a label.
+/// Checks that a workload's name has at most `max` characters, because the name of a Job becomes a label value.
 fn short_name(workload: Cursor<'_>, max: usize, report: &mut Report) {
     let name = workload.at("metadata.name");
     if name.text().len() > max && !workload.at("spec.manualSelector").is_set() {

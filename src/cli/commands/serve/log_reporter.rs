@@ -14,7 +14,7 @@ use crate::cli::live_session::headless::{Ending, Reporter};
 pub(super) struct LogReporter<'a> {
     endpoints: &'a Endpoints,
     lease: String,
-    /// What the view of the cluster lacks.
+    /// The last logged warning that the watched cluster state is incomplete.
     warning: Option<String>,
 }
 

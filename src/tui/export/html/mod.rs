@@ -1,8 +1,8 @@
-//! Exports a recording as one web page that steps.
+//! Exports a recording as one interactive web page, in which the reader steps through the recording.
 //!
-//! The page has the frames that the console drew, and for each frame the frame that each key leads to. `player.js`
-//! only displays them. Recorded text reaches the page in two ways: escaped in the timeline, and in compressed JSON
-//! from which the player creates text nodes. A content security policy allows that script and no request.
+//! The page has the frames that the console drew, and for each frame the frame that each key leads to. `player.js` only
+//! displays them. Recorded text reaches the page in two ways: escaped in the timeline, and in compressed JSON from
+//! which the player creates text nodes. A content security policy allows that script and no request.
 
 mod document;
 mod frames;

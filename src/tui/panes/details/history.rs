@@ -19,7 +19,7 @@ use crate::theme::Role;
 /// Maximum number of events that are listed. A page scrolls, so it has more than the command line.
 pub(super) const MAX_EVENTS: usize = 200;
 
-/// What a page has of the answer about a pod.
+/// Which part of a pod's `explain` report has been added to the page.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Shown {
     Nothing,
@@ -113,7 +113,7 @@ pub(super) fn report(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) {
     }
 }
 
-/// Adds the keys that go on from an unmet rule.
+/// Adds the key hints for investigating an unmet placement rule: stepping the binding, and searching for fixes.
 fn write_keys(page: &mut Page, placement: &PlacementReport, explained: &Explained, cx: &Cx<'_>) {
     if let (Some(step), Some(pod)) = (&placement.step, &explained.pod)
         && step.cycle_of.as_ref() == Some(pod)

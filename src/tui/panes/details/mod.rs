@@ -87,7 +87,7 @@ pub struct DetailsPane {
 #[derive(Clone, Debug, PartialEq)]
 struct PageKey {
     subject: Subject,
-    /// The pod that the page of a node answers for.
+    /// The pod that is evaluated against the node, if the subject is a node.
     pod: Option<NamespacedName>,
     mode: Mode,
     width: usize,

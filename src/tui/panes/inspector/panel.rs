@@ -40,7 +40,7 @@ pub(super) trait Panel {
 pub(super) struct Body {
     /// The panel's name.
     pub name: &'static str,
-    /// The panel's answer, which follows its name.
+    /// A one-line summary, shown after the name.
     pub summary: String,
     /// The lines that stay above the rows.
     pub heading: Vec<PanelRow>,

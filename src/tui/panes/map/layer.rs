@@ -79,7 +79,7 @@ pub(super) struct Mark {
     pub(super) class: Option<usize>,
     /// The class that the node counts for in its row: the first that is not a mere annotation.
     pub(super) counted: Option<usize>,
-    /// The percentage that a level sign shows.
+    /// The percentage that the glyph shows, if it is that of a load or a score.
     pub(super) level: u8,
 }
 

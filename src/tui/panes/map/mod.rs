@@ -44,7 +44,7 @@ pub(crate) use topic::{Topic, finished_audit};
 const FILLS_FROM: usize = 1_000;
 /// The lines below the nodes: the legend, whose last line makes way for the selected node.
 const FOOT: u16 = 2;
-/// Maximum number of nodes that are read aloud.
+/// Maximum number of nodes that are described for a screen reader.
 const MAX_SENTENCES: usize = 1_000;
 
 /// The map.
@@ -138,7 +138,7 @@ impl NodeMap {
     }
 }
 
-/// Fills the lines that a grid leaves with bars.
+/// Draws the most notable nodes as bars, in the lines that the grid leaves free.
 fn render_most_notable(area: Rect, buf: &mut Buffer, picture: &Picture, cursor: Option<usize>, cx: &Cx<'_>) {
     let body = frame::below(area, 1);
     let Some(bars) = Bars::of_most_notable(picture, body.width, body.height) else { return };

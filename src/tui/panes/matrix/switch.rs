@@ -12,7 +12,7 @@ use crate::action::{Action, Context};
 use crate::panes::map::{Grouping, NodeMap};
 use crate::panes::{CellKind, Content, Cx, Outcome, Pane, PaneId, Subject};
 
-/// Which of the two the user has asked for.
+/// Whether the user has selected the matrix or the map.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Choice {
     /// The map until Filter has run and for the victims of a preemption, and otherwise the matrix.

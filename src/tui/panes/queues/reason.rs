@@ -62,7 +62,7 @@ pub(super) struct Causes {
 }
 
 impl Causes {
-    /// Diagnoses the first of `rows` at once.
+    /// Diagnoses the first rejected pods of `rows` synchronously.
     pub(super) fn of<'r>(
         rows: impl Iterator<Item = &'r QueueRow>,
         before: Option<&Self>,

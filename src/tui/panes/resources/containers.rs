@@ -14,7 +14,7 @@ use crate::unwatched::is_watched;
 #[derive(Clone, Debug)]
 pub(super) enum Containers {
     Reported(PodColumns),
-    /// The phase and the Ready condition say all.
+    /// The container states follow from the pod's phase and Ready condition.
     Implied,
     /// The simulation has bound the pod, and no kubelet runs it.
     NotSimulated,

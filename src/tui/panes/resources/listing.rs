@@ -194,7 +194,7 @@ fn age(since: Time, view: &SessionView) -> Duration {
 pub(super) struct Unwatched {
     pods: Option<Arc<PodRows>>,
     events: Option<Arc<EventRows>>,
-    /// What the list lacks.
+    /// A message that explains why the list is incomplete.
     pub(super) gap: Option<String>,
 }
 

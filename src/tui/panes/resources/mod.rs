@@ -30,7 +30,7 @@ pub struct ResourcesPane {
     table: Table<NamespacedName>,
     /// The list from which this one was opened.
     parent: Option<(ResourceList, Table<NamespacedName>)>,
-    /// What the rows lack.
+    /// A message that explains why the list is incomplete.
     gap: Option<String>,
     rows: Prepared<Query, (Arc<Listing>, Rows<Resource>)>,
 }

@@ -83,10 +83,10 @@ pub struct HistoryReport {
 }
 
 impl HistoryReport {
-    /// Makes the events of a workload the whole answer, because its name leads to no pod at present.
+    /// Marks a workload's past events as the whole report, for a workload that currently has no pod.
     ///
-    /// The workload may be deleted, or unable to create its pods. If the source does not read workloads, it cannot
-    /// distinguish the two, and the answer is inconclusive.
+    /// The workload may be deleted, or unable to create its pods. If the source does not read workloads, the two cases
+    /// cannot be distinguished, and a warning that the result is inconclusive is added.
     #[must_use]
     pub fn without_present(mut self, inventory: &Inventory) -> Self {
         if self.explanation.diagnosis.is_placed {

@@ -194,10 +194,11 @@ impl<'a> Search<'a> {
         Ok(false)
     }
 
-    /// Returns the alternative that determines the number of devices, and all of them but the first.
+    /// Returns the alternative that determines how many devices a request gets, and that supplies every device after
+    /// the first.
     ///
-    /// That is the alternative itself, except before [`Behavior::AllDevicesSubrequestFix`]: there, a subrequest
-    /// with mode `All` contributes one device, and the first subrequest supplies the others.
+    /// That is `alternative` itself, except before [`Behavior::AllDevicesSubrequestFix`]: there, a subrequest with mode
+    /// `All` contributes one device, and the first subrequest supplies the others.
     fn continuation(
         &self,
         state: &RequestState<'a>,
