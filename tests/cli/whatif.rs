@@ -360,3 +360,22 @@ fn a_message_of_the_scheduler_is_printed_once() {
     let counts = ["Cause: ", "Scheduler's message: "].map(|label| done.stdout.matches(label).count());
     assert_eq!(counts, [2, 1], "{done:?}");
 }
+
+#[test]
+fn a_handwritten_workload_is_scheduled_before_its_nodes_are_taken_away() {
+    let nodes = CLUSTER.split("apiVersion: v1\nkind: Pod").next().unwrap();
+    let deployment = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: pay}\nspec:\n  replicas: 3\n  \
+        selector: {matchLabels: {app: pay}}\n  template:\n    metadata: {labels: {app: pay}}\n    \
+        spec: {containers: [{name: c, image: i, resources: {requests: {cpu: '2'}}}]}\n";
+    let dir = TestDir::with(&[("cluster.yaml", &format!("{nodes}{deployment}"))]);
+
+    for question in ["whatif drain a b", "whatif drain b", "whatif down a", "audit"] {
+        let arguments: Vec<&str> = question.split(' ').chain(["-f", "cluster.yaml"]).collect();
+        let implied = dir.run(&arguments);
+        let explicit = dir.run(&[&arguments[..], &["--run"]].concat());
+
+        assert_eq!((implied.code, explicit.code), (1, 1), "{question}: {}", implied.stdout);
+        assert_eq!(implied.stdout.lines().next(), explicit.stdout.lines().next(), "{question}");
+        assert!(implied.stdout.contains("as with --run"), "{}", implied.stdout);
+    }
+}

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 
@@ -18,7 +17,7 @@ use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 use crate::cluster::ClusterState;
 use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
-use crate::whatif::{MAX_BACKLOG, ProblemCause, Run, Sampling, Verdict};
+use crate::whatif::{MAX_BACKLOG, ProblemCause, Run, Sampling, Verdict, has_unscheduled_manifest};
 
 /// Simulates every [`Disruption`] from the same state. Progress is in percent, of the checks and then of the search.
 #[derive(Clone, Debug)]
@@ -55,13 +54,11 @@ impl AuditQuery {
         let sampling = if self.is_exhaustive { Sampling::All } else { Sampling::Screening };
         let runner = Runner::new(self.workers, sampling, job, total_work(base));
 
-        let has_run_first = objects.pods.unassigned().len() > MAX_BACKLOG && base.can_step();
-        let mut start = Run::new(scratch_copy(base));
-        if has_run_first {
-            start.settle(Duration::ZERO, &runner.subtask())?;
-        }
+        let has_backlog = objects.pods.unassigned().len() > MAX_BACKLOG && base.can_step();
+        let has_run_first = has_backlog || has_unscheduled_manifest(base);
+        let start = if has_run_first { Run::settled(base, &runner.subtask())? } else { scratch_copy(base) };
 
-        let (mut checks, warnings) = run_checks(&start.sandbox, &runner)?;
+        let (mut checks, warnings) = run_checks(&start, &runner)?;
         let unmet_rules = UnmetRule::all(ClusterState::of(base), |workload| self.scope.includes(workload));
         for problem in checks.iter_mut().flat_map(|check| &mut check.problems) {
             if let ProblemCause::Colocated { has_unmet_rule, .. } = &mut problem.cause {
@@ -72,7 +69,7 @@ impl AuditQuery {
 
         let has_search = self.scope.namespaces.is_empty() && !objects.nodes.is_empty();
         let search = has_search.then(|| RemovalSearch {
-            cluster: start.sandbox,
+            cluster: start,
             checks: checks.clone(),
             workers: self.workers,
             sampling,

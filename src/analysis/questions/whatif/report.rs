@@ -114,6 +114,8 @@ pub struct WhatIfReport {
     pub violated_budgets: Vec<BudgetViolation>,
     /// The pods that only the periodic flush gets scheduled.
     pub missed_requeue: Option<MissedRequeue>,
+    /// Whether the scheduler ran until it was idle before the changes, as it does with `--run`.
+    pub has_run_first: bool,
     /// The static pods whose mirrors the changes delete. They keep running.
     pub static_pods: Vec<NamespacedName>,
     /// What is not simulated, and can change this answer.

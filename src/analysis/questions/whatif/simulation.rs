@@ -17,7 +17,7 @@ use schedscope_scheduler::view::Counts;
 
 use super::measures::{LazyMeasures, Totals};
 use super::readiness::ReadinessLog;
-use crate::analysis::AnalysisError;
+use crate::analysis::{AnalysisError, scratch_copy};
 
 /// What was observed during a run.
 #[derive(Default)]
@@ -120,6 +120,13 @@ impl Run {
             observed.outcome.on_pod_changed(sandbox.now(), pod);
         }
         Self { observed, started: sandbox.now(), counts_at_start: sandbox.scheduler().counts(), sandbox }
+    }
+
+    /// Returns a copy of `base` that has run until it is idle.
+    pub fn settled(base: &Sandbox, job: &JobHandle) -> Result<Sandbox, AnalysisError> {
+        let mut run = Self::new(scratch_copy(base));
+        run.settle(Duration::ZERO, job)?;
+        Ok(run.sandbox)
     }
 
     /// Changes the sandbox, and observes the immediate effects.
