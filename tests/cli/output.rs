@@ -100,6 +100,15 @@ fn output_is_deterministic() {
 }
 
 #[test]
+fn completions_and_manual_pages_can_be_piped_to_a_reader_that_exits() {
+    for arguments in [&["completions", "zsh"][..], &["man"]] {
+        let (_, writer) = std::io::pipe().unwrap();
+        let done = super::done(Command::schedscope().args(arguments).stdout(writer).output().unwrap());
+        assert_eq!((done.code, done.stderr.as_str()), (0, ""), "{arguments:?}");
+    }
+}
+
+#[test]
 fn closed_stdout_pipe_is_not_an_error() {
     for format in ["table", "json"] {
         let (_, writer) = std::io::pipe().unwrap();

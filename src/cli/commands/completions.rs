@@ -1,10 +1,9 @@
 //! `schedscope completions`: generates shell completion scripts.
 
-use std::io::Write as _;
-
 use clap::Args;
 
 use crate::cli::exit_code;
+use crate::cli::output::print;
 
 /// Arguments of `schedscope completions`.
 #[derive(Clone, Debug, Args)]
@@ -18,6 +17,6 @@ pub struct CompletionsArgs {
 pub(super) fn run(args: &CompletionsArgs, mut command: clap::Command) -> anyhow::Result<u8> {
     let mut text = Vec::new();
     clap_complete::generate(args.shell, &mut command, "schedscope", &mut text);
-    std::io::stdout().write_all(&text)?;
+    print(&String::from_utf8(text)?)?;
     Ok(exit_code::OK)
 }

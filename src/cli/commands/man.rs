@@ -8,6 +8,7 @@ use anyhow::{Context as _, bail};
 use clap::{Args, Command};
 use clap_mangen::Man;
 
+use crate::cli::output::print;
 use crate::cli::{exit_code, help};
 
 /// Arguments of `schedscope man`.
@@ -42,7 +43,7 @@ pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
         command = found;
     }
 
-    std::io::stdout().write_all(&text(command)?)?;
+    print(&String::from_utf8(text(command)?)?)?;
     Ok(exit_code::OK)
 }
 
