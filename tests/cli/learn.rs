@@ -19,6 +19,16 @@ const CLUSTER: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: a}\n\
                        apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: {containers: [{name: main, image: app}]}\n";
 
 #[test]
+fn check_does_not_claim_to_have_verified_a_literal_answer() {
+    let why = "[[question]]\nask = 'Why?'\nchoices = ['It fits', 'By chance']\nexpect = 'By chance'\n";
+    let dir = TestDir::with(&[("one/lesson.toml", &format!("{LESSON}{why}")), ("one/c.yaml", CLUSTER)]);
+
+    let done = dir.learn(&["--check", "one/lesson.toml"], "");
+
+    assert!(done.stdout.ends_with("1 literal answer cannot be checked\n"), "{}{}", done.stdout, done.stderr);
+}
+
+#[test]
 fn check_reports_custom_lesson_results_through_exit_codes() {
     let dir = TestDir::with(&[("mine/one/lesson.toml", LESSON), ("mine/one/c.yaml", CLUSTER)]);
     let done = dir.learn(&["--check", "mine"], "");

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use clap::Args;
+use schedscope_api::summary::counted;
 use schedscope_api::text::clean;
 use schedscope_files::BaseDirectory;
 use schedscope_input::ConfinedReader;
@@ -221,13 +222,16 @@ fn check_all(lessons: &[Lesson], program: &Program) -> anyhow::Result<u8> {
         return Ok(exit_code::DIFFERENT);
     }
 
-    let n_lessons = lessons.len();
-    let plural = |count: usize| if count == 1 { "" } else { "s" };
-    text.push_str(&format!(
-        "{n_lessons} lesson{}, {n_questions} question{}: all answers match the scheduler\n",
-        plural(n_lessons),
-        plural(n_questions)
-    ));
+    let questions = lessons.iter().flat_map(|lesson| &lesson.questions);
+    let result = match questions.filter(|question| question.answer.is_none()).count() {
+        0 => "all answers match the scheduler".to_owned(),
+        n => format!(
+            "all computed answers match the scheduler; {} cannot be checked",
+            counted(n, "literal answer")
+        ),
+    };
+    let totals = [counted(lessons.len(), "lesson"), counted(n_questions, "question")].join(", ");
+    text.push_str(&format!("{totals}: {result}\n"));
     print(&text)?;
     Ok(exit_code::OK)
 }
