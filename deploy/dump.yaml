@@ -1,5 +1,6 @@
-# Read-only permissions for `schedscope dump` and for `--live`. Bind the ClusterRole to the users who are allowed to
-# analyze the cluster. It grants no access to Secrets, but pods and workloads can contain secrets in `env`.
+# Read-only permissions for `schedscope dump` and for analyses such as `schedscope pending`. `schedscope live` also needs
+# base/observe.yaml. Bind the ClusterRole to the users who are allowed to analyze the cluster.
+# It grants no access to Secrets, but pods and workloads can contain secrets in `env`.
 #
 # Optional additions: `list` on the custom resources that own pods, such as rollouts.argoproj.io, or report on them,
 # such as workloads.kueue.x-k8s.io, and `get` on the ConfigMap
