@@ -20,16 +20,13 @@ fn the_steps_of_the_guide_bind_its_pod_beside_kube_scheduler() {
     let page = std::fs::read_to_string(root.join("docs/guides/operate.md")).unwrap();
     let (_, section) = page.split_once("## Schedule pods from the console").unwrap();
     let (block, steps) = section.split_once("```sh\n").unwrap().1.split_once("```").unwrap();
-    let profile = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&profile, section.split_once("```yaml\n").unwrap().1.split_once("```").unwrap().0)
-        .unwrap();
 
     let arguments = |line: &str| -> Vec<String> {
-        let words = line.split(' ').skip(1).map(|word| match word {
-            "own-profile.yaml" => profile.path().display().to_string(),
-            _ if word.starts_with("deploy/") => root.join(word).display().to_string(),
-            _ => word.to_owned(),
-        });
+        let is_path = |word: &str| word.starts_with("deploy/") || word.starts_with("examples/");
+        let resolve =
+            |word: &str| if is_path(word) { root.join(word).display().to_string() } else { word.to_owned() };
+
+        let words = line.split(' ').skip(1).map(resolve);
         words.chain([format!("--kubeconfig={}", cluster.kubeconfig().display())]).collect()
     };
 
