@@ -64,7 +64,7 @@ pub(crate) struct PausedCycle {
     number: u64,
     /// Whether it has updated a volume or a claim.
     has_written: bool,
-    /// Whether the operator has left, so that nobody would answer a confirmation prompt.
+    /// Whether the operator has left, so that a confirmation prompt would stay unanswered.
     pub is_abandoned: bool,
 }
 

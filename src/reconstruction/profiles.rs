@@ -129,7 +129,7 @@ impl Tally {
     }
 
     /// Returns whether the alternative reproduces at least `min_lead` more bindings than the assumed settings, and its
-    /// lead is two thirds of what those miss. A larger sample needs a larger lead, since more bindings match by chance.
+    /// lead is two thirds of what those miss. A larger sample needs a larger lead, since it has more random matches.
     pub const fn is_clear_lead(self, min_lead: usize) -> bool {
         let lead = self.n_reproduced.saturating_sub(self.n_as_assumed);
         lead >= min_lead && lead * 3 >= (self.n_tested - self.n_as_assumed) * 2

@@ -20,7 +20,7 @@ const CLUSTER: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: a}\n\
 
 #[test]
 fn check_does_not_claim_to_have_verified_a_literal_answer() {
-    let why = "[[question]]\nask = 'Why?'\nchoices = ['It fits', 'By chance']\nexpect = 'By chance'\n";
+    let why = "[[question]]\nask = 'Why?'\nchoices = ['It fits', 'A tie']\nexpect = 'A tie'\n";
     let dir = TestDir::with(&[("one/lesson.toml", &format!("{LESSON}{why}")), ("one/c.yaml", CLUSTER)]);
 
     let done = dir.learn(&["--check", "one/lesson.toml"], "");

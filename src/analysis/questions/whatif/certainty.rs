@@ -1,6 +1,6 @@
 //! Decides which problems of a simulation also occur in the cluster.
 //!
-//! A simulation can be wrong by chance, since ties and timings differ between runs, and by assumption, since the
+//! A simulation can be wrong because ties and timings are random, and because it rests on assumptions: the
 //! input can lack objects or contradict what is simulated. Calling the whole answer unknown for any such warning
 //! would hide problems that hold whatever the warning is about.
 //!
