@@ -246,7 +246,7 @@ fn fixed_nodes_are_not_removed_in_favor_of_karpenters() {
 
 #[test]
 fn an_empty_node_that_a_pending_pod_needs_is_not_removed() {
-    let report = audit(&[&nodes(&["1", "4"]), &pod("large", "3", "", "")]);
+    let report = audit(&[&nodes(&["1", "4"]), &pod("large", "3", ", uid: large", "")]);
     assert_eq!(pins(&report), ["a check-fails", "b needed"]);
 }
 

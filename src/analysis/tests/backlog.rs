@@ -7,9 +7,9 @@ use crate::whatif::{budget, effects, nodes, owned, replica, web, what_if};
 
 const N_PENDING: usize = 40;
 
-/// Returns Pending pods that each request `cpu`.
+/// Returns Pending pods of a cluster that each request `cpu`.
 fn backlog(cpu: &str) -> String {
-    (0..N_PENDING).map(|n| pod(&format!("batch-{n}"), cpu, "", "")).collect()
+    (0..N_PENDING).map(|n| pod(&format!("batch-{n}"), cpu, &format!(", uid: batch-{n}"), "")).collect()
 }
 
 #[test]

@@ -29,8 +29,9 @@ pub fn owned(kind: &str, name: &str, node: &str, metadata: &str, spec: &str) -> 
     pod(name, "1", &metadata, &format!(", nodeName: '{node}'{spec}"))
 }
 
+/// Returns a pod of a ReplicaSet in a cluster. It is Pending if `node` is empty.
 pub fn replica(name: &str, node: &str) -> String {
-    owned("ReplicaSet", name, node, "", "")
+    owned("ReplicaSet", name, node, &format!(", uid: {name}"), "")
 }
 
 /// Returns the pods `web-0`, `web-1`, ... on these nodes.
