@@ -54,6 +54,7 @@ mod supplement;
 pub mod taints;
 pub mod testkit;
 pub mod trial_scheduler;
+pub mod unstarted_pods;
 pub mod variation;
 pub mod workloads;
 

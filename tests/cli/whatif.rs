@@ -361,21 +361,83 @@ fn a_message_of_the_scheduler_is_printed_once() {
     assert_eq!(counts, [2, 1], "{done:?}");
 }
 
-#[test]
-fn a_handwritten_workload_is_scheduled_before_its_nodes_are_taken_away() {
+/// Returns the nodes of [`CLUSTER`] and a handwritten workload with three replicas, which fill them.
+fn handwritten(kind: &str, spec: &str) -> String {
     let nodes = CLUSTER.split("apiVersion: v1\nkind: Pod").next().unwrap();
-    let deployment = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: pay}\nspec:\n  replicas: 3\n  \
-        selector: {matchLabels: {app: pay}}\n  template:\n    metadata: {labels: {app: pay}}\n    \
-        spec: {containers: [{name: c, image: i, resources: {requests: {cpu: '2'}}}]}\n";
-    let dir = TestDir::with(&[("cluster.yaml", &format!("{nodes}{deployment}"))]);
+    format!(
+        "{nodes}apiVersion: apps/v1\nkind: {kind}\nmetadata: {{name: pay}}\nspec:\n  replicas: 3\n  {spec}\n  \
+         selector: {{matchLabels: {{app: pay}}}}\n  template:\n    metadata: {{labels: {{app: pay}}}}\n    \
+         spec: {{containers: [{{name: c, image: i, resources: {{requests: {{cpu: '2'}}}}}}]}}\n"
+    )
+}
 
-    for question in ["whatif drain a b", "whatif drain b", "whatif down a", "audit"] {
-        let arguments: Vec<&str> = question.split(' ').chain(["-f", "cluster.yaml"]).collect();
-        let implied = dir.run(&arguments);
-        let explicit = dir.run(&[&arguments[..], &["--run"]].concat());
+/// Returns the nodes of [`CLUSTER`] and a Pending pod that fits only on `a`.
+fn bare_pod(metadata: &str) -> String {
+    let nodes = CLUSTER.split("apiVersion: v1\nkind: Pod").next().unwrap();
+    format!(
+        "{nodes}apiVersion: v1\nkind: Pod\nmetadata: {{name: pay{metadata}}}\n\
+         spec: {{containers: [{{name: c, image: i, resources: {{requests: {{cpu: '3'}}}}}}]}}\n"
+    )
+}
 
-        assert_eq!((implied.code, explicit.code), (1, 1), "{question}: {}", implied.stdout);
-        assert_eq!(implied.stdout.lines().next(), explicit.stdout.lines().next(), "{question}");
-        assert!(implied.stdout.contains("as with --run"), "{}", implied.stdout);
+#[test]
+fn handwritten_pods_are_started_before_they_are_disrupted() {
+    let loss = ["whatif drain a b", "whatif drain a", "whatif down a", "audit"];
+    let of_workload = [&loss[..], &["whatif rollout restart deploy/pay"]].concat();
+    let slow_set = handwritten("StatefulSet", "minReadySeconds: 30");
+
+    for (cluster, flags, questions, note) in [
+        (handwritten("Deployment", ""), "", &of_workload[..], "3 pods had not run yet"),
+        (handwritten("Deployment", ""), "--controllers=all", &of_workload, "3 pods had not run yet"),
+        (handwritten("StatefulSet", ""), "", &loss, "3 pods had not run yet"),
+        (slow_set, "--controllers=all", &loss, "3 pods had not run yet"),
+        (bare_pod(""), "", &loss, "1 pod had not run yet"),
+    ] {
+        let dir = TestDir::with(&[("cluster.yaml", &cluster)]);
+        for question in questions {
+            let line = format!("{question} -f cluster.yaml {flags}");
+            let implied = dir.run(&line.split_whitespace().collect::<Vec<_>>());
+            let explicit = dir.run(&line.split_whitespace().chain(["--run"]).collect::<Vec<_>>());
+
+            assert_eq!((implied.code, explicit.code), (1, 1), "{line}: {}{}", implied.stdout, implied.stderr);
+            assert_eq!(implied.stdout.lines().next(), explicit.stdout.lines().next(), "{line}");
+            assert!(implied.stdout.contains(note), "{line}: {}", implied.stdout);
+            assert!(!explicit.stdout.contains(note), "{line}: {}", explicit.stdout);
+        }
+    }
+}
+
+#[test]
+fn every_position_in_a_recording_of_handwritten_pods_has_the_same_verdict() {
+    let dir = TestDir::with(&[("cluster.yaml", &handwritten("Deployment", ""))]);
+    assert_eq!(dir.run(&["run", "-f", "cluster.yaml", "--record", "pay.rec"]).code, 0);
+
+    for (position, n_started) in [("start", 3), ("2", 1), ("end", 0)] {
+        let output =
+            dir.run(&["whatif", "drain", "b", "--rec", &format!("pay.rec@{position}"), "-o", "json"]);
+        let report: Value = serde_json::from_str(&output.stdout).unwrap();
+
+        assert_eq!(report["verdict"], "degraded", "{position}");
+        assert_eq!(report["startedFirst"].as_array().unwrap().len(), n_started, "{position}");
+    }
+}
+
+#[test]
+fn a_pod_stays_pending_if_a_cluster_has_it_or_the_change_is_about_its_placement() {
+    let owner =
+        ", ownerReferences: [{apiVersion: batch/v1, kind: Job, name: pay, uid: u1, controller: true}]";
+    for (metadata, change) in
+        [(", uid: u1", "drain a"), (owner, "drain a"), ("", "cordon a"), ("", "taint a k:NoSchedule")]
+    {
+        let dir = TestDir::with(&[("cluster.yaml", &bare_pod(metadata))]);
+        let line = format!("whatif {change} -f cluster.yaml -o json");
+        let report: Value =
+            serde_json::from_str(&dir.run(&line.split(' ').collect::<Vec<_>>()).stdout).unwrap();
+
+        assert_eq!(
+            (&report["startedFirst"], &report["pods"][0]["outcome"]),
+            (&json!([]), &json!("displaced")),
+            "{line}"
+        );
     }
 }

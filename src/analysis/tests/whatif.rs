@@ -1,6 +1,7 @@
 //! Tests for the verdict of a what-if analysis and the effects that it reports.
 
-use schedscope_analysis::whatif::{DrainNote, Verdict, WhatIfQuery, WhatIfReport, text};
+use schedscope_analysis::document::Detail;
+use schedscope_analysis::whatif::{DrainNote, Verdict, WhatIfQuery, WhatIfReport, document, text};
 use schedscope_analysis::{Analysis, AnalysisError};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::shell::ConnectionFlags;
@@ -328,6 +329,21 @@ fn pods_that_are_pending_anyway_are_not_affected_by_a_drain() {
         (report.verdict(), effects(&report)),
         (Verdict::BriefDowntime, vec!["web-0 moved".to_owned()])
     );
+}
+
+#[test]
+fn deleting_a_handwritten_pod_removes_it_from_its_node() {
+    let report = what_if(&[&nodes(&["2"]), &pod("new", "1", "", "")], "delete pod new");
+    assert_eq!(effects(&report), ["new removed"]);
+}
+
+#[test]
+fn a_handwritten_pod_preempts_before_its_node_is_drained() {
+    let important = pod("important", "1", "", ", priority: 10");
+    let report = what_if(&[&nodes(&["1"]), &pod("old", "1", "", ", nodeName: a"), &important], "drain a");
+    assert_eq!(effects(&report), ["important lost"]);
+    let notes = document::notes(&report, Detail::Normal, 0);
+    assert_eq!(notes, ["1 pod had not run yet, and was started first, which preempted 1 pod."]);
 }
 
 #[test]

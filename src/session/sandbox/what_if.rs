@@ -14,6 +14,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::parse::{ReadFile, parse_command};
 use schedscope_sandbox::edit::{DrainMode, command_words};
 use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::run::RunStep;
 
 use super::playback::Playback;
 use crate::command::WhatIfRequest;
@@ -81,6 +82,15 @@ impl WhatIf {
         let WhatIfStatus::Finished(report) = &view.status else { return Err(CommandError::WhatIfUnfinished) };
         playback.pause();
         debugger.begin_branch();
+
+        // The report is about the pods as they run after these steps.
+        for step in &report.startup.steps {
+            debugger.apply(match *step {
+                RunStep::Cycle => Operation::StepCycle,
+                RunStep::Timeout => Operation::NextTimeout,
+                RunStep::TimeTo(time) => Operation::TimeTo(time),
+            });
+        }
 
         let edits = report.edits.iter().cloned().chain(report.growth.edits());
         let mut descriptions: Vec<Str> = Vec::new();

@@ -217,6 +217,25 @@ fn what_if_leaves_the_session_unchanged_and_can_be_applied_as_a_branch() {
     assert!(session.notice().is_some_and(|notice| notice.text.starts_with("unknown change \"explode\"")));
 }
 
+#[test]
+fn an_applied_what_if_starts_the_pods_that_its_report_started() {
+    let pods = [pod("first", "1", "", ""), pod("second", "3", "", "")].concat();
+    let mut session = SandboxBackend::new(sandbox(&[node("a", "4"), pods].concat()));
+    step_cycles(&mut session, 1);
+
+    session.command(AnalysisCommand::WhatIf(WhatIfRequest::new("drain a")));
+    let WhatIfStatus::Finished(report) = result(&mut session) else { panic!("{:?}", session.what_if()) };
+    assert_eq!((report.startup.pods.len(), report.count(PodOutcome::Lost)), (1, 2));
+
+    session.command(AnalysisCommand::ApplyWhatIf);
+    let mut branch = session.target().to_sandbox();
+    run_until_idle(&mut branch);
+    assert_eq!(branch.api().objects().pods.len(), 0);
+
+    session.command(NavigateCommand::ToBranch(0));
+    assert_eq!(session.target().to_sandbox().api().objects().pods.unassigned().len(), 1);
+}
+
 fn result(session: &mut SandboxBackend) -> WhatIfStatus {
     loop {
         match &session.what_if().expect("a query").status {

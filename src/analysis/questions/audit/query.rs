@@ -17,7 +17,7 @@ use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 use crate::cluster::ClusterState;
 use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
-use crate::whatif::{MAX_BACKLOG, ProblemCause, Run, Sampling, Verdict, has_unscheduled_manifest};
+use crate::whatif::{MAX_BACKLOG, ProblemCause, Run, Sampling, StartedCluster, Verdict};
 
 /// Simulates every [`Disruption`] from the same state. Progress is in percent, of the checks and then of the search.
 #[derive(Clone, Debug)]
@@ -54,9 +54,13 @@ impl AuditQuery {
         let sampling = if self.is_exhaustive { Sampling::All } else { Sampling::Screening };
         let runner = Runner::new(self.workers, sampling, job, total_work(base));
 
-        let has_backlog = objects.pods.unassigned().len() > MAX_BACKLOG && base.can_step();
-        let has_run_first = has_backlog || has_unscheduled_manifest(base);
-        let start = if has_run_first { Run::settled(base, &runner.subtask())? } else { scratch_copy(base) };
+        let started = StartedCluster::of(base, &runner.subtask())?;
+        let current = started.as_ref().map_or(base, |it| &it.sandbox);
+        // Each check would otherwise attempt all of these pods again.
+        let has_run_first =
+            current.api().objects().pods.unassigned().len() > MAX_BACKLOG && current.can_step();
+        let start =
+            if has_run_first { Run::settled(current, &runner.subtask())? } else { scratch_copy(current) };
 
         let (mut checks, warnings) = run_checks(&start, &runner)?;
         let unmet_rules = UnmetRule::all(ClusterState::of(base), |workload| self.scope.includes(workload));
@@ -85,6 +89,7 @@ impl AuditQuery {
             acceptance,
             removal: None,
             has_run_first,
+            startup: started.map(|it| it.startup).unwrap_or_default(),
             warnings,
         };
         if report.verdict() != Verdict::Unknown {

@@ -9,7 +9,7 @@ use super::removal::RemovalPlan;
 use super::scope::Acceptance;
 use crate::placement::UnmetRule;
 use crate::warnings::Warnings;
-use crate::whatif::Verdict;
+use crate::whatif::{Startup, Verdict};
 
 /// The result of an audit.
 #[derive(Clone, Debug, PartialEq)]
@@ -28,6 +28,8 @@ pub struct AuditReport {
     pub removal: Option<RemovalPlan>,
     /// Whether the scheduler ran until it was idle before the checks, as it does with `--run`.
     pub has_run_first: bool,
+    /// The pods that were started before the checks.
+    pub startup: Startup,
     /// The warnings of all checks.
     pub warnings: Warnings,
 }

@@ -10,7 +10,7 @@ use super::removal::RemovalPlan;
 use super::report::AuditReport;
 use crate::causes::Cause;
 use crate::cluster::control_plane::Outage;
-use crate::whatif::text::{blocker_advice, cause_message};
+use crate::whatif::text::{blocker_advice, cause_message, startup_message};
 use crate::whatif::{Blocker, Certainty, Harm, Problem, ProblemCause, Verdict};
 use crate::wording::{counted, listed};
 
@@ -124,6 +124,7 @@ pub fn notes(report: &AuditReport) -> Vec<String> {
     let of_limits =
         format!("Not certain in some checks: {}.", Vec::from_iter(limits.iter().copied()).join(", "));
     let waiting = waiting_sentence(report).unwrap_or_default();
+    let startup = startup_message(&report.startup).unwrap_or_default();
 
     let notes = [
         (!waiting.is_empty() && !report.findings.is_empty(), &*waiting),
@@ -140,6 +141,7 @@ pub fn notes(report: &AuditReport) -> Vec<String> {
             "A drain that does not finish is left out, because of --namespace or --accept.",
         ),
         (report.has_run_first, "The Pending pods that fit were scheduled before the checks, as with --run."),
+        (!startup.is_empty(), &*startup),
         (report.checks.is_empty(), "To include the nodes, add the output of: kubectl get nodes -o yaml"),
         (
             !report.checks.is_empty() && report.checks_of(DisruptionKind::ZoneOutage).next().is_none(),

@@ -90,9 +90,7 @@ pub fn notes(report: &WhatIfReport, detail: Detail, n_refusals: usize) -> Vec<St
     notes.extend(report.static_pods.iter().map(|pod| {
         format!("{pod} is a static pod, and keeps running. To stop it, remove its manifest from the node.")
     }));
-    if report.has_run_first {
-        notes.push("The Pending pods that fit were scheduled before the change, as with --run.".to_owned());
-    }
+    notes.extend(text::startup_message(&report.startup));
     notes.extend(report.missed_requeue.iter().map(ToString::to_string));
     notes.extend(text::refusals(&report.growth, n_refusals));
 

@@ -23,6 +23,7 @@ mod repair;
 mod report;
 mod runs;
 mod simulation;
+mod start;
 mod summary;
 pub mod text;
 pub mod version;
@@ -41,10 +42,10 @@ pub(crate) use peers::services_of;
 pub use problem::{Certainty, Harm, Problem};
 pub use problem_cause::ProblemCause;
 pub use query::WhatIfQuery;
-pub(crate) use query::{
-    MAX_BACKLOG, Sampling, effects_since, has_unscheduled_manifest, simulate, warnings_on_success,
-};
+pub(crate) use query::{MAX_BACKLOG, Sampling, effects_since, simulate, warnings_on_success};
 pub use repair::RepairOutcome;
 pub use report::{Verdict, WhatIfReport};
 pub use runs::{Chance, Runs};
 pub(crate) use simulation::Run;
+pub(crate) use start::StartedCluster;
+pub use start::Startup;

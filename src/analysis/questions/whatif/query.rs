@@ -15,7 +15,6 @@ use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::store::{CreateRejection, ObjectRef};
 use schedscope_sandbox::variation::Variation;
-use schedscope_sandbox::workloads::WorkloadOrigin;
 
 use super::actions::{actions, successes};
 use super::availability::compare_runs;
@@ -34,6 +33,7 @@ use super::repair::Repair;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
 use super::simulation::{Run, apply_edit};
+use super::start::StartedCluster;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
 use crate::causes::{Cause, Causes, find_causes};
@@ -60,13 +60,11 @@ impl Analysis for WhatIfQuery {
     type Report = WhatIfReport;
 
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<WhatIfReport, AnalysisError> {
-        let has_run_first = has_unscheduled_manifest(base)
-            && !Changes::new(&working_copy(base), self.edits.clone())?.vacated.is_empty();
-        let settled = has_run_first.then(|| Run::settled(base, job)).transpose()?;
-        let base = settled.as_ref().unwrap_or(base);
+        let started = StartedCluster::before(&self.edits, base, job)?;
+        let base = started.as_ref().map_or(base, |it| &it.sandbox);
 
         let (mut report, _) = simulate(base, self.edits, Sampling::All, job)?;
-        report.has_run_first = has_run_first;
+        report.startup = started.as_ref().map(|it| it.startup.clone()).unwrap_or_default();
 
         // A node is also drained to find out why it is not scaled down. If its pods need another, that is the reason.
         let is_unneeded = report.verdict().is_positive() && report.growth.waiting.is_empty();
@@ -79,24 +77,6 @@ impl Analysis for WhatIfQuery {
         }
         Ok(report)
     }
-}
-
-/// Returns whether the sandbox has created the pods of a handwritten workload, and has scheduled none of them.
-///
-/// Such a workload stands for one that runs. Until it is scheduled, the loss of any node would appear to be safe for it.
-pub(crate) fn has_unscheduled_manifest(sandbox: &Sandbox) -> bool {
-    let workloads = sandbox.workloads();
-    let mut handwritten = workloads.iter().filter(|it| {
-        it.origin == WorkloadOrigin::Manifest
-            && it.is_simulated
-            && it.workload.metadata.controller().is_none()
-    });
-
-    sandbox.can_step()
-        && handwritten.any(|it| {
-            let pods = workloads.pods(it.workload);
-            !pods.is_empty() && pods.iter().all(|pod| !pod.is_assigned())
-        })
 }
 
 /// Which variations a query runs.

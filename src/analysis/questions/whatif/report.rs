@@ -20,6 +20,7 @@ use super::measures::Totals;
 use super::problem::{Harm, Problem};
 use super::repair::RepairOutcome;
 use super::runs::Runs;
+use super::start::Startup;
 use crate::causes::WorkloadName;
 use crate::cluster::control_plane::{ComponentState, Outage};
 use crate::placement::UnmetRule;
@@ -114,8 +115,8 @@ pub struct WhatIfReport {
     pub violated_budgets: Vec<BudgetViolation>,
     /// The pods that only the periodic flush gets scheduled.
     pub missed_requeue: Option<MissedRequeue>,
-    /// Whether the scheduler ran until it was idle before the changes, as it does with `--run`.
-    pub has_run_first: bool,
+    /// The pods that were started before the changes.
+    pub startup: Startup,
     /// The static pods whose mirrors the changes delete. They keep running.
     pub static_pods: Vec<NamespacedName>,
     /// What is not simulated, and can change this answer.

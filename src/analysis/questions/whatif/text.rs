@@ -15,6 +15,7 @@ use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
 use super::limits::Limit;
 use super::problem_cause::ProblemCause;
+use super::start::Startup;
 pub use super::summary::summary;
 use crate::causes::Cause;
 use crate::cluster::control_plane::{ComponentState, Outage};
@@ -65,6 +66,20 @@ pub(super) fn members_message(Availability { workload, members, .. }: &Availabil
 pub(super) fn time_range((shortest, longest): (Duration, Duration), separator: &str) -> String {
     let [from, to] = [shortest, longest].map(format_age);
     if from == to { to } else { format!("{from}{separator}{to}") }
+}
+
+/// Returns the note on the pods that were started first, unless there are none.
+pub(crate) fn startup_message(Startup { pods, n_victims, .. }: &Startup) -> Option<String> {
+    let started = pods_that(
+        pods.len(),
+        "had not run yet, and was started first",
+        "had not run yet, and were started first",
+    );
+    match (pods.len(), n_victims) {
+        (0, _) => None,
+        (_, 0) => Some(format!("{started}.")),
+        (_, n) => Some(format!("{started}, which preempted {}.", counted(*n, "pod"))),
+    }
 }
 
 /// Returns the clause for `n` pods with an outcome, such as `2 pods are rescheduled`.

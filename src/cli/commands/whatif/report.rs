@@ -55,6 +55,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         },
         "changes": report.edits.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "messages": report.messages,
+        "startedFirst": names(&report.startup.pods),
         "drain": report.drain.as_ref().map(|drain| drain_document(drain, kubectl)),
         "upgrade": report.upgrade().map(|it| json!({"nodes": it.nodes, "inPlace": it.is_in_place, "replaced": it.n_replaced, "stopsAt": it.stops_at()})),
         "ifReplaced": report.repair.as_ref().map(|it| json!({"groups": it.groups, "verdict": it.verdict.code()})),

@@ -1,0 +1,99 @@
+//! The pods that do not run only because the simulation has not advanced.
+//!
+//! A cluster schedules a pod within milliseconds, so a pod that its input shows as Pending is part of its state. A
+//! sandbox stands still until someone steps it. Its own pods are then Pending although they stand for pods that run:
+//! three replicas of a handwritten Deployment are on no node, and losing every node would appear to be safe for them.
+//!
+//! [`UnstartedPods`] tells the two apart, and follows a run until those pods have started or fit nowhere. The run ends
+//! there instead of when the sandbox is idle, so that Jobs do not finish and a scenario does not reach its end.
+
+use std::collections::BTreeSet;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::{NamespacedName, Object};
+
+use crate::Sandbox;
+use crate::store::eviction::counts_as_ready;
+use crate::store::unstructured::storage::is_generated_uid;
+use crate::workloads::Owner;
+
+/// The handwritten pods, and those of simulated controllers, that wait for a scheduling cycle or for their start.
+#[derive(Clone, Debug)]
+pub struct UnstartedPods {
+    pods: BTreeSet<NamespacedName>,
+    /// Their controllers. A StatefulSet creates its next pod only once the previous one is available.
+    controllers: BTreeSet<String>,
+}
+
+impl UnstartedPods {
+    /// Finds the pods. Returns `None` if there are none.
+    pub fn of(sandbox: &Sandbox) -> Option<Self> {
+        let all = &sandbox.api().objects().pods;
+        // Without kubelets, a pod runs as soon as it is bound.
+        let bound = sandbox.api().has_kubelets().then(|| all.values().filter(|pod| pod.is_assigned()));
+        let starting = bound.into_iter().flatten().filter(|pod| pod.status.phase != "Running");
+
+        let pods = all.unassigned().values().chain(starting);
+        let pods: Vec<_> =
+            pods.filter(|pod| is_simulated(sandbox, pod) && is_under_way(sandbox, pod)).collect();
+        (!pods.is_empty()).then(|| Self {
+            pods: pods.iter().map(|pod| pod.key()).collect(),
+            controllers: pods.iter().filter_map(|pod| Some(pod.metadata.controller()?.uid.clone())).collect(),
+        })
+    }
+
+    /// Returns those of the pods that exist in `sandbox`, sorted by name.
+    pub fn pods<'a>(&'a self, sandbox: &'a Sandbox) -> impl Iterator<Item = &'a Pod> {
+        self.pods.iter().filter_map(|key| sandbox.api().objects().pods.get(key)).map(|pod| &**pod)
+    }
+
+    /// Processes a step of a run. Returns whether the run has to continue.
+    pub fn follow(&mut self, sandbox: &Sandbox) -> bool {
+        for event in sandbox.last_events() {
+            if let WatchEvent::Added(Object::Pod(pod)) = event
+                && pod.metadata.controller().is_some_and(|it| self.controllers.contains(&it.uid))
+            {
+                self.pods.insert(pod.key());
+            }
+        }
+
+        sandbox.can_step()
+            || self.pods(sandbox).any(|pod| is_under_way(sandbox, pod))
+            || self.pods(sandbox).any(|pod| awaits_next_ordinal(sandbox, pod))
+    }
+}
+
+/// Whether a pod exists in no cluster. An input can describe a pod of a cluster without its UID.
+fn is_simulated(sandbox: &Sandbox, pod: &Pod) -> bool {
+    is_generated_uid(pod.uid())
+        && sandbox.inventory().pending_pod(pod).is_none_or(|it| is_generated_uid(&it.uid))
+}
+
+/// Whether a pod is neither ready nor left in unschedulablePods without a nominated node.
+fn is_under_way(sandbox: &Sandbox, pod: &Pod) -> bool {
+    let scheduler = sandbox.scheduler();
+    if pod.is_terminating() {
+        false
+    } else if pod.is_assigned() {
+        sandbox.api().has_kubelets() && !counts_as_ready(sandbox.api(), pod)
+    } else {
+        scheduler.has_profile(&pod.spec.scheduler_name)
+            && (scheduler.unschedulable_plugins(pod.uid()).is_none()
+                || !pod.status.nominated_node_name.is_empty())
+    }
+}
+
+/// Whether the pod's StatefulSet has placed all of its pods, and waits for `minReadySeconds` before it creates another.
+fn awaits_next_ordinal(sandbox: &Sandbox, pod: &Pod) -> bool {
+    let workloads = sandbox.workloads();
+    let Some(Owner::Workload(owner)) = workloads.owners(pod).pop() else { return false };
+
+    owner.workload.kind() == WorkloadKind::StatefulSet
+        && owner.workload.min_ready_seconds() > 0
+        && workloads
+            .progress(owner.workload)
+            .is_some_and(|it| it.pods.len() < it.desired && it.rejection.is_none())
+        && workloads.pods(owner.workload).iter().all(|pod| pod.is_assigned())
+}
