@@ -54,6 +54,8 @@ impl InputGroup {
     /// Like `continues_with`, for an input of which only the [kind](crate::lazy::LazyInput::kind) is decoded.
     pub fn continues_with_kind(&self, at: Time, kind: InputGroupKind) -> bool {
         match self.kind {
+            // A sandbox's controllers update objects, such as a budget's status, before they create the initial pods.
+            InputGroupKind::Load if kind == InputGroupKind::Other => self.at == at,
             InputGroupKind::Load => {
                 kind.at_start() == InputGroupKind::Load && at.saturating_since(self.at) < MAX_LOAD_PAUSE
             }

@@ -423,6 +423,17 @@ fn every_position_in_a_recording_of_handwritten_pods_has_the_same_verdict() {
 }
 
 #[test]
+fn the_start_of_a_recording_has_the_pods_of_a_handwritten_workload_with_a_budget() {
+    let budget = "---\napiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: pay}\n\
+        spec: {minAvailable: 3, selector: {matchLabels: {app: pay}}}\n";
+    let dir = TestDir::with(&[("cluster.yaml", &(handwritten("Deployment", "") + budget))]);
+    assert_eq!(dir.run(&["run", "-f", "cluster.yaml", "--record", "pay.rec"]).code, 0);
+
+    let output = dir.run(&["whatif", "drain", "b", "--rec", "pay.rec@start"]);
+    assert!(output.stdout.starts_with("BLOCKED"), "{}", output.stdout);
+}
+
+#[test]
 fn a_pod_stays_pending_if_a_cluster_has_it_or_the_change_is_about_its_placement() {
     let owner =
         ", ownerReferences: [{apiVersion: batch/v1, kind: Job, name: pay, uid: u1, controller: true}]";
