@@ -65,24 +65,28 @@ impl UnstartedPods {
     }
 }
 
-/// Whether a pod exists in no cluster. An input can describe a pod of a cluster without its UID.
+/// Whether a pod is handwritten or was created by a sandbox, as opposed to one that the input shows in a cluster.
 fn is_simulated(sandbox: &Sandbox, pod: &Pod) -> bool {
-    is_generated_uid(pod.uid())
-        && sandbox.inventory().pending_pod(pod).is_none_or(|it| is_generated_uid(&it.uid))
+    let inventory = sandbox.inventory();
+    // A recording lists all of its Pending pods, so only the UID shows where one is from.
+    is_generated_uid(pod.uid()) && (inventory.has_only_watches || inventory.pending_pod(pod).is_none())
 }
 
-/// Whether a pod is neither ready nor left in unschedulablePods without a nominated node.
+/// Whether a pod is not ready yet, and has not been left in unschedulablePods with nothing to wait for.
 fn is_under_way(sandbox: &Sandbox, pod: &Pod) -> bool {
+    let api = sandbox.api();
     let scheduler = sandbox.scheduler();
     if pod.is_terminating() {
-        false
-    } else if pod.is_assigned() {
-        sandbox.api().has_kubelets() && !counts_as_ready(sandbox.api(), pod)
-    } else {
-        scheduler.has_profile(&pod.spec.scheduler_name)
-            && (scheduler.unschedulable_plugins(pod.uid()).is_none()
-                || !pod.status.nominated_node_name.is_empty())
+        return false;
     }
+    if pod.is_assigned() {
+        return api.has_kubelets() && !counts_as_ready(api, pod);
+    }
+
+    // A terminating pod may free the room that this one lacks, also if it is the victim of another.
+    let may_get_room = api.has_terminating_pods() || !pod.status.nominated_node_name.is_empty();
+    scheduler.has_profile(&pod.spec.scheduler_name)
+        && (may_get_room || scheduler.unschedulable_plugins(pod.uid()).is_none())
 }
 
 /// Whether the pod's StatefulSet has placed all of its pods, and waits for `minReadySeconds` before it creates another.

@@ -437,9 +437,13 @@ fn the_start_of_a_recording_has_the_pods_of_a_handwritten_workload_with_a_budget
 fn a_pod_stays_pending_if_a_cluster_has_it_or_the_change_is_about_its_placement() {
     let owner =
         ", ownerReferences: [{apiVersion: batch/v1, kind: Job, name: pay, uid: u1, controller: true}]";
-    for (metadata, change) in
-        [(", uid: u1", "drain a"), (owner, "drain a"), ("", "cordon a"), ("", "taint a k:NoSchedule")]
-    {
+    for (metadata, change) in [
+        (", uid: u1", "drain a"),
+        (", uid: pod/default/pay", "drain a"),
+        (owner, "drain a"),
+        ("", "cordon a"),
+        ("", "taint a k:NoSchedule"),
+    ] {
         let dir = TestDir::with(&[("cluster.yaml", &bare_pod(metadata))]);
         let line = format!("whatif {change} -f cluster.yaml -o json");
         let report: Value =

@@ -338,6 +338,13 @@ fn deleting_a_handwritten_pod_removes_it_from_its_node() {
 }
 
 #[test]
+fn a_handwritten_pod_gets_the_room_of_a_terminating_one_before_its_node_is_drained() {
+    let leaving = pod("old", "1", ", deletionTimestamp: '2026-01-01T00:00:20Z'", ", nodeName: a");
+    let report = what_if(&[&nodes(&["1"]), &leaving, &pod("new", "1", "", "")], "drain a");
+    assert_eq!(effects(&report), ["new lost"]);
+}
+
+#[test]
 fn a_handwritten_pod_preempts_before_its_node_is_drained() {
     let important = pod("important", "1", "", ", priority: 10");
     let report = what_if(&[&nodes(&["1"]), &pod("old", "1", "", ", nodeName: a"), &important], "drain a");

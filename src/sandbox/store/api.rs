@@ -605,6 +605,11 @@ impl SandboxApi {
         Ok(())
     }
 
+    /// Whether a pod is within its grace period.
+    pub(crate) fn has_terminating_pods(&self) -> bool {
+        !self.terminating.is_empty()
+    }
+
     /// Returns the time at which the next terminating pod is removed, or released from its quotas.
     pub fn next_timeout(&self) -> Option<Time> {
         if self.has_kubelets {

@@ -63,7 +63,7 @@ impl AuditQuery {
             if has_run_first { Run::settled(current, &runner.subtask())? } else { scratch_copy(current) };
 
         let (mut checks, warnings) = run_checks(&start, &runner)?;
-        let unmet_rules = UnmetRule::all(ClusterState::of(base), |workload| self.scope.includes(workload));
+        let unmet_rules = UnmetRule::all(ClusterState::of(current), |workload| self.scope.includes(workload));
         for problem in checks.iter_mut().flat_map(|check| &mut check.problems) {
             if let ProblemCause::Colocated { has_unmet_rule, .. } = &mut problem.cause {
                 *has_unmet_rule =
