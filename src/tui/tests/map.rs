@@ -252,6 +252,17 @@ fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
 }
 
 #[test]
+fn what_if_shows_the_load_of_the_pods_that_it_started_first() {
+    let manifest = [node("a", "4"), node("b", "1"), pod("new", "3", "", "")].concat();
+    let mut shell = after_what_if_in(SandboxBackend::new(sandbox(&manifest)), "audit");
+    assert_has(&screen(&mut shell, (120, 36)), &["cpu 75%"]);
+
+    let manifest = manifest + &pod("old", "1", "", ", nodeName: b");
+    let mut shell = after_what_if_in(SandboxBackend::new(sandbox(&manifest)), "drain b");
+    assert_has(&screen(&mut shell, (120, 36)), &["1 pod had not run yet", "cpu 75%"]);
+}
+
+#[test]
 #[ignore = "slow"]
 fn five_thousand_nodes_fit_a_small_screen_and_a_single_cordon_stays_visible() {
     let manifest = pool("general", 4_000, "4", "")

@@ -1,5 +1,7 @@
 //! The state from which a what-if starts, if the sandbox has [`UnstartedPods`].
 
+use std::sync::Arc;
+
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_sandbox::Sandbox;
@@ -8,6 +10,7 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::{RunStep, run_with_observer};
 use schedscope_sandbox::unstarted_pods::UnstartedPods;
 use schedscope_sandbox::workloads::Owner;
+use schedscope_scheduler::framework::NodeInfo;
 
 use super::changes::Changes;
 use super::simulation::apply_edit;
@@ -15,12 +18,14 @@ use crate::analysis::{AnalysisError, scratch_copy};
 use crate::rollout::working_copy;
 
 /// What was simulated before the changes, so that the [`UnstartedPods`] run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Startup {
     /// The pods that got a node, sorted by name.
     pub pods: Vec<NamespacedName>,
     /// The number of pods that they preempted, which the simulation of the changes no longer has.
     pub n_victims: usize,
+    /// The nodes with their pods at the end, sorted by name. `None` if nothing was started.
+    pub nodes: Option<Vec<Arc<NodeInfo>>>,
     /// The steps that take the sandbox there.
     pub steps: Vec<RunStep>,
 }
@@ -66,9 +71,14 @@ impl StartedCluster {
         job.check()?;
 
         let pods: Vec<_> = unstarted.pods(&sandbox).filter(|pod| pod.is_assigned()).map(Pod::key).collect();
+        if pods.is_empty() {
+            return Ok(None);
+        }
+
         let n_victims = sandbox.scheduler().counts().preempted - base.scheduler().counts().preempted;
         let n_victims = usize::try_from(n_victims).unwrap_or(usize::MAX);
-        Ok((!pods.is_empty()).then_some(Self { sandbox, startup: Startup { pods, n_victims, steps } }))
+        let nodes = Some(sandbox.scheduler().view().nodes);
+        Ok(Some(Self { sandbox, startup: Startup { pods, n_victims, nodes, steps } }))
     }
 }
 

@@ -9,7 +9,7 @@ use schedscope_analysis::causes::{DiagnosisOutcome, Funnel, FunnelRow, Obstacle,
 use schedscope_analysis::pending::PendingReason;
 use schedscope_analysis::traces;
 use schedscope_analysis::traces::{DecisionMode, FilterSummary};
-use schedscope_analysis::whatif::{Harm, PodOutcome, WhatIfReport};
+use schedscope_analysis::whatif::{Harm, PodOutcome, Startup, WhatIfReport};
 use schedscope_analysis::wording::{amount, counted};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::workload_name::apparent_owner;
@@ -507,7 +507,7 @@ impl Layer {
 
     fn of_audit(report: &AuditReport, view: &SessionView) -> Self {
         let mut layer =
-            Self::blank(view.scheduler.nodes.clone(), String::from("if each node fails or is drained"));
+            Self::blank(nodes_after(&report.startup, view), String::from("if each node fails or is drained"));
         let classes: [(&[Option<Harm>], Sign, &str); 5] = [
             (&[Some(Harm::Blocked)], Sign::Blocked, "cannot be drained"),
             (&[Harm::Down, Harm::Disrupted, Harm::Downtime].map(Some), Sign::Disrupted, "harmful to lose"),
@@ -538,7 +538,7 @@ impl Layer {
     }
 
     fn of_what_if(report: &WhatIfReport, view: &SessionView) -> Self {
-        let mut layer = Self::blank(view.scheduler.nodes.clone(), String::from("simulated moves"));
+        let mut layer = Self::blank(nodes_after(&report.startup, view), String::from("simulated moves"));
         let mut lost = BTreeMap::<usize, usize>::new();
         let mut gained = BTreeMap::<usize, usize>::new();
         let mut blocked = BTreeSet::new();
@@ -560,10 +560,13 @@ impl Layer {
             }
             if let Some(to) = to {
                 *gained.entry(to).or_default() += 1;
-                let arriving = layer.arriving.entry(to).or_default();
-                if let Some(pod) = view.scheduler.pods.get(&effect.pod) {
-                    arriving.push(Arc::new(PodInfo::new(Arc::clone(pod))));
-                }
+
+                // The view lacks the pods that a StatefulSet created during the startup.
+                let on_node = from
+                    .and_then(|from| layer.nodes[from].pods().iter().find(|it| it.pod.key() == effect.pod));
+                let pod = view.scheduler.pods.get(&effect.pod).or(on_node.map(|it| &it.pod));
+                let pod = pod.map(|pod| Arc::new(PodInfo::new(Arc::clone(pod))));
+                layer.arriving.entry(to).or_default().extend(pod);
             }
         }
 
@@ -594,6 +597,11 @@ impl Layer {
         layer.paint_counted(&unchanged, Sign::Unchanged, "unchanged");
         Self { have_left: true, ..layer }
     }
+}
+
+/// Returns the nodes from which a what-if or an audit has started.
+fn nodes_after(startup: &Startup, view: &SessionView) -> Vec<Arc<NodeInfo>> {
+    startup.nodes.as_ref().unwrap_or(&view.scheduler.nodes).clone()
 }
 
 fn as_level(percent: i64) -> u8 {
