@@ -11,19 +11,19 @@ use std::collections::BTreeSet;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::workloads::{Workload, WorkloadKind};
 use schedscope_api::{NamespacedName, Object};
 
 use crate::Sandbox;
 use crate::store::eviction::counts_as_ready;
 use crate::store::unstructured::storage::is_generated_uid;
-use crate::workloads::Owner;
 
 /// The handwritten pods, and those of simulated controllers, that wait for a scheduling cycle or for their start.
 #[derive(Clone, Debug)]
 pub struct UnstartedPods {
     pods: BTreeSet<NamespacedName>,
-    /// Their controllers. A StatefulSet creates its next pod only once the previous one is available.
+    /// The UIDs of their controllers, and of the StatefulSets that are between two pods. A StatefulSet creates its next
+    /// pod only once the previous one is available.
     controllers: BTreeSet<String>,
 }
 
@@ -38,10 +38,18 @@ impl UnstartedPods {
         let pods = all.unassigned().values().chain(starting);
         let pods: Vec<_> =
             pods.filter(|pod| is_simulated(sandbox, pod) && is_under_way(sandbox, pod)).collect();
-        (!pods.is_empty()).then(|| Self {
-            pods: pods.iter().map(|pod| pod.key()).collect(),
-            controllers: pods.iter().filter_map(|pod| Some(pod.metadata.controller()?.uid.clone())).collect(),
-        })
+
+        let owners = pods.iter().filter_map(|pod| Some(pod.metadata.controller()?.uid.clone()));
+        let controllers: BTreeSet<_> = owners
+            .chain(sets_awaiting_next_ordinal(sandbox).map(|set| set.metadata.uid.to_string()))
+            .collect();
+        (!pods.is_empty() || !controllers.is_empty())
+            .then(|| Self { pods: pods.iter().map(|pod| pod.key()).collect(), controllers })
+    }
+
+    /// Whether a workload is the direct controller of one of the pods, which it may not have created yet.
+    pub fn has_controller(&self, workload: &Workload) -> bool {
+        self.controllers.contains(&*workload.metadata.uid)
     }
 
     /// Returns those of the pods that exist in `sandbox`, sorted by name.
@@ -61,7 +69,7 @@ impl UnstartedPods {
 
         sandbox.can_step()
             || self.pods(sandbox).any(|pod| is_under_way(sandbox, pod))
-            || self.pods(sandbox).any(|pod| awaits_next_ordinal(sandbox, pod))
+            || sets_awaiting_next_ordinal(sandbox).any(|set| self.has_controller(set))
     }
 }
 
@@ -89,15 +97,20 @@ fn is_under_way(sandbox: &Sandbox, pod: &Pod) -> bool {
         && (may_get_room || scheduler.unschedulable_plugins(pod.uid()).is_none())
 }
 
-/// Whether the pod's StatefulSet has placed all of its pods, and waits for `minReadySeconds` before it creates another.
-fn awaits_next_ordinal(sandbox: &Sandbox, pod: &Pod) -> bool {
+/// Returns the StatefulSets that have placed all of their pods, and wait for `minReadySeconds` before they create another.
+fn sets_awaiting_next_ordinal(sandbox: &Sandbox) -> impl Iterator<Item = &Workload> {
     let workloads = sandbox.workloads();
-    let Some(Owner::Workload(owner)) = workloads.owners(pod).pop() else { return false };
+    let is_waiting = move |set: &&Workload| {
+        workloads.progress(set).is_some_and(|it| {
+            it.pods.len() < it.desired
+                && it.rejection.is_none()
+                && it.pods.iter().all(|it| it.pod.is_assigned())
+                && it.pods.iter().any(|it| is_simulated(sandbox, &it.pod))
+        })
+    };
 
-    owner.workload.kind() == WorkloadKind::StatefulSet
-        && owner.workload.min_ready_seconds() > 0
-        && workloads
-            .progress(owner.workload)
-            .is_some_and(|it| it.pods.len() < it.desired && it.rejection.is_none())
-        && workloads.pods(owner.workload).iter().all(|pod| pod.is_assigned())
+    let simulated = workloads.iter().filter(|it| it.is_simulated).map(|it| it.workload);
+    simulated
+        .filter(|it| it.kind() == WorkloadKind::StatefulSet && it.min_ready_seconds() > 0)
+        .filter(is_waiting)
 }

@@ -3,11 +3,13 @@
 use schedscope_analysis::document::Detail;
 use schedscope_analysis::whatif::{DrainNote, Verdict, WhatIfQuery, WhatIfReport, document, text};
 use schedscope_analysis::{Analysis, AnalysisError};
+use schedscope_api::Duration;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::shell::ConnectionFlags;
+use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::edit::parse::parse;
 use schedscope_sandbox::job::JobHandle;
-use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+use schedscope_sandbox::testkit::sandboxes::{apply, node, pod, sandbox};
 
 const NOT_READY: &str = "{phase: Running, conditions: [{type: Ready, status: 'False'}]}";
 const EMPTY_DIR: &str = ", volumes: [{name: tmp, emptyDir: {}}]";
@@ -351,6 +353,27 @@ fn a_handwritten_pod_preempts_before_its_node_is_drained() {
     assert_eq!(effects(&report), ["important lost"]);
     let notes = document::notes(&report, Detail::Normal, 0);
     assert_eq!(notes, ["1 pod had not run yet, and was started first, which preempted 1 pod."]);
+}
+
+#[test]
+fn a_stateful_set_that_waits_for_min_ready_seconds_creates_its_other_pods_before_a_drain() {
+    let set = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\n\
+        spec: {replicas: 3, minReadySeconds: 60, selector: {matchLabels: {app: db}}, template: \
+        {metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: i}]}}}\n";
+    let mut cluster = sandbox(&nodes(&["2"])).with_controllers(Controllers::new(1));
+    apply(&mut cluster, set);
+    cluster.step_cycle();
+    cluster.advance_time_to(cluster.now() + Duration::from_secs(30));
+    let pods = cluster.api().objects().pods.values();
+    assert_eq!(pods.map(|pod| pod.status.phase.as_str()).collect::<Vec<_>>(), ["Running"]);
+
+    for change in ["drain a", "rollout restart sts/db"] {
+        let edits = parse(&change.split(' ').collect::<Vec<_>>(), &|name| Err(name.into())).unwrap();
+        let report = WhatIfQuery { edits }.run(&cluster, &JobHandle::default()).unwrap();
+
+        let started: Vec<_> = report.startup.pods.iter().map(|pod| &*pod.name).collect();
+        assert_eq!(started, ["db-1", "db-2"], "{change}");
+    }
 }
 
 #[test]

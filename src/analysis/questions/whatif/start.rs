@@ -109,5 +109,6 @@ fn disrupts(edits: &[Edit], base: &Sandbox, unstarted: &UnstartedPods) -> Result
             .get(&pod.key())
             .is_none_or(|it| it.uid() != pod.uid() || it.is_terminating())
     };
-    Ok(unstarted.pods(base).any(|pod| is_removed(pod) || is_edited(pod)))
+    Ok(unstarted.pods(base).any(|pod| is_removed(pod) || is_edited(pod))
+        || edited.iter().any(|it| unstarted.has_controller(it.workload)))
 }
