@@ -422,6 +422,60 @@ fn every_position_in_a_recording_of_handwritten_pods_has_the_same_verdict() {
     }
 }
 
+/// Records a run, and checks that draining both nodes of the recording loses `n_pods` pods at each position.
+fn assert_pods_at_positions(dir: &TestDir, run: &str, positions: &[&str], n_pods: usize) {
+    let line = format!("run {run} --record pay.rec");
+    let recorded = dir.run(&line.split_whitespace().collect::<Vec<_>>());
+    assert_eq!(recorded.code, 0, "{recorded:?}");
+
+    for position in positions {
+        let output =
+            dir.run(&["whatif", "drain", "a", "b", "--rec", &format!("pay.rec@{position}"), "-o", "json"]);
+        let report: Value = serde_json::from_str(&output.stdout).unwrap();
+
+        assert_eq!(report["pods"].as_array().unwrap().len(), n_pods, "{run} at {position}: {report}");
+        assert_eq!(output.code, 1, "{run} at {position}");
+    }
+}
+
+#[test]
+fn every_position_in_a_recording_has_all_replicas_of_a_handwritten_stateful_set() {
+    for (spec, flags) in [("", ""), ("", "--controllers=all"), ("minReadySeconds: 30", "--controllers=all")] {
+        let dir = TestDir::with(&[("cluster.yaml", &handwritten("StatefulSet", spec))]);
+        let positions = ["start", "1", "2", "500ms", "10s", "40s", "end"];
+        assert_pods_at_positions(&dir, &format!("-f cluster.yaml {flags}"), &positions, 3);
+
+        // Three replicas fill both nodes, so neither can be drained.
+        for question in ["whatif drain a", "whatif drain b", "audit"] {
+            let line = format!("{question} --rec pay.rec@start");
+            let output = dir.run(&line.split(' ').collect::<Vec<_>>());
+            assert!(output.stdout.starts_with("DEGRADED"), "{line} {spec} {flags}: {}", output.stdout);
+        }
+    }
+}
+
+#[test]
+fn a_recording_has_the_new_scale_of_a_stateful_set() {
+    let cluster = handwritten("StatefulSet", "minReadySeconds: 30").replace("replicas: 3", "replicas: 1");
+    let scenario = "cluster: {files: cluster.yaml}\ncontrollers: {enabled: 'kubelets,workloads'}\nlasts: 5m\n\
+        steps:\n- {at: 2m, do: scale statefulset/pay 3}\n";
+    let dir = TestDir::with(&[("cluster.yaml", &cluster), ("scale.yaml", scenario)]);
+
+    assert_pods_at_positions(&dir, "--scenario scale.yaml", &["2m1s", "2m15s", "end"], 3);
+}
+
+#[test]
+fn every_position_in_a_recording_has_the_parallel_pods_of_a_job() {
+    let job = handwritten("Job", "completions: 6")
+        .replace("apps/v1", "batch/v1")
+        .replace("replicas", "parallelism")
+        .replace("  selector: {matchLabels: {app: pay}}\n", "")
+        .replace("{containers", "{restartPolicy: Never, containers");
+    let dir = TestDir::with(&[("cluster.yaml", &job)]);
+
+    assert_pods_at_positions(&dir, "-f cluster.yaml", &["start", "1", "2", "end"], 3);
+}
+
 #[test]
 fn the_start_of_a_recording_has_the_pods_of_a_handwritten_workload_with_a_budget() {
     let budget = "---\napiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: pay}\n\

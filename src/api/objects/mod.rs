@@ -81,7 +81,8 @@ pub use storage::{
 };
 pub use volume::Volume;
 pub use workloads::{
-    LabelSelectorSpec, MapSelectorSpec, ReplicaSet, ReplicationController, Service, StatefulSet,
+    LabelSelectorSpec, MapSelectorSpec, ReplicaSet, ReplicationController, ScaledSelectorSpec, Service,
+    StatefulSet,
 };
 
 use serde::{Deserialize, Deserializer};

@@ -32,10 +32,20 @@ api_types! {
     /// An `apps/v1` StatefulSet. Its selector determines the default topology spread constraints of its pods.
     pub struct StatefulSet {
         pub metadata: ObjectMeta,
-        pub spec: LabelSelectorSpec,
+        pub spec: ScaledSelectorSpec,
     }
 
-    /// `spec` of a ReplicaSet or a StatefulSet, which selects pods with a label selector.
+    /// `spec` of a StatefulSet, which selects pods with a label selector.
+    pub struct ScaledSelectorSpec {
+        /// No scheduler reads this. A StatefulSet creates and deletes its pods one at a time, so the pods in a
+        /// recording do not show how many it requires.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub replicas: Option<i32>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub selector: Option<LabelSelector>,
+    }
+
+    /// `spec` of a ReplicaSet, which selects pods with a label selector.
     pub struct LabelSelectorSpec {
         #[serde(skip_serializing_if = "Option::is_none")]
         pub selector: Option<LabelSelector>,

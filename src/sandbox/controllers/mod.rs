@@ -80,6 +80,8 @@ pub struct ClusterInput {
     node_groups: Vec<NodeGroup>,
     new_budgets: Vec<NamespacedName>,
     is_snapshot: bool,
+    /// Whether the objects are those of a running scheduler, whose controllers may have been at work.
+    is_resumed: bool,
 }
 
 impl ClusterInput {
@@ -115,7 +117,7 @@ impl ClusterInput {
             _ => false,
         };
         let objects: Vec<Object> = objects.iter().filter(|object| !is_binding(object)).collect();
-        Self::new(&objects, workloads, false)
+        Self { is_resumed: true, ..Self::new(&objects, workloads, false) }
     }
 }
 
@@ -262,20 +264,20 @@ impl Controllers {
             budgets.for_each(|key| controller.adopt(cx, key.clone()));
         }
 
-        let new = match self.input.take() {
-            Some(input) => workloads::loading::load(
-                &mut self.state.context(api, now),
-                input.workloads,
-                input.is_snapshot,
-            ),
-            None => Vec::new(),
-        };
+        let mut unfinished = Vec::new();
+        if let Some(input) = self.input.take() {
+            let cx = &mut self.state.context(api, now);
+            unfinished = workloads::loading::load(cx, input.workloads, input.is_snapshot);
+            if input.is_resumed {
+                unfinished.extend(workloads::loading::restore_scales(cx));
+            }
+        }
 
         if self.has_manager() {
             self.start_manager(api, now);
             workloads::simulate_all(&mut self.state.context(api, now));
         } else if self.is_running() {
-            new.iter().for_each(|key| workloads::simulate(&mut self.state.context(api, now), key));
+            unfinished.iter().for_each(|key| workloads::simulate(&mut self.state.context(api, now), key));
         }
 
         self.reconcile(api, now);

@@ -17,6 +17,7 @@ use super::store::{
 use super::{deployments, inference, operations, templates};
 use crate::controllers::context::ControllerContext;
 use crate::controllers::manager::pods::is_active;
+use crate::store::unstructured::storage::is_generated_uid;
 
 /// The workloads that are being loaded.
 type Loading = BTreeMap<WorkloadKey, (Workload, WorkloadOrigin)>;
@@ -71,6 +72,31 @@ pub(crate) fn load(
 
     keys.iter().for_each(|key| adopt(cx, key, is_snapshot));
     keys.into_iter().filter(|key| cx.workloads.get(key).is_some_and(|it| is_new(cx, it))).collect()
+}
+
+/// Gives its recorded scale to each inferred StatefulSet that a sandbox was scaling when it was recorded. Returns
+/// those StatefulSets, whose controllers have to continue.
+///
+/// A set whose pods are all from a cluster stays as it is, as it does in a dump.
+pub(crate) fn restore_scales(cx: &mut ControllerContext<'_>) -> Vec<WorkloadKey> {
+    let unreached_scale = |managed: &Arc<Managed>| {
+        let recorded = cx.api.objects().stateful_sets.get(&managed.workload.key())?.spec.replicas?;
+        let is_unreached = managed.kind() == WorkloadKind::StatefulSet
+            && managed.origin == WorkloadOrigin::Inferred
+            && managed.replicas() != recorded
+            && cx.workloads.pods_of(cx.api, managed.uid()).iter().any(|pod| is_generated_uid(pod.uid()));
+        is_unreached.then(|| (managed.key(), recorded))
+    };
+    let scales: Vec<_> = cx.workloads.iter().filter_map(unreached_scale).collect();
+
+    for (key, recorded) in &scales {
+        cx.workloads.edit(key, |managed| {
+            if let WorkloadSpec::StatefulSet(spec) = &mut Arc::make_mut(&mut managed.workload).spec {
+                spec.replicas = Some(*recorded);
+            }
+        });
+    }
+    scales.into_iter().map(|(key, _)| key).collect()
 }
 
 /// Whether two pods have the same owners. Such pods have similar names, so they are mostly adjacent in the store.

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use schedscope_api::objects::{
-    LabelSelectorSpec, MapSelectorSpec, Pod, ReplicaSet, ReplicationController, StatefulSet,
+    LabelSelectorSpec, MapSelectorSpec, Pod, ReplicaSet, ReplicationController, ScaledSelectorSpec,
+    StatefulSet,
 };
 use schedscope_api::template_digest::{RESTARTED_AT, have_same_template};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
@@ -139,7 +140,10 @@ pub(super) fn create_projection(cx: &mut ControllerContext<'_>, managed: &Manage
     let selector = workload.label_selector().cloned();
     let object: Object = match kind {
         Kind::ReplicaSet => ReplicaSet { metadata, spec: LabelSelectorSpec { selector } }.into(),
-        Kind::StatefulSet => StatefulSet { metadata, spec: LabelSelectorSpec { selector } }.into(),
+        Kind::StatefulSet => {
+            let spec = ScaledSelectorSpec { replicas: workload.replicas(), selector };
+            StatefulSet { metadata, spec }.into()
+        }
         _ => {
             let spec = MapSelectorSpec { selector: selector.unwrap_or_default().match_labels };
             ReplicationController { metadata, spec }.into()

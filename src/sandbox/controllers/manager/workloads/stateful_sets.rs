@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use schedscope_api::objects::{PersistentVolumeClaim, Pod};
+use schedscope_api::objects::{PersistentVolumeClaim, Pod, StatefulSet};
 use schedscope_api::workloads::{StatefulSetSpec, WorkloadSpec};
 use schedscope_api::{Kind, NamespacedName, Str};
 
@@ -23,6 +23,8 @@ use crate::store::ApiError;
 
 /// Reconciles a StatefulSet: scales it and, once no scaling is left to wait for, continues its rolling update.
 pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &StatefulSetSpec) {
+    update_projection(cx, managed);
+
     let set = ObservedSet::new(cx, managed, spec);
     if spec.update_strategy.is_recreate() && set.outdated_pods().next().is_some() {
         set.delete_outdated_pods(cx);
@@ -37,6 +39,18 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Sta
     let is_rolling = spec.update_strategy.type_ != "OnDelete" && !managed.is_held;
     if scaling == Scaling::Done && is_rolling {
         set.update_next_pod(cx);
+    }
+}
+
+/// Writes a new scale to the object that the scheduler receives, so that a recording has it.
+fn update_projection(cx: &mut ControllerContext<'_>, managed: &Managed) {
+    let Some(stored) = cx.api.objects().stateful_sets.get(&managed.workload.key()) else { return };
+
+    // A served API publishes the whole spec, with a new generation.
+    if !cx.api.is_served() && stored.spec.replicas.unwrap_or(1) != managed.replicas() {
+        let mut scaled = StatefulSet::clone(stored);
+        scaled.spec.replicas = Some(managed.replicas());
+        cx.api.write(scaled.into());
     }
 }
 
