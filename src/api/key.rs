@@ -12,6 +12,11 @@ pub type Str = Arc<str>;
 /// `metadata.uid`: distinguishes successive objects with the same name.
 pub type Uid = Arc<str>;
 
+/// Returns whether a UID is one that a sandbox has generated. Only those have a slash.
+pub fn is_generated_uid(uid: &str) -> bool {
+    uid.contains('/')
+}
+
 /// The namespace and name of an object. The namespace is empty for cluster-scoped objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct NamespacedName {

@@ -88,7 +88,7 @@ pub mod workloads;
 
 pub use digest::{Digest, Digestible};
 pub use go_text::{GoDuration, quoted as go_quoted};
-pub use key::{NamespacedName, Str, Uid};
+pub use key::{NamespacedName, Str, Uid, is_generated_uid};
 pub use pod_table::{PodChange, PodMap, PodTable};
 pub use quantity::Quantity;
 pub use rng::{Permutation, Rng};

@@ -12,11 +12,10 @@ use std::collections::BTreeSet;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::{Workload, WorkloadKind};
-use schedscope_api::{NamespacedName, Object};
+use schedscope_api::{NamespacedName, Object, is_generated_uid};
 
 use crate::Sandbox;
 use crate::store::eviction::counts_as_ready;
-use crate::store::unstructured::storage::is_generated_uid;
 
 /// The handwritten pods, and those of simulated controllers, that wait for a scheduling cycle or for their start.
 #[derive(Clone, Debug)]

@@ -422,6 +422,16 @@ fn every_position_in_a_recording_of_handwritten_pods_has_the_same_verdict() {
     }
 }
 
+#[test]
+fn a_redacted_recording_starts_its_handwritten_pods_too() {
+    let dir = TestDir::with(&[("cluster.yaml", &handwritten("Deployment", ""))]);
+    assert_eq!(dir.run(&["run", "-f", "cluster.yaml", "--record", "pay.rec", "--redact"]).code, 0);
+
+    let output = dir.run(&["audit", "--rec", "pay.rec@start"]);
+    assert!(output.stdout.contains("3 pods had not run yet"), "{}", output.stdout);
+    assert_ne!(output.code, 0, "{}", output.stdout);
+}
+
 /// Records a run, and checks that draining both nodes of the recording loses `n_pods` pods at each position.
 fn assert_pods_at_positions(dir: &TestDir, run: &str, positions: &[&str], n_pods: usize) {
     let line = format!("run {run} --record pay.rec");

@@ -37,7 +37,7 @@ pub(crate) use session::SessionRedaction;
 pub const REDACTION_NOTICE: &[&str] = &[
     "the number of objects, their kinds except those of uncommon custom resources, and all timestamps",
     "resource quantities, priorities, ports, resource versions, and integers below 1000 in label and taint values",
-    "the sort order of names and of larger integers, and which names share a word",
+    "the sort order of names and of larger integers, which names share a word, and which objects a sandbox created",
     "the values that Kubernetes defines: API keywords, condition types and reasons, native resources, well-known keys of labels, annotations and taints, operating systems, architectures and the drivers of in-tree volumes",
     "the names of plugins and feature gates, and the name default-scheduler",
     "the drivers and capacities of devices, the expressions that select them, without their comments, and the attributes that those or a constraint name",

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::autoscaling::labels::PROVIDER_PREFIXES;
+use schedscope_api::is_generated_uid;
 use schedscope_api::objects::STORAGE_CLASS_QUOTA_INFIX;
 use schedscope_api::url::mask_urls;
 
@@ -116,9 +117,15 @@ impl Names {
         out
     }
 
-    /// Redacts a UID.
+    /// Redacts a UID. One that a sandbox has generated stays recognizable, because a what-if starts such pods first.
     pub(super) fn uid(&mut self, uid: &str) -> String {
-        if uid.is_empty() { String::new() } else { self.uids.get(uid) }
+        if uid.is_empty() {
+            return String::new();
+        }
+
+        // A slash sorts before every character of a pseudonym, so it does not change their order.
+        let pseudonym = self.uids.get(uid);
+        if is_generated_uid(uid) { pseudonym + "/" } else { pseudonym }
     }
 
     /// Redacts the key of a label, annotation or taint. Of an unknown key, preserves only the part that gives it a

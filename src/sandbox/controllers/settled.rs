@@ -4,10 +4,8 @@
 //! the answer that the user is looking for. The volume and device controllers therefore ignore these objects until
 //! something changes them: the scheduler, an edit, or a new object that they were waiting for.
 
-use schedscope_api::{Kind, NamespacedName, Object, SharedSet};
+use schedscope_api::{Kind, NamespacedName, Object, SharedSet, is_generated_uid};
 use schedscope_scheduler::plugins::volume_binding::BIND_COMPLETED;
-
-use crate::store::unstructured::storage::is_generated_uid;
 
 /// A set of volumes, claims and pods with claims.
 #[derive(Clone, Debug, Default)]

@@ -20,7 +20,9 @@ use schedscope_api::node_registration::CompletedNodes;
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup, PodStatus};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::webhooks::PodRequest;
-use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, SharedMap, Str, Time, Uid};
+use schedscope_api::{
+    Duration, Kind, NamespacedName, Object, ObjectStore, SharedMap, Str, Time, Uid, is_generated_uid,
+};
 use schedscope_scheduler::config::{FeatureGates, Release};
 
 use super::admission::chain::{AdmissionChain, in_creation_order, is_handwritten, is_new};
@@ -35,7 +37,7 @@ use super::rejections::{CreateRejection, CreateRejections, ObjectRef};
 use super::resources::ResourceId;
 use super::stuck_pods::StuckPods;
 use super::unstructured::fields::{set_field, string_at};
-use super::unstructured::storage::{UnstructuredChange, UnstructuredStore, generate_uid, is_generated_uid};
+use super::unstructured::storage::{UnstructuredChange, UnstructuredStore, generate_uid};
 use crate::variation::Variation;
 
 /// Maximum number of terminal pods (`--terminated-pod-gc-threshold`). The oldest are removed first.

@@ -136,11 +136,6 @@ pub(in crate::store) fn generate_uid(kind: &str, key: &NamespacedName, deletions
     [&kind.to_lowercase(), "/", &key.namespace, "/", &key.name, &suffix].concat()
 }
 
-/// Returns whether a UID is one that a sandbox has generated. Only those have a slash.
-pub(crate) fn is_generated_uid(uid: &str) -> bool {
-    uid.contains('/')
-}
-
 fn to_json(object: &Object) -> Value {
     object.to_json().unwrap_or_default()
 }

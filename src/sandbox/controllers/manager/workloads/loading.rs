@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{PodTemplate, Workload, WorkloadKind, WorkloadSpec};
-use schedscope_api::{NamespacedName, ObjectStore, Str, Uid};
+use schedscope_api::{NamespacedName, ObjectStore, Str, Uid, is_generated_uid};
 
 use super::store::{
     Injected, Managed, ROLLOUT_HASH, TEMPLATE_HASH, WorkloadKey, WorkloadOrigin, controller_key,
@@ -17,7 +17,6 @@ use super::store::{
 use super::{deployments, inference, operations, templates};
 use crate::controllers::context::ControllerContext;
 use crate::controllers::manager::pods::is_active;
-use crate::store::unstructured::storage::is_generated_uid;
 
 /// The workloads that are being loaded.
 type Loading = BTreeMap<WorkloadKey, (Workload, WorkloadOrigin)>;
