@@ -9,12 +9,14 @@
 
 use std::collections::BTreeSet;
 
+use schedscope_api::inventory::Coverage;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::{Workload, WorkloadKind};
 use schedscope_api::{NamespacedName, Object, is_generated_uid};
 
 use crate::Sandbox;
+use crate::store::ObjectRef;
 use crate::store::eviction::counts_as_ready;
 
 /// The handwritten pods, and those of simulated controllers, that wait for a scheduling cycle or for their start.
@@ -70,6 +72,33 @@ impl UnstartedPods {
             || self.pods(sandbox).any(|pod| is_under_way(sandbox, pod))
             || sets_awaiting_next_ordinal(sandbox).any(|set| self.has_controller(set))
     }
+}
+
+/// Whether a recorded sandbox was about to create a pod of a StatefulSet, and this one has not.
+///
+/// A fork continues the StatefulSet if it can. It cannot if the last pod is not ready, because it has no kubelets, or
+/// if redaction has replaced the ordinals in the names of the pods.
+pub fn lacks_recorded_replicas(sandbox: &Sandbox) -> bool {
+    if *sandbox.inventory().coverage(WorkloadKind::Deployment.as_str()) != Coverage::NotRead {
+        return false;
+    }
+
+    let api = sandbox.api();
+    api.objects().stateful_sets.values().any(|set| {
+        let key = set.metadata.key();
+        let following = api.objects().pods.range(key.clone()..);
+        let pods: Vec<_> = following
+            .take_while(|(it, _)| it.namespace == key.namespace && it.name.starts_with(&*key.name))
+            .map(|(_, pod)| pod)
+            .filter(|pod| pod.metadata.controller().is_some_and(|it| *it.uid == *set.metadata.uid))
+            .collect();
+        let desired = set.spec.replicas.and_then(|n| usize::try_from(n).ok()).unwrap_or(0);
+
+        pods.len() < desired
+            && pods.iter().all(|pod| pod.is_assigned())
+            && pods.iter().any(|pod| is_simulated(sandbox, pod))
+            && api.rejections().of_workload(&ObjectRef::new("StatefulSet", key)).is_none()
+    })
 }
 
 /// Whether a pod is handwritten or was created by a sandbox, as opposed to one that the input shows in a cluster.

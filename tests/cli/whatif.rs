@@ -465,6 +465,26 @@ fn every_position_in_a_recording_has_all_replicas_of_a_handwritten_stateful_set(
 }
 
 #[test]
+fn a_drain_is_not_safe_if_a_recorded_stateful_set_cannot_create_its_other_pods() {
+    let set = handwritten("StatefulSet", "");
+    let slow_set = set.replace(
+        "{labels: {app: pay}}",
+        "{labels: {app: pay}, annotations: {sandbox.schedscope.dev/ready-time: 25s}}",
+    );
+
+    for (cluster, flag, position) in [(&slow_set, "--controllers=all", "10s"), (&set, "--redact", "1")] {
+        let dir = TestDir::with(&[("cluster.yaml", cluster)]);
+        assert_eq!(dir.run(&["run", "-f", "cluster.yaml", "--record", "pay.rec", flag]).code, 0);
+
+        let output = dir.run(&["audit", "--rec", &format!("pay.rec@{position}"), "-o", "json"]);
+        let report: Value = serde_json::from_str(&output.stdout).unwrap();
+
+        assert_ne!(output.code, 0, "{flag}: {report}");
+        assert!(output.stdout.contains("which pods should exist"), "{flag}: {report}");
+    }
+}
+
+#[test]
 fn a_recording_has_the_new_scale_of_a_stateful_set() {
     let cluster = handwritten("StatefulSet", "minReadySeconds: 30").replace("replicas: 3", "replicas: 1");
     let scenario = "cluster: {files: cluster.yaml}\ncontrollers: {enabled: 'kubelets,workloads'}\nlasts: 5m\n\

@@ -14,6 +14,7 @@ use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::store::{CreateRejection, ObjectRef};
+use schedscope_sandbox::unstarted_pods::lacks_recorded_replicas;
 use schedscope_sandbox::variation::Variation;
 
 use super::actions::{actions, successes};
@@ -119,7 +120,7 @@ pub(crate) fn simulate(
 
     let WorstRun { mut report, end, problems_by_run } = worst;
     add_causes(&start, &end, &mut report.pods, job)?;
-    let evidence = answer(&report, &end).evidence(&actions(&report, &start, &end));
+    let evidence = answer(&report, &start, &end).evidence(&actions(&report, &start, &end));
     certainty::assess(&mut report, &problems_by_run, evidence, &end);
     use_known_names(&mut report.warnings, &report.pods);
 
@@ -327,7 +328,7 @@ pub(crate) fn effects_since(start: &Sandbox, changed: &Run, edits: Arc<[Edit]>) 
 
 /// Returns why the pods that a run has started may not start in the cluster.
 pub(crate) fn warnings_on_success(report: &WhatIfReport, start: &Sandbox, end: &Sandbox) -> Warnings {
-    let mut answer = answer(report, end);
+    let mut answer = answer(report, start, end);
     answer.pods.retain(|(_, outcome)| *outcome == StatedOutcome::Scheduled);
     answer.aspects.retain(|aspect| matches!(aspect, Aspect::Evictions | Aspect::Replicas));
 
@@ -461,8 +462,8 @@ fn relevant_cause(
     })
 }
 
-/// Describes a report for its warnings. `end` is the sandbox after the run with the changes.
-fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
+/// Describes a report for its warnings. `start` and `end` are the sandbox before and after the run with the changes.
+fn answer<'a>(report: &WhatIfReport, start: &Sandbox, end: &'a Sandbox) -> Answer<'a> {
     let has_no_effect = report.verdict() == Verdict::NoEffect;
     let displaces_pods = report.displaces_pods();
     let outcome = |effect: &PodEffect| match effect.outcome {
@@ -482,7 +483,7 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
     let pods = outcomes.into_iter().filter_map(|(key, outcome)| Some((Arc::clone(all.get(key)?), outcome)));
 
     let mut aspects = vec![Aspect::AllPods, Aspect::ControlPlane];
-    if !report.rollouts.is_empty() {
+    if !report.rollouts.is_empty() || lacks_recorded_replicas(start) {
         aspects.push(Aspect::Workloads);
     }
     aspects.extend(report.edits.iter().filter_map(|edit| match edit {
