@@ -125,7 +125,7 @@ fn is_under_way(sandbox: &Sandbox, pod: &Pod) -> bool {
         && (may_get_room || scheduler.unschedulable_plugins(pod.uid()).is_none())
 }
 
-/// Returns the StatefulSets that have placed all of their pods, and wait for `minReadySeconds` before they create another.
+/// Returns the StatefulSets that have placed all of their pods, and create another once the last is available.
 fn sets_awaiting_next_ordinal(sandbox: &Sandbox) -> impl Iterator<Item = &Workload> {
     let workloads = sandbox.workloads();
     let is_waiting = move |set: &&Workload| {
@@ -138,7 +138,5 @@ fn sets_awaiting_next_ordinal(sandbox: &Sandbox) -> impl Iterator<Item = &Worklo
     };
 
     let simulated = workloads.iter().filter(|it| it.is_simulated).map(|it| it.workload);
-    simulated
-        .filter(|it| it.kind() == WorkloadKind::StatefulSet && it.min_ready_seconds() > 0)
-        .filter(is_waiting)
+    simulated.filter(|it| it.kind() == WorkloadKind::StatefulSet).filter(is_waiting)
 }

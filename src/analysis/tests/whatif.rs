@@ -356,23 +356,28 @@ fn a_handwritten_pod_preempts_before_its_node_is_drained() {
 }
 
 #[test]
-fn a_stateful_set_that_waits_for_min_ready_seconds_creates_its_other_pods_before_a_drain() {
-    let set = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\n\
-        spec: {replicas: 3, minReadySeconds: 60, selector: {matchLabels: {app: db}}, template: \
-        {metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: i}]}}}\n";
-    let mut cluster = sandbox(&nodes(&["2"])).with_controllers(Controllers::new(1));
-    apply(&mut cluster, set);
-    cluster.step_cycle();
-    cluster.advance_time_to(cluster.now() + Duration::from_secs(30));
-    let pods = cluster.api().objects().pods.values();
-    assert_eq!(pods.map(|pod| pod.status.phase.as_str()).collect::<Vec<_>>(), ["Running"]);
+fn a_stateful_set_that_waits_for_a_running_pod_creates_its_other_pods_before_a_disruption() {
+    for (min_ready_seconds, ready_time) in [(60, "0s"), (0, "60s")] {
+        let set = format!(
+            "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{name: db}}\nspec:\n  replicas: 3\n  \
+             minReadySeconds: {min_ready_seconds}\n  selector: {{matchLabels: {{app: db}}}}\n  template:\n    \
+             metadata: {{labels: {{app: db}}, annotations: {{sandbox.schedscope.dev/ready-time: {ready_time}}}}}\n    \
+             spec: {{containers: [{{name: c, image: i}}]}}\n"
+        );
+        let mut cluster = sandbox(&nodes(&["2"])).with_controllers(Controllers::new(1));
+        apply(&mut cluster, &set);
+        cluster.step_cycle();
+        cluster.advance_time_to(cluster.now() + Duration::from_secs(30));
+        let pods = cluster.api().objects().pods.values();
+        assert_eq!(pods.map(|pod| pod.status.phase.as_str()).collect::<Vec<_>>(), ["Running"]);
 
-    for change in ["drain a", "rollout restart sts/db"] {
-        let edits = parse(&change.split(' ').collect::<Vec<_>>(), &|name| Err(name.into())).unwrap();
-        let report = WhatIfQuery { edits }.run(&cluster, &JobHandle::default()).unwrap();
+        for change in ["drain a", "rollout restart sts/db"] {
+            let edits = parse(&change.split(' ').collect::<Vec<_>>(), &|name| Err(name.into())).unwrap();
+            let report = WhatIfQuery { edits }.run(&cluster, &JobHandle::default()).unwrap();
 
-        let started: Vec<_> = report.startup.pods.iter().map(|pod| &*pod.name).collect();
-        assert_eq!(started, ["db-1", "db-2"], "{change}");
+            let started: Vec<_> = report.startup.pods.iter().map(|pod| &*pod.name).collect();
+            assert_eq!(started, ["db-1", "db-2"], "{change}: {set}");
+        }
     }
 }
 
