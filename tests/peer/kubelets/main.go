@@ -114,6 +114,17 @@ func runPod(ctx context.Context, client kubernetes.Interface, pod *v1.Pod) {
 		// A container with a preStop hook takes its whole grace period.
 		hasHook := pod.Spec.Containers[0].Lifecycle != nil && pod.Spec.Containers[0].Lifecycle.PreStop != nil
 		if !hasHook || pod.DeletionTimestamp.Before(&now) {
+			// A finalizer keeps the pod, and the Job controller then reads how it has ended.
+			if len(pod.Finalizers) > 0 && pod.Status.Phase == v1.PodRunning {
+				pod.Status.Phase = v1.PodFailed
+				for i := range pod.Status.ContainerStatuses {
+					status := &pod.Status.ContainerStatuses[i]
+					status.Ready, status.State = false, v1.ContainerState{Terminated: &v1.ContainerStateTerminated{ExitCode: 143}}
+				}
+				if _, err := pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{}); err != nil {
+					return
+				}
+			}
 			options := metav1.NewDeleteOptions(0)
 			options.Preconditions = metav1.NewUIDPreconditions(string(pod.UID)) // not its successor of the same name
 			pods.Delete(ctx, pod.Name, *options)
