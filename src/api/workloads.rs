@@ -163,6 +163,7 @@ specs! {
         succeeded: i32,
         failed: i32,
         completed_indexes: String,
+        failed_indexes: String,
         conditions: Vec<Condition>,
         start_time: Option<Time>,
         last_schedule_time: Option<Time>,
@@ -240,6 +241,10 @@ specs! {
         parallelism: Option<i32>,
         completions: Option<i32>,
         backoff_limit: Option<i32>,
+        backoff_limit_per_index: Option<i32>,
+        max_failed_indexes: Option<i32>,
+        pod_failure_policy: Option<PodFailurePolicy>,
+        pod_replacement_policy: String,
         completion_mode: String,
         active_deadline_seconds: Option<i64>,
         ttl_seconds_after_finished: Option<i64>,
@@ -247,6 +252,26 @@ specs! {
         manual_selector: bool,
         selector: Option<LabelSelector>,
         template: PodTemplate,
+    }
+    /// How a Job handles failed pods. The first rule that matches a pod applies.
+    struct PodFailurePolicy { rules: Vec<PodFailureRule> }
+    /// The action for failed pods that have certain exit codes, or else one of several conditions.
+    struct PodFailureRule {
+        action: String,
+        on_exit_codes: Option<ExitCodesRequirement>,
+        on_pod_conditions: Vec<PodConditionPattern>,
+    }
+    /// The exit codes that a container has (`In`) or does not have (`NotIn`).
+    struct ExitCodesRequirement {
+        container_name: Option<String>,
+        operator: String,
+        values: Vec<i32>,
+    }
+    /// A condition of a pod. `status` defaults to `True`.
+    struct PodConditionPattern {
+        #[serde(rename = "type")]
+        type_: String,
+        status: Option<String>,
     }
     /// The Job that a CronJob creates on its schedule.
     struct CronJobSpec {
@@ -275,6 +300,24 @@ impl Strategy {
     /// Returns the number of a StatefulSet's lowest ordinals that keep their revision.
     pub fn partition(&self) -> i32 {
         if self.is_recreate() { 0 } else { self.rolling_update.partition }
+    }
+}
+
+impl JobSpec {
+    /// Returns `backoffLimit` or its default, which is unlimited if each index has a limit of its own.
+    pub fn effective_backoff_limit(&self) -> i32 {
+        self.backoff_limit.unwrap_or(if self.backoff_limit_per_index.is_some() { i32::MAX } else { 6 })
+    }
+
+    /// Returns the rules of `podFailurePolicy`.
+    pub fn failure_rules(&self) -> &[PodFailureRule] {
+        self.pod_failure_policy.as_ref().map_or(&[], |policy| &policy.rules)
+    }
+
+    /// Returns whether a deleted pod is counted and replaced only once it has stopped. That is the
+    /// `podReplacementPolicy` `Failed`, which a `podFailurePolicy` implies.
+    pub fn waits_for_termination(&self) -> bool {
+        self.pod_replacement_policy == "Failed" || self.pod_failure_policy.is_some()
     }
 }
 

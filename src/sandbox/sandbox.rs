@@ -40,7 +40,7 @@ use crate::store::object_limit::ObjectLimit;
 use crate::store::requests::{self, ClientRequest, RequestResult};
 use crate::store::{ApiError, Applied, SandboxApi, writes};
 use crate::variation::{HeldPods, Variation};
-use crate::workloads::Workloads;
+use crate::workloads::{JobFailure, Workloads};
 
 /// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.
 pub const TICK: Duration = Duration::from_micros(1);
@@ -557,6 +557,11 @@ impl Sandbox {
             workloads::simulate(&mut self.controllers.context(&mut self.api, self.now), key);
         }
         self.settle();
+    }
+
+    /// Returns the Jobs that have failed, or have lost an index, since the sandbox became a prediction.
+    pub const fn failed_jobs(&self) -> &BTreeMap<NamespacedName, JobFailure> {
+        self.controllers.failed_jobs()
     }
 
     /// Returns the map from each replacement pod to the pod that it replaces.

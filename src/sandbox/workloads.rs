@@ -6,6 +6,7 @@ use schedscope_api::objects::{Node, OwnerReference, Pod};
 use schedscope_api::workloads::{Workload, WorkloadKind};
 use schedscope_api::{NamespacedName, Str};
 
+pub use crate::controllers::manager::workloads::job_failure::JobFailure;
 pub use crate::controllers::manager::workloads::progress::{RolloutPod, RolloutProgress};
 pub use crate::controllers::manager::workloads::store::WorkloadOrigin;
 use crate::controllers::manager::workloads::store::{Managed, WorkloadStore};

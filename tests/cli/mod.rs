@@ -27,6 +27,7 @@ mod input_schedulers;
 mod input_versions;
 mod input_workloads;
 mod invalid_input;
+mod jobs;
 mod kubectl_forms;
 mod kubelets;
 mod kubernetes_version;

@@ -48,6 +48,7 @@ pub struct Additions<'a> {
 /// The annotations that affect scheduling, admission, eviction or autoscaling. An entry that ends with `/` is a prefix.
 const ANNOTATIONS: &[&str] = &[
     "batch.kubernetes.io/job-completion-index",
+    "batch.kubernetes.io/job-index-failure-count",
     "cluster-autoscaler.kubernetes.io/",
     "cluster.x-k8s.io/machine",
     "container.apparmor.security.beta.kubernetes.io/",
@@ -175,8 +176,8 @@ const STRATEGY: Retain = Fields(
     &[("rollingUpdate", &ROLLING_UPDATE), ("canary", &ROLLING_UPDATE), ("blueGreen", &Fields("", &[]))],
 );
 const JOB_SPEC: Retain = Fields(
-    "activeDeadlineSeconds backoffLimit completionMode completions manualSelector parallelism podReplacementPolicy \
-     selector suspend ttlSecondsAfterFinished",
+    "activeDeadlineSeconds backoffLimit backoffLimitPerIndex completionMode completions manualSelector \
+     maxFailedIndexes parallelism podFailurePolicy podReplacementPolicy selector suspend ttlSecondsAfterFinished",
     &[("template", &POD_TEMPLATE)],
 );
 const CRON_JOB_SPEC: Retain = Fields(
@@ -197,8 +198,8 @@ const WORKLOAD_SPEC: Retain = Fields(
 );
 const WORKLOAD_STATUS: Retain = Fields(
     "active availableReplicas completedIndexes completionTime currentNumberScheduled currentReplicas currentRevision \
-     desiredNumberScheduled failed lastScheduleTime numberAvailable numberReady observedGeneration ready \
-     readyReplicas replicas startTime succeeded updateRevision updatedNumberScheduled updatedReplicas",
+     desiredNumberScheduled failed failedIndexes lastScheduleTime numberAvailable numberReady observedGeneration \
+     ready readyReplicas replicas startTime succeeded updateRevision updatedNumberScheduled updatedReplicas",
     &[("conditions", &CONDITION)],
 );
 /// The messages of a custom controller may quote anything.

@@ -27,6 +27,7 @@ pub const DUMP_REDACTION_NOTICE: &[&str] = &[
 /// value that is a number.
 const PUBLIC_NAMES: &[&str] = &[
     "batch.kubernetes.io/job-completion-index",
+    "batch.kubernetes.io/job-index-failure-count",
     STATUS_CONFIG_MAP,
     "controller-revision-hash",
     "controller-uid",

@@ -19,6 +19,7 @@ const NUMERIC_FIELDS: &[&str] = &[
     "bindingTimeout",
     "capacity",
     "completedIndexes",
+    "failedIndexes",
     "filterTimeout",
     "maximumVolumeSize",
     "maxSurge",

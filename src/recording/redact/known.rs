@@ -12,7 +12,7 @@ use schedscope_api::custom_workloads::OPERATOR_KINDS;
 /// The values of enumerations, by the fields or label keys that hold them. Both are separated by spaces.
 const KEYWORDS: &[(&str, &str)] = &[
     ("accessModes", "ReadOnlyMany ReadWriteMany ReadWriteOnce ReadWriteOncePod"),
-    ("action", "Restart RestartAllContainers"),
+    ("action", "Count FailIndex FailJob Ignore Restart RestartAllContainers"),
     (
         "add drop",
         "ALL AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID \
@@ -78,7 +78,8 @@ const KEYWORDS: &[(&str, &str)] = &[
          PreemptionByScheduler ProgressDeadlineExceeded ReadinessGatesNotReady ReleasedByOperator ReplicaSetCreateError \
          ReplicaSetUpdated RouteCreated RunContainerError Scheduled SchedulerError SchedulingGated StartError \
          SuccessfulCreate SuccessfulDelete SufficientPods SyncFailed Terminated TerminationByKubelet UnexpectedAdmissionError Unschedulable \
-         NodePorts OutOfephemeral-storage PodOSNotSupported Preempting SysctlForbidden TaintToleration TopologyAffinityError",
+         FailedIndexes MaxFailedIndexesExceeded NodePorts OutOfephemeral-storage PodOSNotSupported Preempting \
+         SysctlForbidden TaintToleration TopologyAffinityError",
     ),
     ("resource", "podgroups pods"),
     ("resources", "*/* pods pods/*"),

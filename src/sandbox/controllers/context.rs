@@ -9,6 +9,7 @@ use schedscope_api::{Duration, NamespacedName, Rng, Str, Time, Uid};
 
 use super::event_log::{ControllerEventLog, EventMessage};
 use super::kubelet_admission::KubeletAdmission;
+use super::manager::workloads::job_failure::JobFailure;
 use super::manager::workloads::store::{WorkloadKey, WorkloadStore};
 use super::manager::{ControllerKind, ControllerSettings};
 use super::pod_index::PodIndex;
@@ -71,6 +72,7 @@ pub(super) struct SharedState {
     pub settled: SettledObjects,
     pub has_manager: bool,
     pub resumed: BTreeSet<WorkloadKey>,
+    pub failed_jobs: BTreeMap<NamespacedName, JobFailure>,
     pub admission: KubeletAdmission,
     rng: Rng,
     pods_by_node: PodIndex,
@@ -89,6 +91,7 @@ impl SharedState {
             settled: SettledObjects::default(),
             has_manager: false,
             resumed: BTreeSet::new(),
+            failed_jobs: BTreeMap::new(),
             admission: KubeletAdmission::default(),
             // Use a different random stream than the scheduler's tie-breaking and the provisioner.
             rng: Rng::new(seed ^ 0x6c69_7669_6e67),
@@ -110,6 +113,7 @@ impl SharedState {
             settled: &mut self.settled,
             has_manager: self.has_manager,
             resumed: &mut self.resumed,
+            failed_jobs: &mut self.failed_jobs,
             admission: &mut self.admission,
             rng: &mut self.rng,
             pods_by_node: &mut self.pods_by_node,
@@ -134,6 +138,8 @@ pub(crate) struct ControllerContext<'a> {
     pub has_manager: bool,
     /// The workloads whose controllers a prediction has started.
     pub resumed: &'a mut BTreeSet<WorkloadKey>,
+    /// The Jobs that have failed during a prediction. An entry outlasts a Job that its TTL deletes.
+    pub failed_jobs: &'a mut BTreeMap<NamespacedName, JobFailure>,
     pub admission: &'a mut KubeletAdmission,
     pub rng: &'a mut Rng,
     /// Maintained by the kubelets, so it is empty unless the optional controllers run.

@@ -51,6 +51,7 @@ use crate::edit::{EditError, EditOutcome, UpgradeStrategy};
 use crate::file_order::FileOrder;
 use crate::pod_timing::StartTime;
 use crate::store::{Applied, SandboxApi};
+use crate::workloads::JobFailure;
 use context::{Controller, ControllerContext, Item, SharedState};
 use device_drivers::DeviceDrivers;
 use drain::Drainer;
@@ -496,6 +497,10 @@ impl Controllers {
     /// Returns the workloads whose controllers a prediction has started.
     pub(crate) const fn resumed(&self) -> &BTreeSet<WorkloadKey> {
         &self.state.resumed
+    }
+
+    pub(crate) const fn failed_jobs(&self) -> &BTreeMap<NamespacedName, JobFailure> {
+        &self.state.failed_jobs
     }
 
     pub(crate) fn start_failure(&self, pod: &NamespacedName) -> Option<&StartFailure> {

@@ -11,15 +11,15 @@ use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::{Node, PersistentVolumeClaim, Pod, PodReadiness, Taint, TaintEffect};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workload_name::{WorkloadName, apparent_owner};
-use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::workloads::{WorkloadKind, WorkloadSpec};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Uid};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::failing_pods::FailingPods;
 use super::kubelet_admission::is_created_on_node;
 use super::manager::node_lifecycle::{evict, mark_ready, mark_unreachable, toleration_time};
-use super::manager::workloads;
 use super::manager::workloads::store::{WorkloadKey, WorkloadOrigin};
+use super::manager::workloads::{self, jobs};
 use super::pod_replacement::{EvictionOutcome, eviction_outcome, own_claims};
 use super::timers::Timer;
 use crate::edit::cluster::pods_on;
@@ -51,7 +51,7 @@ pub(super) struct PredictionController {
     waiting: BTreeMap<NamespacedName, &'static str>,
     /// The nodes that were unreachable before their latest change.
     were_unreachable: BTreeSet<Str>,
-    /// The StatefulSets that have to replace a pod.
+    /// The StatefulSets and Jobs that have lost a pod.
     to_resume: BTreeSet<WorkloadKey>,
     failing: FailingPods,
     /// The CSI drivers whose volumes are taken to need no attachment. See [`unattached_drivers`].
@@ -73,12 +73,14 @@ impl Controller for PredictionController {
         self.failing.observe(event);
 
         // A StatefulSet may replace a pod with one of another revision, or only after its other pods are ready.
+        // A Job may fail instead.
         if let Object::Pod(pod) = event.object()
-            && let Some(set) = idle_owner(cx, pod, &[WorkloadKind::StatefulSet])
-            && cx.to_replace.remove(pod.uid())
+            && cx.to_replace.contains(pod.uid())
+            && let Some(owner) = idle_owner(cx, pod, &[WorkloadKind::StatefulSet, WorkloadKind::Job])
         {
-            self.to_resume.insert(set.clone());
-            cx.queue.insert(Item::Workload(set));
+            cx.to_replace.remove(pod.uid());
+            self.to_resume.insert(owner.clone());
+            cx.queue.insert(Item::Workload(owner));
         }
 
         match event {
@@ -328,10 +330,10 @@ fn resume(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
 }
 
 /// Returns the top controller of a pod if it has one of these kinds and is not simulated yet, unless replacing the pod
-/// with a copy is all that it would do.
+/// with a copy is all that it would do. A Job is independent of its CronJob.
 fn idle_owner(cx: &ControllerContext<'_>, pod: &Pod, kinds: &[WorkloadKind]) -> Option<WorkloadKey> {
     let owner = cx.workloads.controller_of(&pod.metadata)?;
-    let top = cx.workloads.parent(owner).unwrap_or(owner);
+    let top = cx.workloads.parent(owner).filter(|_| owner.kind() != WorkloadKind::Job).unwrap_or(owner);
     if top.is_simulated || top.is_suspended || !kinds.contains(&top.kind()) {
         return None;
     }
@@ -342,7 +344,7 @@ fn idle_owner(cx: &ControllerContext<'_>, pod: &Pod, kinds: &[WorkloadKind]) -> 
         WorkloadKind::Deployment => {
             cx.workloads.children(top).iter().filter(|set| set.replicas() > 0).count() > 1
         }
-        _ => true,
+        _ => !matches!(&top.workload.spec, WorkloadSpec::Job(spec) if jobs::only_replaces(cx, top, spec)),
     };
     has_work.then(|| top.key())
 }

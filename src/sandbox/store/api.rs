@@ -275,7 +275,7 @@ impl SandboxApi {
     }
 
     /// Whether simulated kubelets are running, which terminate pods themselves.
-    pub(crate) const fn has_kubelets(&self) -> bool {
+    pub const fn has_kubelets(&self) -> bool {
         self.has_kubelets
     }
 

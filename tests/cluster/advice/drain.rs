@@ -53,6 +53,7 @@ fn observed(before: &State, now: &State, output: &str) -> Outcomes {
         match (is_target(output, pod), now.contains(pod)) {
             (true, true) => pods.push((pod.workload(), "blocked")),
             (true, false) if !pod.has_controller() => pods.push((pod.workload(), "lost")),
+            (_, false) if now.has_failed_job(pod) => pods.push((pod.workload(), "lost")),
             (false, false) => pods.push((pod.workload(), "preempted")),
             _ => {}
         }
@@ -107,6 +108,7 @@ fn drain(testbed: &Testbed, before: &State, command: &str, expected: &Outcomes) 
         "blocked"
     } else if serving().any(|it| after.n_ready(it) == 0)
         || expected.keys().any(|it| it.ends_with(" preempted"))
+        || before.pods.iter().any(|pod| after.has_failed_job(pod))
     {
         "unsafe"
     } else if serving().any(|it| after.n_ready(it) < before.n_ready(it)) {

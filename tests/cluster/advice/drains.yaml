@@ -173,6 +173,94 @@ zone:
   drain: --zone east
   pods: {web moved: 1, report moved: 1}
 
+job-without-retries-fails-on-all-nodes:
+  given:
+  - *n1
+  - *n2
+  - create: job/train
+    spec: {parallelism: 2, completions: 2, backoffLimit: 0}
+    requests: &one-per-node {cpu: "3"}
+  - &n3 {create: node/n3}
+  drain: n1
+  pods: {train lost: 2}
+
+job-has-a-retry-left:
+  given: [*n1, &one-retry {create: job/train, spec: {backoffLimit: 1}}, *n2]
+  drain: n1
+  pods: {train moved: 1}
+
+job-has-used-its-retry:
+  given: [*n1, *one-retry, &failure {run: kubectl delete pods -n $NS --all}, *n2]
+  drain: n1
+  pods: {train lost: 1}
+
+job-loses-more-pods-than-the-default-limit:
+  given: [*n1, {create: job/train, spec: {parallelism: 7, completions: 7}}, *n2]
+  drain: n1
+  pods: {train lost: 7}
+
+job-ignores-disruptions:
+  given:
+  - *n1
+  - create: job/train
+    spec:
+      backoffLimit: 0
+      podFailurePolicy:
+        rules:
+        - {action: FailJob, onExitCodes: {operator: In, values: [42]}}
+        - &ignore-disruptions {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
+  - *n2
+  drain: n1
+  pods: {train moved: 1}
+
+job-has-an-earlier-rule-for-the-exit-code:
+  given:
+  - *n1
+  - create: job/train
+    spec:
+      podFailurePolicy:
+        rules: [{action: FailJob, onExitCodes: {operator: NotIn, values: [1]}}, *ignore-disruptions]
+  - *n2
+  drain: n1
+  pods: {train lost: 1}
+
+job-loses-one-index:
+  given:
+  - *n1
+  - *n2
+  - create: job/train
+    spec: &no-retry-per-index {parallelism: 2, completions: 2, completionMode: Indexed, backoffLimitPerIndex: 0}
+    requests: *one-per-node
+  - *n3
+  drain: n1
+  pods: {train lost: 1}
+
+job-allows-no-failed-index:
+  given:
+  - *n1
+  - *n2
+  - {create: job/train, spec: {<<: *no-retry-per-index, maxFailedIndexes: 0}, requests: *one-per-node}
+  - *n3
+  drain: n1
+  pods: {train lost: 2}
+
+job-has-a-retry-for-each-of-seven-indexes:
+  given:
+  - *n1
+  - {create: job/train, spec: {parallelism: 7, completions: 7, completionMode: Indexed, backoffLimitPerIndex: 1}}
+  - *n2
+  drain: n1
+  pods: {train moved: 7}
+
+job-has-used-the-retry-of-its-index:
+  given:
+  - *n1
+  - {create: job/train, spec: {completions: 1, completionMode: Indexed, backoffLimitPerIndex: 1}}
+  - *failure
+  - *n2
+  drain: n1
+  pods: {train lost: 1}
+
 several-nodes:
   given: [*n1, *web, *n2]
   drain: n1 n2

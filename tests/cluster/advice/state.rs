@@ -105,6 +105,15 @@ impl State {
         self.pods.iter().any(|other| other.0["metadata"]["uid"] == pod.0["metadata"]["uid"])
     }
 
+    /// Returns whether the pod's Job has failed, or the index of the pod in it. Ranges of indexes are not read.
+    pub fn has_failed_job(&self, pod: &Pod) -> bool {
+        let index = &pod.0["metadata"]["annotations"]["batch.kubernetes.io/job-completion-index"];
+        self.jobs.iter().filter(|job| name(job) == pod.workload()).any(|job| {
+            condition(job, "Failed")["status"] == "True"
+                || text(&job["status"]["failedIndexes"]).split(',').any(|failed| index == failed)
+        })
+    }
+
     /// Returns each Deployment whose pods the API server rejects: its name, the number of missing pods, and the error.
     pub fn rejections(&self) -> impl Iterator<Item = (&str, usize, &str)> {
         self.deployments.iter().filter_map(|it| {

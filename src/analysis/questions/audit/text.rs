@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use schedscope_sandbox::workloads::JobFailure;
+
 use super::disruption::{Disruption, DisruptionKind};
 use super::finding::{AuditFinding, Exposure};
 use super::importance::Signal;
@@ -284,6 +286,10 @@ pub fn advice(problem: &Problem) -> Option<String> {
             "The pods have a placement rule that is not met. Run fix for the workload."
         }
         ProblemCause::Colocated { .. } => "Spread the pods with topologySpreadConstraints.",
+        ProblemCause::JobFails(failure) if *failure != JobFailure::DeadlineExceeded => {
+            "Let the Job finish before maintenance. If it is safe to repeat, give future Jobs a podFailurePolicy whose \
+             first rule ignores the condition DisruptionTarget."
+        }
         ProblemCause::NotReplaced if is_bare_pod => {
             "If the pod is needed, run it from a Deployment, a StatefulSet or a Job."
         }

@@ -75,6 +75,34 @@ impl Comparison<'_> {
         let anyway: BTreeSet<_> = self.new_victims(self.unchanged).map(|effect| effect.workload).collect();
         effects.extend(self.new_victims(self.changed).filter(|effect| !anyway.contains(&effect.workload)));
         effects.extend(self.rebooted());
+
+        // To the lineage, such a pod looks as if it had finished, or as if the pod of the next index had replaced it.
+        let abandoned = self.abandoned_by_jobs(&victims);
+        effects.retain(|effect| !abandoned.contains_key(&effect.pod));
+        effects.extend(abandoned.into_values());
+        effects
+    }
+
+    /// Returns the effects on the pods whose work is left undone because their Job fails.
+    fn abandoned_by_jobs(&self, victims: &BTreeSet<&Uid>) -> BTreeMap<NamespacedName, PodEffect> {
+        let mut effects = BTreeMap::new();
+        for (job, failure) in self.changed.sandbox.failed_jobs() {
+            let workload = WorkloadName { kind: "Job".into(), key: job.clone() };
+            let in_baseline = self.unchanged.sandbox.failed_jobs().get(job);
+            let is_abandoned =
+                |pod: &Arc<Pod>| failure.abandons(pod) && !in_baseline.is_some_and(|it| it.abandons(pod));
+
+            for pod in ClusterState::of(self.start).pods_of(&workload).into_iter().filter(is_abandoned) {
+                let outcome =
+                    if victims.contains(pod.uid()) { PodOutcome::Preempted } else { PodOutcome::Lost };
+                let effect = PodEffect {
+                    from: node_of(&pod),
+                    other_cause: Some(ProblemCause::JobFails(failure.clone())),
+                    ..PodEffect::new(pod.key(), workload.clone(), outcome)
+                };
+                effects.insert(pod.key(), effect);
+            }
+        }
         effects
     }
 
@@ -347,7 +375,7 @@ impl Comparison<'_> {
         }
         let is_missed = self.evicts_from(&pod.spec.node_name) && !self.is_deleted(pod, workload)
             || is_recreated && self.changes.edits.contains(&Edit::DeletePod(pod.key()));
-        // A Job may have finished in the meantime, and a rollout that was under way ends without its surge.
+        // A Job may have completed in the meantime, and a rollout that was under way ends without its surge.
         let may_be_surplus = self.has_rollout(workload)
             || (is_controlled_by(pod, "Job") || is_controlled_by(pod, "ReplicaSet"))
                 && !end.objects().pods.contains_key(&pod.key())

@@ -15,7 +15,7 @@ pub enum PodOutcome {
     Pending,
     /// Admission rejects the pod's replacement.
     Rejected,
-    /// The pod is evicted or its node fails, and no controller recreates it.
+    /// The pod is evicted, or its node or its Job fails, and no controller recreates it.
     Lost,
     /// The pod's replacement, or a new pod, has a node and does not become ready.
     NotReady,

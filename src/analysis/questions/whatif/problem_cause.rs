@@ -3,6 +3,7 @@
 use schedscope_api::NamespacedName;
 use schedscope_api::autoscaling::GroupId;
 use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
+use schedscope_sandbox::workloads::JobFailure;
 
 use super::budgets::Blocker;
 use super::limits::Limit;
@@ -50,6 +51,8 @@ pub enum ProblemCause {
     DeletionUnconfirmed,
     /// The StatefulSet waits for its pods with lower ordinals.
     LowerOrdinals,
+    /// The pod's Job fails, or its index in the Job does.
+    JobFails(JobFailure),
     /// The replacement's ReadWriteOnce volume is attached to another node.
     VolumeAttached,
     /// This claim is being deleted, and exists only as long as the pod uses it.

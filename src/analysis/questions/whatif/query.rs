@@ -26,7 +26,7 @@ use super::comparison::Comparison;
 use super::drain::{DrainNote, upgrade_report};
 use super::effect::{PodEffect, PodOutcome};
 use super::growth::{Growth, GrowthScope};
-use super::limits::FinishedRun;
+use super::limits::{FinishedRun, Limit, limits_of};
 use super::problem::Problem;
 use super::problem_cause::ProblemCause;
 use super::readiness::ServingPods;
@@ -288,7 +288,7 @@ impl Experiment<'_> {
             edits: Arc::clone(edits),
             ..WhatIfReport::default()
         };
-        report.limits = FinishedRun { start, end, changes, report: &report }.limits();
+        report.limits = limits_of(FinishedRun { start, end, changes, report: &report });
         report.problems = Problem::all(&report);
         Ok((report, changed))
     }
@@ -483,7 +483,8 @@ fn answer<'a>(report: &WhatIfReport, start: &Sandbox, end: &'a Sandbox) -> Answe
     let pods = outcomes.into_iter().filter_map(|(key, outcome)| Some((Arc::clone(all.get(key)?), outcome)));
 
     let mut aspects = vec![Aspect::AllPods, Aspect::ControlPlane];
-    if !report.rollouts.is_empty() || lacks_recorded_replicas(start) {
+    let lacks_job = report.limits.iter().any(|limit| matches!(limit, Limit::JobSpec(_)));
+    if !report.rollouts.is_empty() || lacks_recorded_replicas(start) || lacks_job {
         aspects.push(Aspect::Workloads);
     }
     aspects.extend(report.edits.iter().filter_map(|edit| match edit {

@@ -13,6 +13,7 @@ use super::effect::PodOutcome;
 use super::growth::Growth;
 use super::limits::{Bearing, Limit, LimitRow};
 use super::problem::{Harm, Problem};
+use super::problem_cause::ProblemCause;
 use super::repair::RepairOutcome;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
@@ -89,6 +90,7 @@ impl Reasons {
             report.workloads.iter().partition(|it| report.problem_of(it).is_some_and(is_doubted));
         reasons.stated.extend(workload_clauses(&stated, max_names));
         reasons.doubted.extend(workload_clauses(&doubted, max_names));
+        reasons.stated.extend(failed_jobs_clause(report, max_names));
         reasons.stated.extend(scale_down_clause(report, max_names));
         reasons.stated.extend(rollouts);
 
@@ -112,6 +114,15 @@ fn operator_clause(report: &WhatIfReport, max_names: usize) -> Option<String> {
         report.with_outcome(PodOutcome::ReplacementUnknown).map(|it| &it.workload).collect();
     let names = first_and_more(workloads.iter(), max_names);
     (!workloads.is_empty()).then(|| format!("the controller of {names} is not simulated"))
+}
+
+fn failed_jobs_clause(report: &WhatIfReport, max_names: usize) -> Option<String> {
+    let pods = report.pods.iter().filter(|it| matches!(it.other_cause, Some(ProblemCause::JobFails(_))));
+    let jobs: BTreeSet<_> = pods.map(|it| &it.workload).collect();
+    let names: Vec<String> = jobs.iter().map(|job| format!("{job} in {}", job.key.namespace)).collect();
+
+    let verb = if names.len() == 1 { "fails" } else { "fail" };
+    (!names.is_empty()).then(|| format!("{} {verb}", listed(&names, max_names)))
 }
 
 /// Returns the workloads that lose ready pods because their rollouts require fewer.

@@ -7,6 +7,7 @@ use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{IntOrString, PodDisruptionBudget};
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, NamespacedName};
+use schedscope_sandbox::workloads::JobFailure;
 
 use super::availability::{Availability, Impact};
 use super::budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
@@ -201,12 +202,31 @@ pub fn cause_message(cause: &ProblemCause) -> String {
         ProblemCause::LowerOrdinals => {
             "The StatefulSet recreates the pod only when those with lower ordinals are ready.".to_owned()
         }
+        ProblemCause::JobFails(failure) => job_failure_message(failure),
         ProblemCause::VolumeAttached => {
             "The replacement cannot start, because its ReadWriteOnce volume is attached to another node.".to_owned()
         }
         ProblemCause::Crashes => "The pod fails now, so an identical replacement is expected to fail too.".to_owned(),
         ProblemCause::NodeUnreachable => "The replacement tolerates an unreachable node, and is scheduled there.".to_owned(),
     }
+}
+
+fn job_failure_message(failure: &JobFailure) -> String {
+    let reason = match failure {
+        JobFailure::BackoffLimitExceeded(limit) => {
+            format!("interrupted pods count as failures, and exceed its backoffLimit of {limit}")
+        }
+        JobFailure::DeadlineExceeded => "it exceeds its activeDeadlineSeconds".to_owned(),
+        JobFailure::PodFailurePolicy => "a FailJob rule of its podFailurePolicy matches a pod".to_owned(),
+        JobFailure::MaxFailedIndexesExceeded(max) => {
+            format!("interrupted pods fail their indexes, and exceed its maxFailedIndexes of {max}")
+        }
+        JobFailure::FailedIndexes(_) => {
+            return "The pod's index fails by the Job's backoffLimitPerIndex or podFailurePolicy, and is not retried."
+                .to_owned();
+        }
+    };
+    format!("The Job fails, and deletes all of its pods: {reason}.")
 }
 
 /// Returns what to do about an evicted pod that a local volume ties to its cordoned node.

@@ -7,9 +7,8 @@
 //! out-of-service node.
 
 use schedscope_api::Str;
-use schedscope_api::objects::Pod;
 
-use super::pods::set_disruption_target;
+use super::pods::{COLLECTED, collected};
 use super::settings::ControllerKind;
 use crate::controllers::context::{Controller, ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
@@ -61,13 +60,11 @@ fn collect(cx: &mut ControllerContext<'_>, node: &Str) {
         return;
     }
     for pod in cx.pods_on(node) {
-        let mut failed = Pod::clone(&pod);
-        "Failed".clone_into(&mut failed.status.phase);
-        set_disruption_target(&mut failed, "DeletionByPodGC", "PodGC: node no longer exists", cx.now);
+        let failed = collected(&pod, cx.now);
         cx.api.end_pod(failed.clone(), None);
         cx.on_pod_finished(&failed);
         let note = format!("is deleted: its node {node} no longer exists");
-        cx.log_event(NAME, "Pod", &pod.key(), EventMessage::progress("DeletionByPodGC", note));
+        cx.log_event(NAME, "Pod", &pod.key(), EventMessage::progress(COLLECTED, note));
     }
     cx.api.remove_terminal_pods(|pod| pod["spec"]["nodeName"] == **node);
 }

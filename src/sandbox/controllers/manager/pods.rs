@@ -6,6 +6,9 @@ use schedscope_api::{Object, Time};
 
 use crate::store::{self, pod_condition};
 
+/// The reason of the `DisruptionTarget` condition of a collected pod.
+pub(super) const COLLECTED: &str = "DeletionByPodGC";
+
 /// Prefix of the annotations that configure a pod's simulated behavior.
 const PREFIX: &str = "sandbox.schedscope.dev/";
 
@@ -50,4 +53,17 @@ pub(super) fn set_disruption_target(pod: &mut Pod, reason: &str, message: &str, 
 pub(super) fn set_condition(pod: &mut Pod, type_: &str, is_true: bool, reason: &str, now: Time) {
     let status = if is_true { "True" } else { "False" };
     store::set_condition(&mut pod.status, pod_condition(type_, status, reason, ""), now);
+}
+
+/// Returns a pod as the garbage collector leaves it when its node no longer exists.
+pub(super) fn collected(pod: &Pod, now: Time) -> Pod {
+    let mut failed = pod.clone();
+    "Failed".clone_into(&mut failed.status.phase);
+    set_disruption_target(&mut failed, COLLECTED, "PodGC: node no longer exists", now);
+    failed
+}
+
+/// Whether the pod is the result of [`collected`].
+pub(super) fn is_collected(pod: &Pod) -> bool {
+    pod.condition("DisruptionTarget").is_some_and(|condition| condition.reason == COLLECTED)
 }

@@ -35,7 +35,8 @@ pub(crate) fn apply_defaults(resource: &Resource, object: &mut Value) {
                 spec.insert("completions".to_owned(), json!(1));
             }
             set_default(spec, "parallelism", json!(1));
-            set_default(spec, "backoffLimit", json!(6));
+            let backoff_limit = if spec.contains_key("backoffLimitPerIndex") { i32::MAX } else { 6 };
+            set_default(spec, "backoffLimit", json!(backoff_limit));
             set_default(spec, "completionMode", json!("NonIndexed"));
             set_default(spec, "suspend", json!(false));
         },

@@ -66,6 +66,12 @@ pub enum Limit {
     CustomRollout(WorkloadName),
     /// The template of this workload equals that of its manifest, as far as the dump has it.
     HiddenChange(WorkloadName),
+    /// The input lacks this Job, whose pod is interrupted.
+    JobSpec(WorkloadName),
+    /// Simulated kubelets finish the work of an interrupted pod of this Job.
+    JobRunTime(WorkloadName),
+    /// This Job fails, and has a rule for exit codes.
+    JobExitCode(WorkloadName),
     /// A pod of this workload is starting in the input, and becomes ready in the simulation.
     Starting(WorkloadName),
     /// A pod of this workload fails in the input, and so do the identical pods of its rollout.
@@ -110,6 +116,9 @@ impl Limit {
             | Self::ReadinessProbe(workload, _)
             | Self::CustomRollout(workload)
             | Self::HiddenChange(workload)
+            | Self::JobSpec(workload)
+            | Self::JobRunTime(workload)
+            | Self::JobExitCode(workload)
             | Self::Starting(workload)
             | Self::FailingPod(workload)
             | Self::SlowStart(workload, _)
@@ -191,6 +200,19 @@ impl Display for Limit {
             Self::HiddenChange(_) => format!(
                 "The pod template of {workload} is assumed to be unchanged, because a dump has no env, args or \
                  annotations. --live compares them."
+            ),
+
+            Self::JobSpec(_) => format!(
+                "The input has only the pods of {workload}. An interrupted pod counts as a failure, so the Job fails \
+                 if its backoffLimit allows no more. Check that with an input that has the Job."
+            ),
+            Self::JobRunTime(_) => format!(
+                "Pods of {workload} finish after a simulated run time, which frees their room. To check the change \
+                 while they run, leave out the simulated kubelets."
+            ),
+            Self::JobExitCode(_) => format!(
+                "An interrupted pod of {workload} is assumed to exit with 143 or 137, whichever its podFailurePolicy \
+                 treats worse. With another exit code, another rule may apply."
             ),
 
             Self::Starting(_) => format!("{workload} has a starting pod, which is assumed to become ready."),

@@ -7,6 +7,8 @@
 //! The webhook can then turn a pass into a failure, so the limit becomes a problem with the verdict `UNKNOWN`.
 
 mod admission;
+mod finished_run;
+mod jobs;
 mod limit;
 mod nodes;
 mod releases;
@@ -14,42 +16,13 @@ mod starts;
 mod table;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use schedscope_api::objects::Pod;
-use schedscope_sandbox::Sandbox;
-
-use super::changes::Changes;
-use super::effect::PodEffect;
-use super::report::WhatIfReport;
+pub(super) use finished_run::FinishedRun;
 pub use limit::{Limit, LimitKind};
 pub use table::{Bearing, LimitRow};
 
-/// A finished run of a what-if.
-#[derive(Clone, Copy)]
-pub(super) struct FinishedRun<'a> {
-    pub start: &'a Sandbox,
-    pub end: &'a Sandbox,
-    pub changes: &'a Changes,
-    /// It has no limits and no problems yet.
-    pub report: &'a WhatIfReport,
-}
-
-impl<'a> FinishedRun<'a> {
-    /// Returns the limits whose conditions hold.
-    pub fn limits(self) -> BTreeSet<Limit> {
-        let tests = [nodes::limits, admission::limits, releases::limits, starts::limits];
-        tests.into_iter().flat_map(|test| test(self)).collect()
-    }
-
-    /// Returns the pods that the run has bound and started, each with the effect that it is the result of.
-    fn started_pods(self) -> impl Iterator<Item = (&'a PodEffect, &'a Arc<Pod>)> {
-        let started = self.report.pods.iter().filter(|it| it.to.is_some() && it.other_cause.is_none());
-        started.filter_map(|effect| Some((effect, self.end.api().objects().pods.get(effect.current())?)))
-    }
-
-    /// Returns the pod of an effect as the input has it.
-    fn old_pod(self, effect: &PodEffect) -> Option<&'a Arc<Pod>> {
-        self.start.api().objects().pods.get(&effect.pod)
-    }
+/// Returns the limits whose conditions hold.
+pub(super) fn limits_of(run: FinishedRun<'_>) -> BTreeSet<Limit> {
+    let tests = [nodes::limits, admission::limits, releases::limits, jobs::limits, starts::limits];
+    tests.into_iter().flat_map(|test| test(run)).collect()
 }

@@ -145,6 +145,24 @@ impl LimitRow {
                 not_simulated: "A change to the fields of a pod template that a dump removes",
                 condition: "The other fields equal those of the manifest",
             },
+            LimitKind::JobSpec => Self {
+                bearing: Unmeasured,
+                summary: "a Job may reach its backoffLimit",
+                not_simulated: "The limits and policies of a Job that the input lacks",
+                condition: "One of its pods is interrupted",
+            },
+            LimitKind::JobRunTime => Self {
+                bearing: Unmeasured,
+                summary: "a Job may run for longer",
+                not_simulated: "The real run time of a Job",
+                condition: "[Simulated kubelets](controllers.md) finish the replacement of its pod",
+            },
+            LimitKind::JobExitCode => Self {
+                bearing: Better,
+                summary: "a Job's pod may have another exit code",
+                not_simulated: "How a container handles SIGTERM",
+                condition: "A Job fails, and its `podFailurePolicy` has a rule for exit codes",
+            },
             LimitKind::Starting => Self {
                 bearing: Unmeasured,
                 summary: "a starting pod may not become ready",

@@ -1,11 +1,15 @@
 //! The Job controller's counters for one Job.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::objects::Pod;
-use schedscope_api::workloads::Workload;
+use schedscope_api::workloads::{JobSpec, Workload};
 use schedscope_api::{Str, Time, Uid};
 
+use super::job_failure::FailureAction;
+
+/// Annotation with the number of earlier failures of a pod's index, if the Job has `backoffLimitPerIndex`.
+pub(super) const INDEX_FAILURES: &str = "batch.kubernetes.io/job-index-failure-count";
 /// Annotation and label with the completion index of a pod of an indexed Job.
 pub(super) const INDEX: &str = "batch.kubernetes.io/job-completion-index";
 
@@ -15,6 +19,11 @@ pub(crate) struct JobState {
     pub succeeded: i32,
     pub failed: i32,
     pub completed: BTreeSet<i32>,
+    pub failed_indexes: BTreeSet<i32>,
+    /// The value of [`INDEX_FAILURES`] for the next pod of each index that is retried.
+    pub index_failures: BTreeMap<i32, i32>,
+    /// Whether a rule with the action `FailJob` has matched a pod.
+    pub is_failed_by_policy: bool,
     pub started: Option<Time>,
     pub finished: Option<JobResult>,
     pub last_failure: Option<Time>,
@@ -60,14 +69,15 @@ impl JobState {
             succeeded: status.succeeded,
             failed: status.failed,
             completed: read_indexes(&status.completed_indexes),
+            failed_indexes: read_indexes(&status.failed_indexes),
             started,
             finished,
             ..Self::default()
         }
     }
 
-    /// Counts a pod that succeeded or failed.
-    pub(super) fn on_pod_finished(&mut self, pod: &Pod, now: Time) {
+    /// Counts a pod once. It has failed unless its phase is `Succeeded`.
+    pub(super) fn on_pod_finished(&mut self, spec: &JobSpec, pod: &Pod, now: Time) {
         if self.finished.is_some() || !self.counted.insert(pod.uid().clone()) {
             return;
         }
@@ -81,25 +91,36 @@ impl JobState {
                 None => self.succeeded += 1,
             }
         } else {
-            self.fail(now);
+            self.fail(spec, pod, now);
         }
     }
 
-    pub(super) fn fail(&mut self, now: Time) {
-        self.failed += 1;
-        self.consecutive_failures += 1;
-        self.last_failure = Some(now);
+    /// Counts a removed pod unless that is done, and forgets it.
+    pub(super) fn on_pod_deleted(&mut self, spec: &JobSpec, pod: &Pod, now: Time) {
+        self.on_pod_finished(spec, pod, now);
+        self.counted.remove(pod.uid());
     }
 
-    /// Handles a removed pod. One that had not been counted is a failure.
-    pub(super) fn on_pod_deleted(&mut self, pod: &Pod) {
-        if !self.counted.remove(pod.uid()) && self.finished.is_none() {
-            self.failed += 1;
+    fn fail(&mut self, spec: &JobSpec, pod: &Pod, now: Time) {
+        let action = FailureAction::for_pod(spec, pod);
+        let n_counted = i32::from(action != FailureAction::Ignore);
+        self.failed = self.failed.saturating_add(n_counted);
+        self.is_failed_by_policy |= action == FailureAction::FailJob;
+        self.consecutive_failures += 1;
+        self.last_failure = Some(now);
+
+        let Some((limit, index)) = spec.backoff_limit_per_index.zip(index_of(pod)) else { return };
+        let n_earlier = pod.metadata.annotations.get(INDEX_FAILURES).and_then(|text| text.parse().ok());
+        let n_failures = n_counted.saturating_add(n_earlier.unwrap_or(0));
+        if n_failures > limit || action == FailureAction::FailIndex {
+            self.failed_indexes.insert(index);
+        } else {
+            self.index_failures.insert(index, n_failures);
         }
     }
 }
 
-/// Parses `status.completedIndexes`, such as `0-2,5`.
+/// Parses a list of indexes in a status, such as `0-2,5`.
 fn read_indexes(text: &str) -> BTreeSet<i32> {
     let mut indexes = BTreeSet::new();
     for part in text.split(',').filter(|part| !part.is_empty()) {

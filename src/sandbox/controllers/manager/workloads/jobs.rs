@@ -1,18 +1,19 @@
 //! The Job controller, which runs pods until the required number have succeeded.
 //!
 //! Follows `pkg/controller/job/job_controller.go`: completions and parallelism, work queues, indexed Jobs,
-//! the backoff limit with its delays (10 s, doubling up to 10 min), deadlines, suspension and the TTL after
-//! finishing. Not implemented: pod failure policies, success policies and per-index backoff limits.
+//! the backoff limit with its delays (10 s, doubling up to 10 min), limits per index, the policies for pod failure and
+//! replacement, deadlines, suspension and the TTL after finishing. Not implemented: success policies.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::workloads::JobSpec;
-use schedscope_api::{Duration, Str, Uid};
+use schedscope_api::workloads::{JobSpec, WorkloadSpec};
+use schedscope_api::{Duration, Str};
 
-use super::job_state::{HookPhase, INDEX, JobResult, JobState, index_of};
+use super::job_failure::JobFailure;
+use super::job_state::{HookPhase, INDEX, INDEX_FAILURES, JobResult, JobState, index_of};
 use super::operations::{create_pod, delete_pod, free_name, log_event, remove};
 use super::store::{Managed, WorkloadKey};
 use super::{replica_sets, templates};
@@ -20,7 +21,6 @@ use crate::controllers::context::ControllerContext;
 use crate::controllers::event_log::EventMessage;
 use crate::controllers::timers::Timer;
 
-const BACKOFF_LIMIT: i32 = 6;
 const BACKOFF_FIRST: Duration = Duration::from_secs(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(600);
 
@@ -31,10 +31,27 @@ pub(super) fn desired(managed: &Managed, spec: &JobSpec) -> i32 {
     }
     let parallelism = spec.parallelism.unwrap_or(1);
     match completions(spec) {
-        Some(completions) => parallelism.min(completions - managed.job.succeeded).max(0),
+        Some(completions) => parallelism.min(completions.saturating_sub(n_finished(&managed.job))).max(0),
         None if managed.job.succeeded > 0 => 0,
         None => parallelism,
     }
+}
+
+/// Returns the number of completions for which no further pod is created.
+fn n_finished(job: &JobState) -> i32 {
+    job.succeeded.saturating_add(i32::try_from(job.failed_indexes.len()).unwrap_or(i32::MAX))
+}
+
+/// Whether the controller would answer the loss of one more pod with nothing but a pod like it.
+pub(crate) fn only_replaces(cx: &ControllerContext<'_>, managed: &Managed, spec: &JobSpec) -> bool {
+    let pods = cx.workloads.pods_of(cx.api, managed.uid());
+    let uncounted =
+        pods.iter().filter(|pod| pod.is_terminating() && !managed.job.counted.contains(pod.uid()));
+    let n_failed = managed.job.failed.saturating_add(i32::try_from(uncounted.count()).unwrap_or(i32::MAX));
+
+    n_failed < spec.effective_backoff_limit()
+        && spec.backoff_limit_per_index.is_none()
+        && !spec.waits_for_termination()
 }
 
 /// Returns the effective completions: `None` for a work queue (only `parallelism` is set), and 1 if neither
@@ -63,14 +80,13 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
     let pods = cx.workloads.pods_of(cx.api, managed.uid());
     let now = cx.now;
 
-    // Pods deleted by another component count as failed.
-    let terminating: Vec<Uid> =
-        pods.iter().filter(|pod| pod.is_terminating()).map(|pod| pod.uid().clone()).collect();
+    // A pod that another component has deleted either keeps its place until it stops, or has failed already.
+    let terminating: Vec<Arc<Pod>> = pods.into_iter().filter(|pod| pod.is_terminating()).collect();
+    let (stopping, failed) =
+        if spec.waits_for_termination() { (terminating, Vec::new()) } else { (Vec::new(), terminating) };
     cx.workloads.edit(&key, |managed| {
-        for uid in terminating {
-            if managed.job.counted.insert(uid) && managed.job.finished.is_none() {
-                managed.job.fail(now);
-            }
+        for pod in &failed {
+            managed.job.on_pod_finished(spec, pod, now);
         }
         if !spec.suspend {
             managed.job.started.get_or_insert(now);
@@ -99,8 +115,15 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
     if spec.suspend {
         return delete_all(cx, &managed, &active);
     }
-    if let Some(reason) = failure(cx, &managed, spec, &active) {
-        return finish(cx, &key, &active, false, reason);
+    if let Some(failure) = failure(cx, &managed, spec, &active) {
+        let reason = (&failure).into();
+        let has_indexes_left = matches!(failure, JobFailure::FailedIndexes(_)) && desired(&managed, spec) > 0;
+        if cx.api.prediction.is_some() {
+            cx.failed_jobs.insert(key.1.clone(), failure);
+        }
+        if !has_indexes_left {
+            return finish(cx, &key, &active, false, reason);
+        }
     }
 
     let is_complete = match completions(spec) {
@@ -127,6 +150,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
         return delete_all(cx, &managed, &active);
     }
 
+    active.extend(stopping);
     if active.len() < n_desired {
         if managed.job.consecutive_failures > 0
             && let Some(last) = managed.job.last_failure
@@ -141,35 +165,46 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
     }
 }
 
-/// Returns the reason for which the Job has failed, if it has.
+/// Returns why the Job has failed or is bound to.
 fn failure(
     cx: &mut ControllerContext<'_>,
     managed: &Managed,
     spec: &JobSpec,
     active: &[Arc<Pod>],
-) -> Option<&'static str> {
-    let limit = spec.backoff_limit.unwrap_or(BACKOFF_LIMIT);
+) -> Option<JobFailure> {
+    let job = &managed.job;
+    if job.is_failed_by_policy {
+        return Some(JobFailure::PodFailurePolicy);
+    }
+
+    let limit = spec.effective_backoff_limit();
     let restarts: u32 = if spec.template.spec.restart_policy() == "OnFailure" {
         active.iter().map(|pod| cx.restart_count(&pod.key())).sum()
     } else {
         0
     };
     let restarts = i32::try_from(restarts).unwrap_or(i32::MAX);
-    if managed.job.failed > limit || (restarts > 0 && (limit == 0 || restarts >= limit)) {
-        return Some("BackoffLimitExceeded");
+    if job.failed > limit || (restarts > 0 && (limit == 0 || restarts >= limit)) {
+        return Some(JobFailure::BackoffLimitExceeded(limit));
     }
 
-    if !cx.has_manager {
-        return None;
+    if cx.has_manager
+        && let Some((started, seconds)) = job.started.zip(spec.active_deadline_seconds)
+    {
+        let at = started + Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
+        if at <= cx.now {
+            return Some(JobFailure::DeadlineExceeded);
+        }
+        cx.timers.set_at_latest(Timer::Workload(managed.key()), at);
     }
-    let started = managed.job.started?;
-    let seconds = spec.active_deadline_seconds?;
-    let at = started + Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
-    if at <= cx.now {
-        return Some("DeadlineExceeded");
+
+    match spec.max_failed_indexes {
+        _ if job.failed_indexes.is_empty() => None,
+        Some(max) if job.failed_indexes.len() > usize::try_from(max).unwrap_or(0) => {
+            Some(JobFailure::MaxFailedIndexesExceeded(max))
+        }
+        _ => Some(JobFailure::FailedIndexes(job.failed_indexes.clone())),
     }
-    cx.timers.set_at_latest(Timer::Workload(managed.key()), at);
-    None
 }
 
 fn finish(
@@ -213,7 +248,8 @@ fn create(
     let is_indexed = spec.completion_mode == "Indexed";
     let taken: BTreeSet<i32> = active.iter().filter_map(|pod| index_of(pod)).collect();
     let total = if is_indexed { spec.completions.unwrap_or(0) } else { 0 };
-    let free = (0..total).filter(|index| !taken.contains(index) && !managed.job.completed.contains(index));
+    let unavailable = [&taken, &managed.job.completed, &managed.job.failed_indexes];
+    let free = (0..total).filter(|index| unavailable.iter().all(|indexes| !indexes.contains(index)));
     let free: Vec<Option<i32>> =
         if is_indexed { free.map(Some).take(count).collect() } else { vec![None; count] };
 
@@ -239,6 +275,12 @@ pub(super) fn new_pod(cx: &mut ControllerContext<'_>, managed: &Managed, index: 
         }
     }
     if let Some(index) = index {
+        if matches!(&managed.workload.spec, WorkloadSpec::Job(spec) if spec.backoff_limit_per_index.is_some())
+        {
+            let n_failures = managed.job.index_failures.get(&index).unwrap_or(&0);
+            pod.metadata.annotations.insert(Str::from(INDEX_FAILURES), n_failures.to_string().into());
+        }
+
         let index = Str::from(index.to_string());
         pod.metadata.annotations.insert(Str::from(INDEX), index.clone());
         pod.metadata.labels.insert(Str::from(INDEX), index);

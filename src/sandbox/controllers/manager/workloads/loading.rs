@@ -209,6 +209,15 @@ fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
         }
     }
 
+    // The status of a Job in a cluster already counts such pods as failed.
+    if managed.origin == WorkloadOrigin::Cluster
+        && matches!(&managed.workload.spec, WorkloadSpec::Job(spec) if !spec.waits_for_termination())
+    {
+        let terminating =
+            cx.workloads.pods_of(cx.api, managed.uid()).into_iter().filter(|pod| pod.is_terminating());
+        managed.job.counted.extend(terminating.map(|pod| pod.uid().clone()));
+    }
+
     if let Some(injected) = find_injected(cx, &managed) {
         managed.injected = Arc::new(injected);
     }

@@ -9,8 +9,9 @@ mod daemon_nodes;
 mod daemon_sets;
 mod deployments;
 mod inference;
+pub(crate) mod job_failure;
 mod job_state;
-mod jobs;
+pub(crate) mod jobs;
 pub(crate) mod loading;
 pub(crate) mod new_nodes;
 mod operations;
@@ -29,7 +30,7 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::{WorkloadKind, WorkloadSpec};
 use schedscope_api::{Object, Str};
 
-use super::pods::changed_pod;
+use super::pods::{changed_pod, collected};
 use super::settings::ControllerKind;
 use crate::controllers::context::{Controller, ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
@@ -123,8 +124,14 @@ fn observe_pod(cx: &mut ControllerContext<'_>, pod: &Pod, is_deleted: bool) {
     };
 
     let key = owner.key();
-    if is_deleted && key.0 == WorkloadKind::Job && owner.is_simulated {
-        cx.workloads.edit(&key, |managed| managed.job.on_pod_deleted(pod));
+    // A prediction starts the controller of a Job only when it comes close to its limit.
+    if is_deleted && key.0 == WorkloadKind::Job && (owner.is_simulated || cx.api.prediction.is_some()) {
+        let now = cx.now;
+        // Without the garbage collector, the pods of a deleted node are removed at once.
+        let is_orphan = pod.is_assigned() && cx.api.objects().node(&pod.spec.node_name).is_none();
+        let orphan = is_orphan.then(|| collected(pod, now));
+        cx.workloads
+            .edit_job(&key, |job, spec| job.on_pod_deleted(spec, orphan.as_ref().unwrap_or(pod), now));
     } else if owner.daemon_nodes.is_some()
         && let Some(node) = daemon_nodes::target(pod)
     {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{Container, Labels, Node, ObjectMeta, Pod, SecurityContext};
-use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
+use schedscope_api::workloads::{JobSpec, Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, Shared, SharedHashMap, SharedMap, SharedSet, Str, Time, Uid};
 
 use super::daemon_nodes::DaemonNodes;
@@ -347,10 +347,19 @@ impl WorkloadStore {
     /// Counts a pod in a terminal phase if it belongs to a Job. Returns the pod's owner.
     pub(crate) fn record_finished_pod(&mut self, pod: &Pod, now: Time) -> Option<WorkloadKey> {
         let key = self.controller_of(&pod.metadata)?.key();
-        if key.0 == WorkloadKind::Job {
-            self.edit(&key, |managed| managed.job.on_pod_finished(pod, now));
-        }
+        self.edit_job(&key, |job, spec| job.on_pod_finished(spec, pod, now));
         Some(key)
+    }
+
+    /// Changes the counters of a workload if it is a Job.
+    pub(super) fn edit_job(&mut self, key: &WorkloadKey, change: impl FnOnce(&mut JobState, &JobSpec)) {
+        if key.0 == WorkloadKind::Job {
+            self.edit(key, |managed| {
+                if let WorkloadSpec::Job(spec) = &managed.workload.spec {
+                    change(&mut managed.job, spec);
+                }
+            });
+        }
     }
 
     /// Marks a workload as possibly changed.

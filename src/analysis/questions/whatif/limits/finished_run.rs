@@ -1,0 +1,32 @@
+//! The input of the tests for limits.
+
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_sandbox::Sandbox;
+
+use crate::whatif::changes::Changes;
+use crate::whatif::{PodEffect, WhatIfReport};
+
+/// A finished run of a what-if.
+#[derive(Clone, Copy)]
+pub(in super::super) struct FinishedRun<'a> {
+    pub start: &'a Sandbox,
+    pub end: &'a Sandbox,
+    pub changes: &'a Changes,
+    /// It has no limits and no problems yet.
+    pub report: &'a WhatIfReport,
+}
+
+impl<'a> FinishedRun<'a> {
+    /// Returns the pods that the run has bound and started, each with the effect that it is the result of.
+    pub(super) fn started_pods(self) -> impl Iterator<Item = (&'a PodEffect, &'a Arc<Pod>)> {
+        let started = self.report.pods.iter().filter(|it| it.to.is_some() && it.other_cause.is_none());
+        started.filter_map(|effect| Some((effect, self.end.api().objects().pods.get(effect.current())?)))
+    }
+
+    /// Returns the pod of an effect as the input has it.
+    pub(super) fn old_pod(self, effect: &PodEffect) -> Option<&'a Arc<Pod>> {
+        self.start.api().objects().pods.get(&effect.pod)
+    }
+}
