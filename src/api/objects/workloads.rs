@@ -1,4 +1,6 @@
 //! Services and pod-owning controllers, reduced to the selectors that default topology spreading reads.
+//!
+//! A StatefulSet also has its scale, because a recording does not otherwise show the pods that it has yet to create.
 
 use super::meta::{LabelSelector, Labels, ObjectMeta};
 use super::pod::Pod;
