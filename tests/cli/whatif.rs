@@ -476,10 +476,25 @@ fn a_drain_is_not_safe_if_a_recorded_stateful_set_cannot_create_its_other_pods()
         let dir = TestDir::with(&[("cluster.yaml", cluster)]);
         assert_eq!(dir.run(&["run", "-f", "cluster.yaml", "--record", "pay.rec", flag]).code, 0);
 
-        let output = dir.run(&["audit", "--rec", &format!("pay.rec@{position}"), "-o", "json"]);
+        // Redaction renames the nodes.
+        let recording = format!("pay.rec@{position}");
+        let audit = dir.run(&["audit", "--rec", &recording, "-o", "json"]);
+        let audit: Value = serde_json::from_str(&audit.stdout).unwrap();
+        let mut drains = audit["checks"].as_array().unwrap().iter().filter(|it| it["kind"] == "drain");
+        let node = drains.find(|it| it["verdict"] == "unknown").unwrap_or_else(|| panic!("{flag}: {audit}"));
+
+        let output = dir.run(&[
+            "whatif",
+            "drain",
+            node["target"].as_str().unwrap(),
+            "--rec",
+            &recording,
+            "-o",
+            "json",
+        ]);
         let report: Value = serde_json::from_str(&output.stdout).unwrap();
 
-        assert_ne!(output.code, 0, "{flag}: {report}");
+        assert_eq!((output.code, &report["verdict"]), (3, &json!("unknown")), "{flag}: {report}");
         assert!(output.stdout.contains("which pods should exist"), "{flag}: {report}");
     }
 }
