@@ -76,7 +76,7 @@ fn a_job_without_retries_fails_however_it_loses_a_pod() {
 }
 
 #[test]
-fn a_handwritten_job_fails_too_even_if_its_ttl_then_deletes_it() {
+fn a_handwritten_job_fails_too_even_with_a_ttl() {
     let cluster = nodes() + &job("", "backoffLimit: 0, ttlSecondsAfterFinished: 0");
 
     for change in ["drain a b", "drain a b --run", "drain a b --controllers=all"] {
@@ -139,6 +139,17 @@ fn a_preemption_fails_the_job_of_its_victim() {
 
     assert!(output.stdout.starts_with("UNSAFE: job/train in default fails"), "{}", output.stdout);
     assert!(output.stdout.contains("1 pod is preempted"), "{}", output.stdout);
+}
+
+#[test]
+fn a_new_job_that_fails_does_not_roll_out() {
+    let late = job("", "activeDeadlineSeconds: 5, ttlSecondsAfterFinished: 0");
+    let dir = TestDir::with(&[("cluster.yaml", &nodes()), ("job.yaml", &late)]);
+
+    let output = dir.run(&["whatif", "add", "job.yaml", "-f", "cluster.yaml", "--controllers=all"]);
+
+    assert!(output.stdout.starts_with("STALLS: job/train fails."), "{}", output.stdout);
+    assert!(output.stdout.contains("DeadlineExceeded"), "{}", output.stdout);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
 use schedscope_sandbox::controllers::prediction::{is_exclusive, waits_for_volume};
 use schedscope_sandbox::store::CreateRejection;
-use schedscope_sandbox::workloads::{RolloutPod, RolloutProgress};
+use schedscope_sandbox::workloads::{JobFailure, RolloutPod, RolloutProgress};
 
 use crate::causes::{Causes, OutsideCause, WorkloadName, find_causes, outside};
 use crate::cluster::ClusterState;
@@ -85,6 +85,8 @@ pub enum Stall {
     CannotStart(Str, StartFailure),
     /// Its deleted pods on these nodes, which are not ready and so cannot confirm that the pods have stopped.
     UnreadyNodes(Vec<Str>),
+    /// Nothing: the Job has failed.
+    JobFails(JobFailure),
     /// The scheduler or the controllers are down.
     ControlPlane,
     /// The controller creates no more pods for another reason, such as a name that is in use.
@@ -185,6 +187,14 @@ fn lost_node_with_volume(objects: &ObjectStore, pod: &Pod) -> Option<Str> {
 }
 
 fn state(sandbox: &Sandbox, progress: &RolloutProgress, replicas: Replicas) -> RolloutState {
+    // A Job that has failed requires no pods, and would count as finished.
+    if let WorkloadSpec::Job(_) = progress.workload.spec
+        && let Some(failure) = sandbox.failed_jobs().get(&progress.workload.key())
+        && replicas.desired == 0
+    {
+        return RolloutState::Stalled(Stall::JobFails(failure.clone()));
+    }
+
     let hold = hold(&progress.workload);
     if replicas.old == 0 && replicas.updated_available >= replicas.desired && hold != Some(Hold::Suspended) {
         return RolloutState::Finished;

@@ -94,6 +94,9 @@ pub fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
             );
             ("unready-nodes", sentence)
         }
+        RolloutState::Stalled(Stall::JobFails(failure)) => {
+            ("job-fails", format!("The Job fails with the reason {}.", <&str>::from(failure)))
+        }
         RolloutState::Stalled(Stall::Other) => (
             "other",
             "The controller does not create or replace the remaining pods. Check whether other pods have their names."

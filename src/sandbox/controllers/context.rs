@@ -138,7 +138,7 @@ pub(crate) struct ControllerContext<'a> {
     pub has_manager: bool,
     /// The workloads whose controllers a prediction has started.
     pub resumed: &'a mut BTreeSet<WorkloadKey>,
-    /// The Jobs that have failed during a prediction. An entry outlasts a Job that its TTL deletes.
+    /// The Jobs that have failed during a prediction.
     pub failed_jobs: &'a mut BTreeMap<NamespacedName, JobFailure>,
     pub admission: &'a mut KubeletAdmission,
     pub rng: &'a mut Rng,

@@ -19,7 +19,7 @@ use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that, time_range};
 use crate::cluster::control_plane::Outage;
-use crate::rollout::{Replicas, Rollout, RolloutState};
+use crate::rollout::{Replicas, Rollout, RolloutState, Stall};
 use crate::warnings::Warning;
 use crate::wording::{counted, first_and_more, listed};
 
@@ -433,6 +433,7 @@ fn failure(rollout: &Rollout) -> String {
         Some(deadline) if rollout.is_finished() => {
             format!("exceeds its progress deadline of {}s before it finishes", deadline.as_secs())
         }
+        _ if matches!(rollout.state, RolloutState::Stalled(Stall::JobFails(_))) => "fails".to_owned(),
         _ => format!("stops at {updated_available} of {} updated and available", counted(desired, "pod")),
     }
 }

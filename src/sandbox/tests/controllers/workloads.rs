@@ -531,6 +531,28 @@ fn job_fails_at_its_backoff_limit_or_deadline() {
     assert_eq!(row(&sandbox, "pi").note, "failed: DeadlineExceeded");
 }
 
+/// The simulated kubelets report the exit code 1.
+#[test]
+fn failed_pods_are_handled_by_the_policy_and_the_limits_of_their_job() {
+    let failing = format!("{RUN}, sandbox.schedscope.dev/outcome: Failed");
+    let fails_on = |code| {
+        format!(
+            "podFailurePolicy: {{rules: [{{action: FailJob, onExitCodes: {{operator: In, values: [{code}]}}}}]}}"
+        )
+    };
+    let indexed = "completions: 3\n  completionMode: Indexed\n  backoffLimitPerIndex: 2";
+
+    for (spec, note) in [
+        (fails_on(1), "failed: PodFailurePolicy, 1 failed"),
+        (fails_on(42) + "\n  backoffLimit: 2", "failed: BackoffLimitExceeded, 3 failed"),
+        (indexed.to_owned(), "failed: FailedIndexes, 9 failed"),
+        (format!("{indexed}\n  maxFailedIndexes: 1"), "failed: MaxFailedIndexesExceeded, 6 failed"),
+    ] {
+        let sandbox = started(&(nodes(1) + &job(&spec, &failing)), 7_200);
+        assert_eq!(row(&sandbox, "pi").note, note);
+    }
+}
+
 #[test]
 fn finished_job_is_deleted_after_its_ttl() {
     let mut sandbox = started(&(nodes(1) + &job("ttlSecondsAfterFinished: 100", RUN)), 60);

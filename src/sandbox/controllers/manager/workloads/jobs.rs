@@ -97,7 +97,9 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
     let mut active = cx.workloads.active_pods_of(cx.api, managed.uid());
     if let Some(JobResult { at, .. }) = &managed.job.finished {
         delete_all(cx, &managed, &active);
+        // The result of a prediction is read at its end, and has to include the failure.
         if cx.has_manager
+            && !cx.failed_jobs.contains_key(&key.1)
             && let Some(ttl) = spec.ttl_seconds_after_finished
         {
             let due = *at + Duration::from_secs(u64::try_from(ttl).unwrap_or(0));
