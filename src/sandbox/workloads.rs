@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::{Node, OwnerReference, Pod};
-use schedscope_api::workloads::{Workload, WorkloadKind};
+use schedscope_api::workloads::{JobSpec, Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, Str};
 
 pub use crate::controllers::manager::workloads::job_failure::JobFailure;
@@ -86,6 +86,13 @@ impl<'a> Workloads<'a> {
             metadata = &managed.workload.metadata;
         }
         owners
+    }
+
+    /// Returns the Job that controls a pod, with its spec.
+    pub fn job_of(self, pod: &Pod) -> Option<(WorkloadRef<'a>, &'a JobSpec)> {
+        let managed = self.store.controller_of(&pod.metadata)?;
+        let WorkloadSpec::Job(spec) = &managed.workload.spec else { return None };
+        Some((managed.into(), spec))
     }
 
     /// Returns the top-level workloads that were created, applied or edited since `earlier`, the workloads of the

@@ -128,6 +128,43 @@ fn a_job_that_waits_for_termination_does_not_replace_the_pod_of_a_failed_node() 
 }
 
 #[test]
+fn the_replacement_of_a_terminating_pod_does_not_stand_in_for_that_of_a_failed_node() {
+    let terminating = ", deletionTimestamp: '2026-01-01T00:00:00Z', deletionGracePeriodSeconds: 30";
+    let cluster = running("podReplacementPolicy: Failed", 0).replace(&pod("a", ""), &pod("a", terminating));
+
+    assert_eq!(result(&cluster, "down b"), "unsafe deletion-unconfirmed lost");
+}
+
+#[test]
+fn a_work_queue_replaces_no_pod_after_its_first_success() {
+    let cluster =
+        running("backoffLimit: 6", 0).replace("completions: 2, ", "").replace("failed: 0", "succeeded: 1");
+
+    assert_eq!(result(&cluster, "drain a c"), "safe removed");
+}
+
+/// Returns a cluster with an indexed Job that no CronJob controls, and whose status lists these indexes as failed.
+fn with_failed_indexes(indexes: &str) -> String {
+    running("completionMode: Indexed, backoffLimitPerIndex: 0", 1)
+        .replace("u-nightly, controller: true", "u-nightly")
+        .replace("completions: 2", "completions: 3")
+        .replace("failed: 1", &format!("failed: 1, failedIndexes: '{indexes}'"))
+}
+
+#[test]
+fn a_job_with_a_failed_index_can_be_paused() {
+    assert_eq!(result(&with_failed_indexes("2"), "scale job/train 0"), "rolls-out removed removed");
+}
+
+#[test]
+fn a_status_with_billions_of_indexes_is_read_in_bounded_time() {
+    let ranges: Vec<String> =
+        (0..2_000).map(|n| format!("{}-{}", n * 1_000_000, n * 1_000_000 + 999_998)).collect();
+
+    assert_eq!(result(&with_failed_indexes(&ranges.join(",")), "cordon c"), "safe");
+}
+
+#[test]
 fn a_preemption_fails_the_job_of_its_victim() {
     let urgent = format!(
         "apiVersion: v1\nkind: Pod\nmetadata: {{name: urgent}}\n\
@@ -161,6 +198,10 @@ fn a_report_names_what_it_assumes_about_a_job() {
         (nodes() + &pod("a", ""), "drain a", "safe", "job-spec"),
         (nodes() + &job("", "backoffLimit: 6"), "drain a b --controllers=all", "safe", "job-run-time"),
         (running(by_exit_code, 0), "drain a", "unsafe", "job-exit-code"),
+        (running(&by_exit_code.replace("137", "1"), 0), "drain a", "safe", "job-exit-code"),
+        (running("activeDeadlineSeconds: 120", 0), "drain a", "safe", "job-deadline"),
+        // The pods of a failed node are evicted after more than five minutes.
+        (running("activeDeadlineSeconds: 120", 0), "down a", "unknown", "job-overdue"),
     ] {
         let report = report(&cluster, &format!("whatif {change}"));
 

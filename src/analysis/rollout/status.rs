@@ -188,9 +188,8 @@ fn lost_node_with_volume(objects: &ObjectStore, pod: &Pod) -> Option<Str> {
 
 fn state(sandbox: &Sandbox, progress: &RolloutProgress, replicas: Replicas) -> RolloutState {
     // A Job that has failed requires no pods, and would count as finished.
-    if let WorkloadSpec::Job(_) = progress.workload.spec
+    if progress.has_failed
         && let Some(failure) = sandbox.failed_jobs().get(&progress.workload.key())
-        && replicas.desired == 0
     {
         return RolloutState::Stalled(Stall::JobFails(failure.clone()));
     }

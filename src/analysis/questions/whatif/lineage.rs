@@ -69,9 +69,17 @@ impl Lineage {
             }
         }
 
+        // While a Job waits for one pod to stop, any new pod of that Job is for another.
+        let is_awaited = |pod: &Pod| {
+            new_pods.contains_key(&pod.key())
+                && end.workloads().job_of(pod).is_some_and(|(_, spec)| spec.waits_for_termination())
+        };
+
         // A simulated controller does not record which pod it replaces. Pair pods on the same node first.
         for is_same_node_required in [true, false] {
-            for departure in departures.iter_mut().filter(|it| it.replacement.is_none()) {
+            for departure in
+                departures.iter_mut().filter(|it| it.replacement.is_none() && !is_awaited(&it.pod))
+            {
                 let Some(candidates) = created.get_mut(&departure.workload) else { continue };
                 let is_any_node =
                     !is_same_node_required && eviction_outcome(&departure.pod) != EvictionOutcome::NodeBound;

@@ -70,7 +70,11 @@ pub enum Limit {
     JobSpec(WorkloadName),
     /// Simulated kubelets finish the work of an interrupted pod of this Job.
     JobRunTime(WorkloadName),
-    /// This Job fails, and has a rule for exit codes.
+    /// A pod of this Job starts over, and the Job has a deadline.
+    JobDeadline(WorkloadName),
+    /// A pod of this Job is replaced only after the Job's deadline.
+    JobOverdue(WorkloadName),
+    /// A rule for exit codes can apply to an interrupted pod of this Job.
     JobExitCode(WorkloadName),
     /// A pod of this workload is starting in the input, and becomes ready in the simulation.
     Starting(WorkloadName),
@@ -118,6 +122,8 @@ impl Limit {
             | Self::HiddenChange(workload)
             | Self::JobSpec(workload)
             | Self::JobRunTime(workload)
+            | Self::JobDeadline(workload)
+            | Self::JobOverdue(workload)
             | Self::JobExitCode(workload)
             | Self::Starting(workload)
             | Self::FailingPod(workload)
@@ -209,6 +215,13 @@ impl Display for Limit {
             Self::JobRunTime(_) => format!(
                 "Pods of {workload} finish after a simulated run time, which frees their room. To check the change \
                  while they run, leave out the simulated kubelets."
+            ),
+            Self::JobDeadline(_) => format!(
+                "A pod of {workload} starts over, and the Job fails unless it finishes within activeDeadlineSeconds."
+            ),
+            Self::JobOverdue(_) => format!(
+                "The activeDeadlineSeconds of {workload} end before its pod is replaced, so the Job fails unless that \
+                 pod has finished before the change."
             ),
             Self::JobExitCode(_) => format!(
                 "An interrupted pod of {workload} is assumed to exit with 143 or 137, whichever its podFailurePolicy \

@@ -157,11 +157,23 @@ impl LimitRow {
                 not_simulated: "The real run time of a Job",
                 condition: "[Simulated kubelets](controllers.md) finish the replacement of its pod",
             },
+            LimitKind::JobDeadline => Self {
+                bearing: Unmeasured,
+                summary: "a Job may miss its deadline",
+                not_simulated: "The time that a Job's pod needs when it starts over",
+                condition: "The Job has `activeDeadlineSeconds`",
+            },
+            LimitKind::JobOverdue => Self {
+                bearing: Worse,
+                summary: "a Job's pod is replaced after its deadline",
+                not_simulated: "Whether a Job finishes before the change",
+                condition: "Its `activeDeadlineSeconds` end before an interrupted pod is replaced",
+            },
             LimitKind::JobExitCode => Self {
-                bearing: Better,
+                bearing: Unmeasured,
                 summary: "a Job's pod may have another exit code",
                 not_simulated: "How a container handles SIGTERM",
-                condition: "A Job fails, and its `podFailurePolicy` has a rule for exit codes",
+                condition: "A rule for exit codes in a `podFailurePolicy` can apply to an interrupted pod",
             },
             LimitKind::Starting => Self {
                 bearing: Unmeasured,

@@ -13,6 +13,9 @@ pub(super) const INDEX_FAILURES: &str = "batch.kubernetes.io/job-index-failure-c
 /// Annotation and label with the completion index of a pod of an indexed Job.
 pub(super) const INDEX: &str = "batch.kubernetes.io/job-completion-index";
 
+/// The most indexes that are read from one list. A few bytes of a status can stand for billions.
+const MAX_INDEXES: usize = 100_000;
+
 /// The controller's state for one Job.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct JobState {
@@ -122,16 +125,11 @@ impl JobState {
 
 /// Parses a list of indexes in a status, such as `0-2,5`.
 fn read_indexes(text: &str) -> BTreeSet<i32> {
-    let mut indexes = BTreeSet::new();
-    for part in text.split(',').filter(|part| !part.is_empty()) {
+    let range = |part: &str| {
         let (from, to) = part.split_once('-').unwrap_or((part, part));
-        if let Ok(from) = from.parse::<i32>()
-            && let Ok(to) = to.parse::<i32>()
-        {
-            indexes.extend(from..=to.min(from.saturating_add(100_000)));
-        }
-    }
-    indexes
+        Some(from.parse().ok()?..=to.parse().ok()?)
+    };
+    text.split(',').filter_map(range).flatten().take(MAX_INDEXES).collect()
 }
 
 pub(super) fn index_of(pod: &Pod) -> Option<i32> {

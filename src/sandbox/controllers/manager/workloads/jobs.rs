@@ -50,6 +50,7 @@ pub(crate) fn only_replaces(cx: &ControllerContext<'_>, managed: &Managed, spec:
     let n_failed = managed.job.failed.saturating_add(i32::try_from(uncounted.count()).unwrap_or(i32::MAX));
 
     n_failed < spec.effective_backoff_limit()
+        && desired(managed, spec) > 0
         && spec.backoff_limit_per_index.is_none()
         && !spec.waits_for_termination()
 }
@@ -119,7 +120,8 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
     }
     if let Some(failure) = failure(cx, &managed, spec, &active) {
         let reason = (&failure).into();
-        let has_indexes_left = matches!(failure, JobFailure::FailedIndexes(_)) && desired(&managed, spec) > 0;
+        let has_indexes_left = matches!(failure, JobFailure::FailedIndexes(_))
+            && spec.completions.is_some_and(|total| n_finished(&managed.job) < total);
         if cx.api.prediction.is_some() {
             cx.failed_jobs.insert(key.1.clone(), failure);
         }

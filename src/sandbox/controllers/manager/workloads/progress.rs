@@ -26,6 +26,8 @@ pub struct RolloutProgress {
     pub desired: usize,
     /// The pods that are neither terminating nor finished, sorted by name.
     pub pods: Vec<RolloutPod>,
+    /// Whether the workload is a Job that has failed.
+    pub has_failed: bool,
     /// Why the controller cannot create more pods.
     pub rejection: Option<CreateRejection>,
     /// The `progressDeadlineSeconds` of a Deployment, if its latest rollout has paused for longer, or is incomplete
@@ -83,6 +85,7 @@ pub(crate) fn of(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> 
     Some(RolloutProgress {
         workload: Arc::clone(workload),
         desired,
+        has_failed: managed.job.finished.as_ref().is_some_and(|result| !result.is_success),
         rejection: api.rejections().of_workload(&managed.reference()).cloned(),
         exceeded_deadline: exceeded_deadline(managed, &pods),
         pods,
