@@ -217,7 +217,10 @@ fn job_failure_message(failure: &JobFailure) -> String {
             format!("interrupted pods count as failures, and exceed its backoffLimit of {limit}")
         }
         JobFailure::DeadlineExceeded => "it exceeds its activeDeadlineSeconds".to_owned(),
-        JobFailure::PodFailurePolicy => "a FailJob rule of its podFailurePolicy matches a pod".to_owned(),
+        JobFailure::PodFailurePolicy => {
+            "a FailJob rule of its podFailurePolicy matches a pod's conditions or its assumed exit code"
+                .to_owned()
+        }
         JobFailure::MaxFailedIndexesExceeded(max) => {
             format!("interrupted pods fail their indexes, and exceed its maxFailedIndexes of {max}")
         }
