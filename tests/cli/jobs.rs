@@ -164,6 +164,30 @@ fn a_status_with_billions_of_indexes_is_read_in_bounded_time() {
     assert_eq!(result(&with_failed_indexes(&ranges.join(",")), "cordon c"), "safe");
 }
 
+/// The values are those of the API reference.
+#[test]
+fn a_misspelled_limit_or_policy_makes_the_result_unknown() {
+    for (spec, field) in [
+        (
+            "podFailurePolicy: {rules: [{action: ignore, onPodConditions: [{type: DisruptionTarget}]}]}",
+            "action",
+        ),
+        (
+            "podFailurePolicy: {rules: [{action: Ignore, onExitCodes: {operator: in, values: [1]}}]}",
+            "operator",
+        ),
+        ("podReplacementPolicy: failed", "podReplacementPolicy"),
+        ("backofflimit: 0", "backoffLimit"),
+    ] {
+        let dir = TestDir::with(&[("cluster.yaml", &(nodes() + &job("", spec)))]);
+
+        let output = dir.run(&["whatif", "drain", "a", "-f", "cluster.yaml"]);
+
+        assert_eq!(output.code, 3, "{output:?}");
+        assert!(output.stderr.contains(field), "{}", output.stderr);
+    }
+}
+
 #[test]
 fn a_preemption_fails_the_job_of_its_victim() {
     let urgent = format!(

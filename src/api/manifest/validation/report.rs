@@ -32,15 +32,17 @@ const REPORTED_PATHS: &[(&str, &str)] = &[
 
 /// The fields that decide, with all that they contain, whether and where pods run.
 const DECISIVE_FIELDS: &str = "\
-    accessModes affinity allNodes allocatable allowedTopologies capacity claimRef completionMode completions \
-    concurrencyPolicy count cpu deviceSelector devices ephemeral extendedResourceName globalDefault hard hostNetwork \
-    hostPort labels limits maxUnavailable memory minAvailable minReadySeconds namespace nodeAffinity nodeName \
-    nodeSelector nodeTopology overhead parallelism paused persistentVolumeClaim podManagementPolicy pool \
-    preemptionPolicy priority priorityClassName protocol provisioner replicas resourceClaims resources restartPolicy \
-    runtimeClassName schedule schedulerName scheduling schedulingConstraints schedulingGates schedulingGroup \
-    schedulingPolicy scopeSelector scopes selector selectors sharedCounters storageCapacity storageClassName \
-    strategy suspend taint taints tolerations topologySpreadConstraints unhealthyPodEvictionPolicy unschedulable \
-    updateStrategy value volumeBindingMode volumeMode volumeName";
+    accessModes activeDeadlineSeconds affinity allNodes allocatable allowedTopologies backoffLimit \
+    backoffLimitPerIndex capacity claimRef completionMode completions concurrencyPolicy count cpu devices \
+    deviceSelector ephemeral extendedResourceName globalDefault hard hostNetwork hostPort labels limits \
+    maxFailedIndexes maxUnavailable memory minAvailable minReadySeconds namespace nodeAffinity nodeName \
+    nodeSelector nodeTopology overhead parallelism paused persistentVolumeClaim podFailurePolicy \
+    podManagementPolicy podReplacementPolicy pool preemptionPolicy priority priorityClassName protocol provisioner \
+    replicas resourceClaims resources restartPolicy runtimeClassName schedule schedulerName scheduling \
+    schedulingConstraints schedulingGates schedulingGroup schedulingPolicy scopes scopeSelector selector selectors \
+    sharedCounters storageCapacity storageClassName strategy suspend taint taints tolerations \
+    topologySpreadConstraints unhealthyPodEvictionPolicy unschedulable updateStrategy value volumeBindingMode \
+    volumeMode volumeName";
 
 /// The fields that contain decisive ones, which are lost if these are misspelled.
 const ENCLOSING_FIELDS: &str =
@@ -57,7 +59,7 @@ pub struct InvalidField {
     pub suggestion: Option<String>,
     /// Whether the schema lacks the field. Only strict field validation (KEP-2885) refuses that.
     pub is_unknown: bool,
-    /// Whether correcting the field can change where pods run.
+    /// Whether correcting the field can change whether or where pods run.
     pub is_decisive: bool,
     /// The byte offset in the source.
     pub(in crate::manifest) offset: usize,

@@ -97,10 +97,16 @@ pub(super) const RULES: Table = &[
             count("activeDeadlineSeconds"),
             count("ttlSecondsAfterFinished"),
             nullable("completionMode", &[OneOf(&["NonIndexed", "Indexed"])]),
+            nullable("podReplacementPolicy", &[OneOf(&["Failed", "TerminatingOrFailed"])]),
             always("template", &[With(runs_to_completion)]),
             whole(&[With(indexed_completions)]),
         ],
     ),
+    (
+        "batch.PodFailurePolicyRule",
+        &[optional("action", &[OneOf(&["Count", "FailIndex", "FailJob", "Ignore"])])],
+    ),
+    ("batch.PodFailurePolicyOnExitCodesRequirement", &[optional("operator", &[OneOf(&["In", "NotIn"])])]),
     ("batch.CronJob", &[always("spec", &[]), whole(&[With(|job, report| short_name(job, 52, report))])]),
     (
         "batch.CronJobSpec",
