@@ -1,11 +1,15 @@
 //! Expressions over declared variables.
 
 use std::fmt;
+use std::sync::Arc;
 
 use super::compile::{Failure, compile};
 use super::eval::{Budget, evaluate};
 use super::plan::Plan;
 use super::quantity_strings::COMPARED_AS_STRINGS;
+use super::syntax::ast::{Expr, ExprKind, Literal, operator};
+use super::syntax::parse;
+use super::syntax::source::Source;
 use super::types::Type;
 use super::value::{Fault, Value};
 use super::variables::{Data, Declarations};
@@ -17,6 +21,10 @@ const BUDGET: Budget = Budget { limit: 100_000, has_surcharges: true };
 const QUOTED_CHARS: usize = 20;
 /// The conversions that resolve type errors, by parts of their messages. The first match applies.
 const CONVERSIONS: &[(&[&str], &str)] = &[
+    (
+        &["(bool, string, bool)", "(bool, bool, string)", "(bool, string, int)", "(bool, int, string)"],
+        "Both results of `? :` need the same type: write 'Success' for true, or dyn('Error') beside a score.",
+    ),
     (
         &["(kubernetes.Quantity, kubernetes.Quantity)"],
         "Quantities have methods in place of operators: isGreaterThan, isLessThan, add and sub.",
@@ -41,13 +49,51 @@ const CONVERSIONS: &[(&[&str], &str)] = &[
     (&["int, not double"], "Convert the result: int(x)."),
 ];
 
-/// The type that an expression must have.
+/// A type that the result of an expression can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResultType {
     /// `bool`.
     Bool,
     /// `int`.
     Int,
+    /// `string`.
+    String,
+}
+
+impl ResultType {
+    const fn to_type(self) -> Type {
+        match self {
+            Self::Bool => Type::Bool,
+            Self::Int => Type::Int,
+            Self::String => Type::String,
+        }
+    }
+}
+
+/// The result of an expression.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Scalar {
+    /// A `bool`.
+    Bool(bool),
+    /// An `int`.
+    Int(i64),
+    /// A `string`.
+    String(Arc<str>),
+    /// A value of the type with this name.
+    Other(String),
+}
+
+impl Scalar {
+    /// Returns the error for a caller that cannot use this result.
+    pub fn mismatch(&self, expected: ResultType) -> RuntimeError {
+        let found = match self {
+            Self::Bool(_) => "bool",
+            Self::Int(_) => "int",
+            Self::String(_) => "string",
+            Self::Other(name) => name,
+        };
+        RuntimeError(Fault::new(format!("must evaluate to {}, not {found}", expected.to_type())))
+    }
 }
 
 /// A compiled expression.
@@ -55,55 +101,67 @@ pub enum ResultType {
 pub struct Expression(Plan);
 
 impl Expression {
-    /// Parses and type-checks an expression.
+    /// Parses and type-checks an expression, which must have one of the types in `results`.
     ///
     /// # Errors
     /// Returns the first error in the expression.
-    pub fn compile(text: &str, declared: &Declarations, result: ResultType) -> Result<Self, ExpressionError> {
-        let expected = match result {
-            ResultType::Bool => Type::Bool,
-            ResultType::Int => Type::Int,
-        };
+    pub fn compile(
+        text: &str,
+        declared: &Declarations,
+        results: &[ResultType],
+    ) -> Result<Self, ExpressionError> {
+        let is_expected = |found: &Type| found.is_dyn() || results.iter().any(|it| it.to_type() == *found);
 
-        let compiled = compile(text, declared, |found| *found == expected || found.is_dyn());
+        let compiled = compile(text, declared, is_expected);
         compiled.map(Self).map_err(|failure| {
             let (offset, message) = match failure {
                 Failure::Issues(issues) => {
                     let first = issues.into_iter().min_by_key(|issue| issue.position);
                     first.map(|issue| (issue.position, without_token_list(issue.message))).unwrap_or_default()
                 }
-                Failure::ResultType(found) => (None, format!("must evaluate to {expected}, not {found}")),
+                Failure::ResultType(found) => {
+                    let expected: Vec<String> = results.iter().map(|it| it.to_type().to_string()).collect();
+                    (None, format!("must evaluate to {}, not {found}", expected.join(" or ")))
+                }
                 Failure::Plan(error) => (None, error.to_string()),
             };
             ExpressionError { text: text.to_owned(), offset, message }
         })
     }
 
-    /// Evaluates an expression of type `bool`.
+    /// Evaluates the expression. One of type `dyn` can have any result.
     ///
     /// # Errors
-    /// Returns an error if the evaluation fails or exceeds the cost limit, or its result has another type.
-    pub fn to_bool(&self, variables: &[(&str, Data)]) -> Result<bool, RuntimeError> {
-        match self.evaluate(variables)? {
-            Value::Bool(result) => Ok(result),
-            other => Err(RuntimeError::result_type(&Type::Bool, &other)),
+    /// Returns an error if the evaluation fails or exceeds the cost limit.
+    pub fn evaluate(&self, variables: &[(&str, Data)]) -> Result<Scalar, RuntimeError> {
+        Ok(match evaluate(&self.0, variables, BUDGET).0.map_err(RuntimeError)? {
+            Value::Bool(result) => Scalar::Bool(result),
+            Value::Int(result) => Scalar::Int(result),
+            Value::String(result) => Scalar::String(result),
+            other => Scalar::Other(other.type_name().to_string()),
+        })
+    }
+}
+
+/// Returns the string literals with which the result of an expression can start: the whole expression, a branch of
+/// `? :`, the default of `orValue`, or the left side of `+`. An expression that does not parse has none.
+pub fn result_literals(text: &str) -> Vec<Arc<str>> {
+    let Ok(parsed) = parse(&Source::new(text)) else { return Vec::new() };
+
+    let mut literals = Vec::new();
+    let mut results: Vec<&Expr> = vec![&parsed.root];
+    while let Some(result) = results.pop() {
+        match &result.kind {
+            ExprKind::Literal(Literal::String(literal)) => literals.push(Arc::clone(literal)),
+            ExprKind::Call { function, args, .. } => match (function.as_str(), args.as_slice()) {
+                (operator::CONDITIONAL, [_, if_true, if_false]) => results.extend([if_false, if_true]),
+                (operator::ADD, [first, _]) | ("orValue", [first]) => results.push(first),
+                _ => {}
+            },
+            _ => {}
         }
     }
-
-    /// Evaluates an expression of type `int`.
-    ///
-    /// # Errors
-    /// Returns the same errors as [`Self::to_bool`].
-    pub fn to_int(&self, variables: &[(&str, Data)]) -> Result<i64, RuntimeError> {
-        match self.evaluate(variables)? {
-            Value::Int(result) => Ok(result),
-            other => Err(RuntimeError::result_type(&Type::Int, &other)),
-        }
-    }
-
-    fn evaluate(&self, variables: &[(&str, Data)]) -> Result<Value, RuntimeError> {
-        evaluate(&self.0, variables, BUDGET).0.map_err(RuntimeError)
-    }
+    literals
 }
 
 /// Shortens a syntax error that lists every token that can start an expression, as those of device selectors must.
@@ -163,12 +221,6 @@ impl fmt::Display for ExpressionError {
 /// An error evaluating an [`Expression`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct RuntimeError(Fault);
-
-impl RuntimeError {
-    fn result_type(expected: &Type, found: &Value) -> Self {
-        Self(Fault::new(format!("must evaluate to {expected}, not {}", found.type_name())))
-    }
-}
 
 impl fmt::Display for RuntimeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

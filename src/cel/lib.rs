@@ -55,7 +55,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 pub use compile::CompileError;
 use device::AttributeError;
 pub use device::{Attribute, Device};
-pub use expression::{Expression, ExpressionError, ResultType, RuntimeError};
+pub use expression::{Expression, ExpressionError, ResultType, RuntimeError, Scalar, result_literals};
 pub use features::Features;
 pub use syntax::{token_texts, without_comments};
 use value::{Fault, Value};

@@ -60,7 +60,8 @@ pub(super) struct Cycle {
 
 impl Cycle {
     /// Creates a cycle that has not run any phase.
-    pub fn new(queued: QueuedPodInfo, number: u64, state: CycleState) -> Self {
+    pub fn new(queued: QueuedPodInfo, number: u64, mut state: CycleState) -> Self {
+        state.n_earlier_attempts = queued.attempts.saturating_sub(1);
         Self {
             profile_name: queued.pod().spec.scheduler_name.clone(),
             popped_from: PoppedFrom::ActiveQ,

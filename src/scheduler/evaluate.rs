@@ -95,6 +95,8 @@ impl Scheduler {
         let pod_info = PodInfo::with_options(Arc::clone(pod), self.shared.request_options);
         let queued = QueuedPodInfo::new(Arc::new(pod_info), self.shared.now);
         let mut cycle = self.new_cycle(queued, self.counts.cycles);
+        // The dry run stands for the pod's next attempt.
+        cycle.state.n_earlier_attempts = self.queue.get(pod.uid()).map_or(0, |(queued, _)| queued.attempts);
         self.add_trace(&mut cycle, PoppedFrom::ActiveQ);
 
         let outcome = loop {

@@ -41,7 +41,7 @@ use invocation::{Invocation, ParseResult};
 pub use manifest::ManifestError;
 pub use parsed::{FileKind, LessonCommand, ParsedCommand, Setting};
 pub(crate) use requirement::{ConsoleFeatures, Requirement, shows_live_cluster};
-pub(crate) use rule::report as rule_report;
+pub(crate) use rule::{EXAMPLES as RULE_EXAMPLES, report as rule_report};
 
 /// The type of an argument, for completion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +70,7 @@ enum Arg {
     File,
     Weight,
     Rule,
+    RulePoint,
     RuleField,
     Marker,
     Change,
@@ -191,7 +192,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "fault" "[bind fail | down NODE | clear | ...]" [Fault] if Sandbox "Inject a fault, or list the faults"
         => fault::fault;
     "weight" of "set" "PLUGIN N" [Plugin Weight] if Sandbox "Change the weight of a Score plugin" => edit::weight;
-    "rule" "[filter|score NAME CEL | delete NAME]" [Word Rule] if Sandbox
+    "rule" "[POINT NAME CEL | delete NAME]" [RulePoint Rule] if Sandbox
         "Add a plugin written in CEL, or list the rules" => rule::rule;
     "config" of "set" "FILE" [File] if Sandbox "Restart the scheduler with another configuration"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Config, call.text()?));

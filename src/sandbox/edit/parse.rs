@@ -82,13 +82,8 @@ pub const FORMS: [(&str, &str); 17] = [
 ];
 
 /// The syntax of the changes to the scheduler's configuration, which only scenarios and lessons make.
-const SCHEDULER_FORMS: [&str; 5] = [
-    "config FILE",
-    "preset NAME",
-    "weight PLUGIN=N",
-    "rule filter|score NAME EXPRESSION",
-    "rule delete NAME",
-];
+const SCHEDULER_FORMS: [&str; 5] =
+    ["config FILE", "preset NAME", "weight PLUGIN=N", "rule POINT NAME EXPRESSION", "rule delete NAME"];
 
 const SHORT_NAMES: [(&str, Kind); 15] = [
     ("po", Kind::Pod),

@@ -39,13 +39,13 @@ fn word_end(text: &str) -> usize {
 }
 
 impl RuleChange {
-    /// Parses `filter NAME EXPRESSION`, `score NAME EXPRESSION` or `delete NAME`.
+    /// Parses `POINT NAME EXPRESSION` or `delete NAME`.
     pub fn parse(words: &[&str]) -> Option<Self> {
         match *words {
             ["delete", name] => Some(Self::Delete(name.to_owned())),
             [point, name, ref expression @ ..] if !expression.is_empty() => Some(Self::Set(Rule {
                 name: name.to_owned(),
-                point: RulePoint::from_field_name(point)?,
+                point: RulePoint::from_name(point)?,
                 expression: expression.join(" "),
             })),
             _ => None,
@@ -57,7 +57,7 @@ impl fmt::Display for RuleChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Set(Rule { name, point, expression }) => {
-                write!(f, "{} {name} {expression}", point.extension_point().field_name())
+                write!(f, "{} {name} {expression}", point.field_name())
             }
             Self::Delete(name) => write!(f, "delete {name}"),
         }

@@ -1,38 +1,63 @@
-//! Rules: Filter and Score plugins that a configuration defines as CEL expressions.
+//! Rules: plugins that a configuration defines as CEL expressions.
 //!
 //! A rule is an entry of `pluginConfig` whose args have the kind `CELRule`. It is enabled like any other plugin.
 
 use serde_json::{Value, json};
 
 use super::plugin_names::{PluginCatalog, is_in_tree};
-use super::plugins::{ExtensionPoint, PluginRef};
+use super::plugins::{ExtensionPoint, PluginRef, Plugins};
 use super::v1::{KubeSchedulerConfiguration, KubeSchedulerProfile, PluginArgs, PluginConfig};
+use crate::named_enum::named_enum;
 use schedscope_cel::ExpressionError;
 
 /// `kind` of the args of a rule.
 pub(super) const RULE_KIND: &str = "CELRule";
 const MAX_NAME_LEN: usize = 40;
 
-/// The extension point of a rule.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RulePoint {
-    /// The expression is true for the feasible nodes.
-    Filter,
-    /// The expression is a node's score.
-    Score,
+named_enum! {
+    /// The plugin method that a rule implements. These are all that return a status for a pod.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+    #[strum(serialize_all = "camelCase")]
+    #[expect(missing_docs, reason = "the names are those of the Scheduling Framework")]
+    pub enum RulePoint {
+        PreEnqueue,
+        PreFilter,
+        Filter,
+        PostFilter,
+        PreScore,
+        Score,
+        Reserve,
+        Permit,
+        PreBindPreFlight,
+        PreBind,
+        Bind,
+    }
 }
 
 impl RulePoint {
-    /// Returns the point with this field name, `filter` or `score`.
-    pub fn from_field_name(name: &str) -> Option<Self> {
-        [Self::Filter, Self::Score].into_iter().find(|point| point.extension_point().field_name() == name)
+    /// Returns the point's field name in the args of a rule, such as `preBind`.
+    pub fn field_name(self) -> &'static str {
+        self.into()
     }
 
-    /// Returns the extension point.
+    /// Returns the point with this name, in any case.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|point| point.as_str().eq_ignore_ascii_case(name))
+    }
+
+    /// Returns the extension point at which the rule is enabled.
     pub const fn extension_point(self) -> ExtensionPoint {
         match self {
+            Self::PreEnqueue => ExtensionPoint::PreEnqueue,
+            Self::PreFilter => ExtensionPoint::PreFilter,
             Self::Filter => ExtensionPoint::Filter,
+            Self::PostFilter => ExtensionPoint::PostFilter,
+            Self::PreScore => ExtensionPoint::PreScore,
             Self::Score => ExtensionPoint::Score,
+            Self::Reserve => ExtensionPoint::Reserve,
+            Self::Permit => ExtensionPoint::Permit,
+            Self::PreBindPreFlight | Self::PreBind => ExtensionPoint::PreBind,
+            Self::Bind => ExtensionPoint::Bind,
         }
     }
 }
@@ -49,17 +74,36 @@ pub enum RuleError {
     #[error("a plugin with this name already exists; choose another name")]
     NameTaken,
     /// The args have other fields than expected.
-    #[error("args of kind {RULE_KIND} must have one more field, filter or score, with a CEL expression")]
+    #[error(
+        "args of kind {RULE_KIND} must have one more field, with a CEL expression: one of {}",
+        RulePoint::ALL.map(RulePoint::field_name).join(", ")
+    )]
     InvalidArgs,
     /// The expression does not compile.
     #[error(transparent)]
     Expression(#[from] ExpressionError),
+    /// A string is not a status.
+    #[error(
+        "{0:?} is not a status: write Success, Error, Unschedulable, UnschedulableAndUnresolvable, Pending, Skip or \
+         Wait, and optionally `: MESSAGE`"
+    )]
+    UnknownStatus(String),
+    /// A status has a duration that is invalid, or that its point has no use for.
+    #[error(
+        "{0:?} has an invalid duration: write 'Wait 30s' at Permit or PreBind, or 'Error after 30s' at PreBind"
+    )]
+    InvalidDuration(String),
+    /// A Bind rule claims to have bound the pod.
+    #[error(
+        "a rule cannot bind a pod, so it cannot return Success at Bind: 'Skip' leaves the pod to the next plugin"
+    )]
+    SuccessAtBind,
     /// The process has reached its limit of distinct rule names.
     #[error("too many different rule names were used; reuse a name, or restart the program")]
     TooManyNames,
 }
 
-/// A plugin that is defined by an expression over `pod` and `node`.
+/// A plugin that is defined by an expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rule {
     /// The plugin name.
@@ -88,7 +132,7 @@ impl Rule {
             return Err(RuleError::InvalidArgs);
         }
 
-        let point = RulePoint::from_field_name(key).ok_or(RuleError::InvalidArgs)?;
+        let point = RulePoint::from_name(key).ok_or(RuleError::InvalidArgs)?;
         Ok(Self { name: name.to_owned(), point, expression: expression.clone() })
     }
 
@@ -116,8 +160,7 @@ impl Rule {
 
     /// Enables the rule in every profile. If it replaces one at the same point, it keeps its position and weight.
     pub fn add_to(&self, config: &mut KubeSchedulerConfiguration) {
-        let point = self.point.extension_point();
-        let args = PluginArgs::Other(json!({"kind": RULE_KIND, (point.field_name()): self.expression}));
+        let args = PluginArgs::Other(json!({"kind": RULE_KIND, (self.point.field_name()): self.expression}));
 
         for profile in &mut config.profiles {
             let is_replaced = |old: Self| old.name == self.name && old.point == self.point;
@@ -127,7 +170,7 @@ impl Rule {
 
             let plugins = profile.plugins.get_or_insert_default();
             if !plugins.enabled_names().contains(&self.name.as_str()) {
-                plugins.at_mut(point).enabled.push(PluginRef::new(&self.name));
+                self.enable(plugins);
             }
 
             match profile.plugin_config.iter_mut().find(|entry| entry.name == self.name) {
@@ -137,6 +180,17 @@ impl Rule {
                 }
             }
         }
+    }
+
+    fn enable(&self, plugins: &mut Plugins) {
+        let plugin = PluginRef::new(&self.name);
+        if self.point != RulePoint::Bind {
+            return plugins.at_mut(self.point.extension_point()).enabled.push(plugin);
+        }
+
+        // No plugin runs after DefaultBinder. One precedes those of MultiPoint only if it overrides an entry there.
+        plugins.multi_point.enabled.push(plugin.clone());
+        plugins.at_mut(ExtensionPoint::Bind).enabled.insert(0, plugin);
     }
 
     /// Removes the rule with this rule's name from every profile.

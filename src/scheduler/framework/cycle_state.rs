@@ -55,6 +55,8 @@ pub struct CycleState {
     pub(crate) is_in_post_filter: bool,
     /// The node on which preemption is to make room, if the operator has picked one.
     pub(crate) picked_candidate: Option<Str>,
+    /// The number of scheduling attempts that the pod had before this one.
+    pub(crate) n_earlier_attempts: u32,
     /// Whether the details that only a trace shows are omitted. Does not affect scheduling.
     pub skip_evidence: bool,
     /// Whether plugin durations are measured (`recordPluginMetrics`). Does not affect scheduling.
@@ -262,6 +264,7 @@ saved_struct!(CycleState {
     entries: Vec::new(),
     is_in_post_filter: false,
     picked_candidate: None,
+    n_earlier_attempts: 0,
     skip_filter_plugins: BTreeSet::new(),
     skip_filter_bits: 0,
     skip_score_plugins: BTreeSet::new(),

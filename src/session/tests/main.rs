@@ -10,6 +10,7 @@ mod helpers;
 mod jobs;
 mod pod_groups;
 mod rewind;
+mod rule_statuses;
 mod rules;
 mod run_control;
 mod scenarios;

@@ -196,7 +196,7 @@ fn argument_kind(info: &CommandInfo, given: &[&str]) -> Option<Arg> {
         ("cycle", [first]) if *first != "pick" => None,
         ("describe", ["plugin"]) => Some(Arg::Plugin),
         ("edit", ["rule"]) => Some(Arg::Rule),
-        ("rule", ["filter" | "score", _, ..]) => Some(Arg::RuleField),
+        ("rule", [point, _, ..]) if *point != "delete" => Some(Arg::RuleField),
         ("edit", [_]) => Some(Arg::Editable),
         ("break", ["here" | "list" | "enable" | "disable" | "delete", ..]) => None,
         ("break" | "watch", _) | ("run" | "back", ["to", ..]) => Some(Arg::Condition),
@@ -286,7 +286,8 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::Condition => condition_words(previous, typed, cx),
         Arg::File => paths(typed),
         Arg::Rule => cx.view.rules.iter().map(|rule| rule.name.clone()).collect(),
-        Arg::RuleField => super::rule::fields(typed),
+        Arg::RulePoint => super::rule::first_words(),
+        Arg::RuleField => super::rule::expression_words(previous, typed),
         Arg::Weight => owned(&["1", "2", "5", "10"]),
         Arg::Marker => {
             let markers = cx.view.timeline.marks.iter().filter(|mark| !mark.is_note);

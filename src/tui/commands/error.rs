@@ -10,6 +10,7 @@ use schedscope_debugger::breakpoints::BreakpointParseError;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_sandbox::edit::parse::{self, FORMS};
 use schedscope_sandbox::faults::FaultSyntaxError;
+use schedscope_scheduler::config::RulePoint;
 use schedscope_scheduler::node_choice::NodeRefusal;
 
 use super::manifest::ManifestError;
@@ -93,8 +94,13 @@ pub enum CommandLineError {
     LiveFault,
     #[error("rules can only be changed in a sandbox: run :fork first")]
     LiveRule,
-    #[error("usage: :rule filter|score NAME CEL; {0:?} is not a NAME of up to 40 letters and digits")]
+    #[error("usage: :rule POINT NAME CEL; {0:?} is not a NAME of up to 40 letters and digits")]
     InvalidRuleName(String),
+    #[error(
+        "usage: :rule POINT NAME CEL; {0:?} is not a POINT: {points}",
+        points = RulePoint::ALL.map(RulePoint::field_name).join(", ")
+    )]
+    UnknownRulePoint(String),
     #[error("{message}{excerpt}")]
     InvalidExpression { message: String, excerpt: String },
     #[error(transparent)]

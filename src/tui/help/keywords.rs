@@ -36,6 +36,7 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("config", "profile KubeSchedulerConfiguration"),
     ("set", "color dark light ascii mouse"),
     ("fault", "fail crash break outage delay"),
+    ("rule", "status custom expression"),
     ("lesson", "learn tutorial course teach quiz"),
     ("show history", "events"),
     ("into", "debug inside"),

@@ -59,6 +59,7 @@ impl HelpIndex {
         let sections = vec![
             ("KEYS", keys(keymap.bindings())),
             ("COMMANDS", commands(keymap)),
+            ("RULES", crate::commands::RULE_EXAMPLES.map(|(line, effect)| Entry::new(line, effect)).into()),
             ("SYMBOLS", legend::symbols(glyphs)),
             ("COLUMNS", legend::columns()),
             ("CONDITIONS", legend::conditions()),

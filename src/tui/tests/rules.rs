@@ -53,7 +53,9 @@ fn rule_without_arguments_lists_the_rules_or_shows_examples() {
 #[test]
 fn errors_show_the_usage_for_a_missing_name_and_how_to_compare_a_quantity() {
     for (line, part) in [
-        ("rule filter node.metadata.name == 'a'", "usage: :rule filter|score NAME"),
+        ("rule filter node.metadata.name == 'a'", "usage: :rule POINT NAME"),
+        ("rule postBind A true", "is not a POINT: preEnqueue"),
+        ("rule permit A calls < 1 ? 'Wait' : true", "same type"),
         ("rule filter A node.status.allocatable.cpu > 2", "Quantities are strings"),
     ] {
         let (sent, screen) = run(session(1), line);
@@ -73,6 +75,32 @@ fn tab_completes_a_field_and_help_has_the_syntax() {
     for line in ["help rule", "help CEL"] {
         assert!(run(session(1), line).1.contains("EXPRESSION"), "{line}");
     }
+}
+
+#[test]
+fn tab_completes_a_point_and_its_statuses() {
+    let mut shell = dark_shell(session(1));
+    press(&mut shell, ":");
+    type_text(&mut shell, "rule perm");
+    press(&mut shell, "tab");
+    type_text(&mut shell, "Hold 'Wa");
+    press(&mut shell, "tab");
+    let line = screen(&mut shell, (80, 24));
+    assert!(line.contains("rule permit Hold 'Wait 30s'"), "{line}");
+}
+
+#[test]
+fn every_example_of_the_help_is_a_valid_rule() {
+    let (_, list) = run(session(1), "rule");
+    let examples =
+        list.lines().filter_map(|line| Some(line.split_once(":rule ")?.1.split('│').next()?.trim()));
+    let examples: Vec<&str> = examples.collect();
+    assert_eq!(examples.len(), 8, "{list}");
+
+    for arguments in examples {
+        assert_eq!(run(session(1), &format!("rule {arguments}")).0, [arguments]);
+    }
+    assert!(run(session(1), "help wait permit").1.contains(":rule permit Hold"));
 }
 
 #[test]

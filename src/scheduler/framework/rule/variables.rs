@@ -1,4 +1,4 @@
-//! The variables `pod` and `node` of a rule.
+//! The variables `pod`, `node` and `calls` of a rule.
 //!
 //! They have only fields that recordings contain, so that a replay reproduces the decisions. That excludes
 //! annotations and messages. A field is converted when it is read.
@@ -18,39 +18,66 @@ use schedscope_api::shared::Shareable;
 use schedscope_api::{Quantity, Shared, Str, Time};
 use schedscope_cel::{Data, Declarations, Shape};
 
+use crate::config::RulePoint;
 use crate::framework::node_info::NodeInfo;
 use crate::framework::pod_info::PodInfo;
 use crate::framework::resource::Resource;
 
-pub(super) static DECLARATIONS: LazyLock<Declarations> = LazyLock::new(|| {
-    let node = vec![
-        ("metadata", ObjectMeta::shape()),
-        ("spec", NodeSpec::shape()),
-        ("status", NodeStatus::shape()),
-        ("allocatable", Resource::shape()),
-        ("requested", Resource::shape()),
-        ("pods", Vec::<PodInfo>::shape()),
+const NODE_FIELDS: &[&str] = &["metadata", "spec", "status", "allocatable", "requested", "pods"];
+/// The number of leading fields that the Node object determines.
+const N_OBJECT_FIELDS: usize = 4;
+
+/// Returns the variables of the rules at a point.
+pub(super) fn declarations(point: RulePoint) -> &'static Declarations {
+    static WITHOUT_NODE: LazyLock<Declarations> = LazyLock::new(|| declare(0));
+    static WITH_NODE_OBJECT: LazyLock<Declarations> = LazyLock::new(|| declare(N_OBJECT_FIELDS));
+    static WITH_NODE_INFO: LazyLock<Declarations> = LazyLock::new(|| declare(NODE_FIELDS.len()));
+
+    match point {
+        RulePoint::PreEnqueue | RulePoint::PreFilter | RulePoint::PostFilter | RulePoint::PreScore => {
+            &WITHOUT_NODE
+        }
+        RulePoint::Filter | RulePoint::Score | RulePoint::Reserve | RulePoint::Permit => &WITH_NODE_INFO,
+        // During a binding cycle, the snapshot belongs to the scheduling cycle of another pod.
+        RulePoint::PreBindPreFlight | RulePoint::PreBind | RulePoint::Bind => &WITH_NODE_OBJECT,
+    }
+}
+
+fn declare(n_node_fields: usize) -> Declarations {
+    let shapes = [
+        ObjectMeta::shape(),
+        NodeSpec::shape(),
+        NodeStatus::shape(),
+        Resource::shape(),
+        Resource::shape(),
+        Vec::<PodInfo>::shape(),
     ];
-    Declarations::new(&[("pod", PodInfo::shape()), ("node", Shape::Object("NodeInfo", node))])
-});
+    let node_fields = NODE_FIELDS.iter().copied().zip(shapes).take(n_node_fields).collect();
+
+    let mut variables = vec![("pod", PodInfo::shape()), ("calls", Shape::Int)];
+    if n_node_fields > 0 {
+        variables.push(("node", Shape::Object("NodeInfo", node_fields)));
+    }
+    Declarations::new(&variables)
+}
 
 /// The values for one evaluation.
 pub(super) struct Variables {
-    values: [(&'static str, Data); 2],
+    values: [(&'static str, Data); 3],
     were_pods_read: Arc<AtomicBool>,
 }
 
 impl Variables {
-    pub(super) fn new(pod: &PodInfo, node: &NodeInfo) -> Self {
-        const FIELDS: &[&str] = &["metadata", "spec", "status", "allocatable", "requested", "pods"];
-
+    /// Creates the values. Without a node, reading one of its fields is an error.
+    pub(super) fn new(pod: &PodInfo, node: Option<&NodeInfo>, n_calls: u32) -> Self {
         let were_pods_read = Arc::new(AtomicBool::new(false));
-        let info = node.clone();
+        let info = node.cloned();
         let flag = Arc::clone(&were_pods_read);
         // A read costs one unit, so a nested comprehension must not convert the pods each time.
         let pods = OnceLock::new();
-        let node = Data::object(FIELDS, move |field| {
+        let node = Data::object(NODE_FIELDS, move |field| {
             flag.fetch_or(matches!(field, "requested" | "pods"), Ordering::Relaxed);
+            let info = info.as_ref()?;
             Some(match field {
                 "metadata" => info.node()?.metadata.data(),
                 "spec" => info.node()?.spec.data(),
@@ -62,7 +89,8 @@ impl Variables {
             })
         });
 
-        Self { values: [("pod", pod.data()), ("node", node)], were_pods_read }
+        let values = [("pod", pod.data()), ("node", node), ("calls", Data::int(n_calls.into()))];
+        Self { values, were_pods_read }
     }
 
     pub(super) const fn values(&self) -> &[(&'static str, Data)] {
