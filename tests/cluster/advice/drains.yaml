@@ -102,14 +102,19 @@ replacement-preempts:
   drain: n1
   pods: {web moved: 1, batch preempted: 1}
 
+# The quota admits web only after both evicted pods are released, and never api, because of the replica on n2.
+# Replacements must not compete for a quota. After a deletion, the quota controller recounts the pods in its cache, which
+# can undo the charge for a pod that was just admitted.
 quota-rejects-the-replacement:
   given:
   - *n1
-  - *web
-  - {create: quota/pods, spec: {hard: {pods: "1"}}}
+  - {create: deploy/web, requests: {cpu: 100m}}
   - *n2
+  - {create: deploy/api, spec: {replicas: 2}, requests: {cpu: "3"}}
+  - {create: quota/compute, spec: {hard: {requests.cpu: 3100m}}}
+  - {create: node/n3}
   drain: n1
-  pods: {web moved: 1, web rejected: 1}
+  pods: {web moved: 1, api rejected: 1}
 
 budget-allows-one-at-a-time:
   given: [*n1, *web, {create: pdb/web, spec: {maxUnavailable: 1}}, *n2]
