@@ -53,4 +53,6 @@ pub const INTERNALS: &[(&str, &str)] = files! {
     "batching"
     "multipoint"
     "rules"
+    "reserve"
+    "permit"
 };

@@ -7,6 +7,7 @@ mod cli;
 mod cluster;
 mod config;
 mod conformance;
+mod cycles;
 #[cfg(unix)]
 mod docs;
 mod measure;

@@ -431,6 +431,11 @@ pub fn emulated_version(minor: &str, emulation_minor: Option<&str>) -> Option<St
 }
 
 impl Inventory {
+    /// Returns whether the objects are from a dump, whose times have nothing to do with the simulated clock.
+    pub const fn has_unrelated_clock(&self) -> bool {
+        self.is_snapshot && !self.has_session_clock
+    }
+
     /// Declares that the objects are those that a scheduler watches in a real cluster.
     #[must_use]
     pub fn into_watched(self) -> Self {

@@ -693,7 +693,8 @@ impl Engine {
     fn predict_failure(&mut self) {
         // A headless session has summaries, but no traces.
         let Some(cycle) = self.scheduler.history().back() else { return };
-        if let CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } = &cycle.outcome
+        if let CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message, .. } =
+            &cycle.outcome
             && let Some(pod) = self.informers.objects().pods.get(&cycle.pod)
         {
             self.agreement.predict(pod, Decision::Unschedulable(message.as_str().into()), self.now);

@@ -213,7 +213,7 @@ fn last_cycle(
 
             match &mut last {
                 Some((_, known)) if known.number == trace.number => {
-                    if (known.phase, &known.outcome) != (trace.phase, &trace.outcome) {
+                    if (&known.phases, &known.outcome) != (&trace.phases, &trace.outcome) {
                         known.clone_from(trace);
                     }
                 }

@@ -162,6 +162,8 @@ pub struct OperationSummary {
     pub at: Time,
     /// Total scheduling cycles so far.
     pub cycles: u64,
+    /// The lowest number of a cycle that can be displayed after the operation.
+    pub oldest_recent_cycle: u64,
     /// Total bindings so far.
     pub bound: u64,
     /// Total preempted pods so far.
@@ -219,6 +221,7 @@ impl OperationSummary {
             is_executed: true,
             at,
             cycles: counts.cycles,
+            oldest_recent_cycle: scheduler.oldest_recent_cycle(),
             bound: counts.bound,
             preempted: counts.preempted,
             failed: counts.failed,

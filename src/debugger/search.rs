@@ -190,7 +190,8 @@ fn outcome_text(outcome: &CycleOutcome) -> String {
         CycleOutcome::Unschedulable { message, nominated_node: Some(node) } => {
             format!("is nominated to {node}: {message}")
         }
-        CycleOutcome::Error { message } => format!("has failed: {message}"),
+        CycleOutcome::Error { message, .. } => format!("has failed: {message}"),
+        CycleOutcome::Abandoned => "is abandoned by a restart".to_owned(),
         CycleOutcome::Skipped { reason } => format!("is skipped: {reason}"),
     }
 }

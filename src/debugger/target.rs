@@ -269,7 +269,8 @@ impl Machine for Target {
 
     fn is_continued(earlier: &StoredOperation<Self>, last: &StoredOperation<Self>) -> bool {
         if earlier.summary.is_executed && last.summary.is_executed {
-            return earlier.summary.cycles == last.summary.cycles;
+            // The binding cycle of an earlier pod can be displayed too.
+            return earlier.summary.cycles >= last.summary.oldest_recent_cycle;
         }
         !earlier.op.is_cycle()
     }

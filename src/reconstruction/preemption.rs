@@ -13,7 +13,7 @@ use schedscope_scheduler::framework::preemption::{Candidate, Criterion, Preempti
 use schedscope_scheduler::framework::{Code, PodInfo, Status};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plugins::default_preemption::{best_candidates, default_start_time};
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, Phase};
 
 use crate::pod_event::PodEvent;
 use crate::verdict::{Contradiction, DecisionVerdict};
@@ -165,6 +165,7 @@ impl Evictions {
 
         if evidence.is_none() {
             trace.post_filter = None;
+            trace.phases.truncate(Phase::PostFilter);
         }
         if let Some(post_filter) = &mut trace.post_filter {
             post_filter.nominated_node = Some(self.node.clone());

@@ -7,7 +7,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, EvaluatedState, PriorBinding};
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, EvaluatedState, Phase, PriorBinding};
 
 use crate::pod_event::{Decision, PodEvent};
 use crate::preemption::{Evictions, n_spared_equals};
@@ -230,6 +230,8 @@ impl Reconstruction {
                 {
                     selection.host = node.clone();
                     trace.selection = Some(selection);
+                } else {
+                    trace.phases.truncate(Phase::Select);
                 }
                 trace.outcome = CycleOutcome::Bound { node: node.clone() };
                 let uid = trace.uid().clone();
@@ -246,6 +248,7 @@ impl Reconstruction {
                     verdict.is_possible() && closeness < message.find(". ").unwrap_or(message.len());
                 if trace.preemption().is_some_and(|evidence| evidence.selected.is_some()) {
                     trace.post_filter = None;
+                    trace.phases.truncate(Phase::PostFilter);
                 }
                 trace.outcome =
                     CycleOutcome::Unschedulable { message: message.to_string(), nominated_node: None };

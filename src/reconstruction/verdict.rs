@@ -87,7 +87,7 @@ impl DecisionVerdict {
             (Some((trace, CycleOutcome::Tried { node: host })), Decision::Node(node)) => {
                 Self::for_node(scheduler, profile, trace, host, node)
             }
-            (Some((_, CycleOutcome::Error { message })), _) => {
+            (Some((_, CycleOutcome::Error { message, .. })), _) => {
                 Self::Impossible(Contradiction::Error(message.clone()))
             }
             _ => Self::Impossible(Contradiction::Error("the cycle did not finish".to_owned())),
@@ -116,7 +116,7 @@ impl DecisionVerdict {
 
         if let Some(margin) = Margin::between(trace, host, node) {
             let verdicts = trace.filter.iter().flat_map(|filter| &filter.verdicts);
-            let n_candidates = verdicts.filter(|verdict| !matches!(verdict, NodeVerdict::Excluded)).count();
+            let n_candidates = verdicts.filter(|verdict| verdict.is_candidate()).count();
             let size = scheduler.node_sampling(profile, n_candidates).n_to_find();
             return match Sample::find(scheduler, profile, trace, node, size) {
                 Some(sample) => Self::Sampled(Box::new(sample)),
@@ -180,8 +180,11 @@ impl fmt::Display for DecisionVerdict {
 fn rejection(trace: &CycleTrace, node: &Str) -> Option<String> {
     let position = trace.snapshot.position(node)?;
     match trace.filter.as_ref()?.verdicts.get(position)? {
-        NodeVerdict::Rejected(status) => Some(format!("{}: {}", status.plugin(), status.message())),
+        NodeVerdict::Rejected(status) | NodeVerdict::Failed(status) => {
+            Some(format!("{}: {}", status.plugin(), status.message()))
+        }
         NodeVerdict::Excluded => Some("excluded by PreFilter".to_owned()),
+        NodeVerdict::OutsidePlacement => Some("outside the placement of the pod group".to_owned()),
         NodeVerdict::Feasible | NodeVerdict::NotEvaluated => None,
     }
 }

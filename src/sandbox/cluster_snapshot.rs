@@ -112,7 +112,7 @@ pub fn without_predictions(mut sandbox: Sandbox) -> Sandbox {
 
     let progress = |scheduler: &Scheduler| {
         let trace = scheduler.newest_trace()?;
-        scheduler.is_in_cycle().then(|| (trace.uid().clone(), trace.phase))
+        scheduler.is_in_cycle().then(|| (trace.uid().clone(), trace.phases.last()))
     };
     let unfinished = progress(sandbox.scheduler());
     sandbox.input(Input::Command(Command::Operate));

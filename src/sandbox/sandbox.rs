@@ -37,7 +37,7 @@ use crate::pod_timing::StartTime;
 use crate::scenario::plan::Plan;
 use crate::scenario::{self, Scenario};
 use crate::store::object_limit::ObjectLimit;
-use crate::store::requests::{self, ClientRequest, RequestResult};
+use crate::store::requests::{self, ClientRequest, ClientVerb, RequestResult};
 use crate::store::{ApiError, Applied, SandboxApi, writes};
 use crate::variation::{HeldPods, Variation};
 use crate::workloads::{JobFailure, Workloads};
@@ -784,6 +784,9 @@ impl Sandbox {
         let result = workload_status::validate(&self.controllers, &self.api, self.now, request)
             .and_then(|()| requests::execute(&mut self.api, request, self.now));
         if result.is_ok() {
+            if matches!(request.verb, ClientVerb::Bind { .. }) {
+                self.controllers.log_binding(self.now, request);
+            }
             workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
             if is_for_node && self.controllers.is_running() {
                 let cx = &mut self.controllers.context(&mut self.api, self.now);

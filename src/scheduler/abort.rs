@@ -9,7 +9,7 @@ use crate::cycle::{Cycle, Failure, framework_of};
 use crate::framework::{NominatingInfo, Status};
 use crate::pending_effect::PendingEffect;
 use crate::pod_group_cycle;
-use crate::trace::CycleOutcome;
+use crate::trace::{AfterFailure, CycleOutcome, Interruption};
 
 /// Executes [`Command::Abort`](crate::input::Command::Abort).
 pub(crate) fn abort(scheduler: &mut Scheduler, message: &str) {
@@ -49,12 +49,13 @@ pub(crate) fn unsent_bindings(scheduler: &Scheduler) -> impl Iterator<Item = &Cy
 
 /// Fails the binding cycle of a pod, if it has one.
 pub(crate) fn fail_binding(scheduler: &mut Scheduler, uid: Uid, status: &Status) {
-    let Some((_, binding)) = scheduler.binding_cycles.take(&uid) else { return };
+    let Some((_, mut binding)) = scheduler.binding_cycles.take(&uid) else { return };
     scheduler.shared.waiting_pods.remove(&uid);
     // Its result would resume the pod's next binding cycle.
     let nomination = PendingEffect::Nomination { uid };
     scheduler.pending_effects.retain(|_, effect| *effect != nomination);
-    scheduler.fail_bind(*binding, Failure::Status(status.clone()));
+    binding.cycle.interrupt(Interruption::Aborted, status);
+    scheduler.end_failed_binding(*binding, Failure::Status(status.clone()));
 }
 
 /// Ends the binding cycle that an earlier pod with this UID has left, before the UID is assumed again.
@@ -75,8 +76,8 @@ pub(crate) fn supersede_binding(scheduler: &mut Scheduler, uid: &Uid) {
 
     // The usual handling of a failure would requeue the new pod, and patch its status.
     let message = "another pod with the same UID is being scheduled".to_owned();
-    binding.cycle.update_trace(|trace| trace.next = None);
-    scheduler.finish_trace(binding.cycle, CycleOutcome::Error { message });
+    binding.cycle.interrupt(Interruption::Superseded, &Status::error(&message));
+    scheduler.finish_attempt(binding.cycle, CycleOutcome::Error { message, then: AfterFailure::Dropped });
 }
 
 /// Reverts the scheduling cycle, and returns a cycle for each of its pods.
@@ -103,7 +104,9 @@ fn unreserve(scheduler: &mut Scheduler, status: &Status) -> Vec<Cycle> {
     cycles
 }
 
-fn requeue(scheduler: &mut Scheduler, cycle: Cycle, status: &Status) {
+fn requeue(scheduler: &mut Scheduler, mut cycle: Cycle, status: &Status) {
+    cycle.interrupt(Interruption::Aborted, status);
+
     // The ranking assumes that the pod is on the selected node.
     scheduler.batches.remove(&cycle.profile_name);
     let current = scheduler.objects().pods.get(&cycle.queued.pod().key());

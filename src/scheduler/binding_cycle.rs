@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use crate::config::{Behavior, Gate};
 use crate::framework::call_observer::{Call, Method, Returned};
-use crate::framework::extender::ExtenderResponse;
+use crate::framework::extender::{EXTENDER_NAME, ExtenderResponse};
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::PluginVerdict;
 use crate::framework::runtime::waiting_pods::WaitingPod;
@@ -24,7 +24,7 @@ use super::pending_effect::PendingEffect;
 use super::pod_stages::PodStage;
 use super::schedule_one::rejection_while_waiting;
 use super::tasks::TaskMode;
-use super::trace::{CycleOutcome, Phase};
+use super::trace::{Bypass, CycleOutcome, Phase, PhaseResult, WaitsFor};
 use super::view::ObjectEvent;
 use super::{Scheduler, deferred_resize};
 
@@ -36,8 +36,8 @@ pub(super) enum Progress {
     Blocked,
     /// The cycle succeeded.
     Bound,
-    /// The cycle failed.
-    Failed(Failure),
+    /// The cycle failed in this phase.
+    Failed(Phase, Failure),
 }
 
 impl Scheduler {
@@ -47,18 +47,16 @@ impl Scheduler {
         let uid = cycle.queued.uid().clone();
 
         let stage = if cycle.is_resize() { BindingStage::Bind } else { BindingStage::Begin };
-        let outcome = if cycle.is_resize() {
-            CycleOutcome::InProgress
-        } else if self.shared.waiting_pods.get(&uid).is_some() {
-            self.record_stage(&cycle.queued.pod().key(), PodStage::Permit);
-            CycleOutcome::Waiting { node: host.clone() }
+        if cycle.is_resize() {
+            cycle.bypass_until(Phase::Bind, Bypass::NotApplicable);
+        } else if let Some(waiting) = self.shared.waiting_pods.get(&uid) {
+            trace_permit_wait(&mut cycle, Some(waiting));
+            cycle.update_trace(|trace| trace.outcome = CycleOutcome::Waiting { node: host.clone() });
+            self.record_attempt_stage(&cycle, PodStage::Permit);
         } else {
-            CycleOutcome::Binding { node: host.clone() }
-        };
-        cycle.update_trace(|trace| {
-            trace.outcome = outcome;
-            trace.next = Some(stage.phase());
-        });
+            cycle.update_trace(|trace| trace.outcome = CycleOutcome::Binding { node: host.clone() });
+            self.record_attempt_stage(&cycle, PodStage::Binding);
+        }
 
         let binding = BindingCycle {
             host,
@@ -119,6 +117,22 @@ impl Scheduler {
     pub(super) fn mark_signalled_ready(&mut self) {
         for uid in self.shared.waiting_pods.take_signalled() {
             self.binding_cycles.wake(&uid);
+            self.update_permit_wait(&uid);
+        }
+    }
+
+    /// Lets a waiting pod proceed as far as one Permit plugin is concerned.
+    pub(super) fn allow_waiting_pod(&mut self, uid: &Uid, plugin: &str) {
+        self.shared.waiting_pods.allow(uid, plugin);
+        self.update_permit_wait(uid);
+    }
+
+    fn update_permit_wait(&mut self, uid: &Uid) {
+        if let Some((binding, waiting)) =
+            self.binding_cycles.get_mut(uid).zip(self.shared.waiting_pods.get(uid))
+            && binding.stage <= BindingStage::WaitOnPermit
+        {
+            trace_permit_wait(&mut binding.cycle, Some(waiting));
         }
     }
 
@@ -152,8 +166,6 @@ impl Scheduler {
 
         match progress {
             Progress::Advanced => {
-                let next = binding.stage.phase();
-                binding.cycle.update_trace(|trace| trace.next = Some(next));
                 self.binding_cycles.put_back(number, binding);
                 true
             }
@@ -171,7 +183,7 @@ impl Scheduler {
                 self.counts.bound += 1;
                 let since = binding.cycle.queued.initial_attempt_timestamp.unwrap_or(self.shared.now);
                 let wait = self.shared.now.saturating_since(since);
-                self.record_stage(&binding.cycle.queued.pod().key(), PodStage::Bound(wait));
+                self.record_attempt_stage(&binding.cycle, PodStage::Bound(wait));
 
                 if !self.options.gates.has(Behavior::SinglePodEventHandler) {
                     // DIVERGES: kube-scheduler v1.34 and older keep a deleted pod assumed if its binding succeeds.
@@ -179,12 +191,11 @@ impl Scheduler {
                 }
 
                 let node = binding.host;
-                binding.cycle.update_trace(|trace| trace.next = None);
-                self.finish_trace(binding.cycle, CycleOutcome::Bound { node });
+                self.finish_attempt(binding.cycle, CycleOutcome::Bound { node });
                 true
             }
-            Progress::Failed(failure) => {
-                self.handle_binding_cycle_error(*binding, framework, failure);
+            Progress::Failed(phase, failure) => {
+                self.fail_binding_at(*binding, phase, failure);
                 true
             }
         }
@@ -194,11 +205,11 @@ impl Scheduler {
     /// expected node (KEP-5278).
     fn begin_binding(&mut self, binding: &mut BindingCycle, framework: &Framework) -> Progress {
         let assumed = binding.cycle.assumed_pod();
+        let will_wait = self.shared.waiting_pods.get(assumed.uid()).is_some();
         if !self.options.gates.is_enabled(Gate::NominatedNodeNameForExpectation) {
             // Without PreBindPreFlight, all PreBind plugins run.
             binding.has_pre_bind_work = true;
             binding.stage = BindingStage::WaitOnPermit;
-            let will_wait = self.shared.waiting_pods.get(assumed.uid()).is_some();
             return if will_wait { Progress::Advanced } else { self.wait_on_permit(binding) };
         }
 
@@ -207,13 +218,14 @@ impl Scheduler {
             framework.run_pre_bind_pre_flights(&handle, &mut binding.cycle.state, &assumed, &binding.host);
         binding.cycle.update_trace(|trace| trace.pre_bind_pre_flight = Some(verdicts));
         if !status.is_success() && !status.is_skip() {
-            return Progress::Failed(Failure::Status(status));
+            let why = if will_wait { Bypass::PreFlightFailed } else { Bypass::NotApplicable };
+            binding.cycle.bypass_until(Phase::PreBind, why);
+            return Progress::Failed(Phase::PreBind, Failure::Status(status));
         }
 
         binding.has_pre_bind_work = status.is_success();
 
         // The pod will not be bound at once, so its node is published for other components to account for.
-        let will_wait = self.shared.waiting_pods.get(assumed.uid()).is_some();
         if binding.has_pre_bind_work || will_wait {
             let nomination = NominatingInfo::Override(binding.host.clone());
             if let Some(id) = self.patch_pod(&assumed.pod, None, &nomination) {
@@ -221,6 +233,11 @@ impl Scheduler {
                 let uid = assumed.uid().clone();
                 self.pending_effects.insert(id, PendingEffect::Nomination { uid });
                 binding.stage = BindingStage::NominationCalled;
+                if !will_wait {
+                    binding
+                        .cycle
+                        .set_result(Phase::WaitOnPermit, || PhaseResult::Running(WaitsFor::Nomination));
+                }
                 return Progress::Blocked;
             }
         }
@@ -238,6 +255,8 @@ impl Scheduler {
         let now = self.wait_clock_now();
         let Some(binding) = self.binding_cycles.get_mut(uid) else { return };
         binding.stage = BindingStage::WaitOnPermit;
+        trace_permit_wait(&mut binding.cycle, self.shared.waiting_pods.get(uid));
+
         // The watch event usually arrives first. The cycle resumes ahead of other background tasks.
         binding.has_priority = true;
         binding.ready_since = Some(now);
@@ -248,17 +267,16 @@ impl Scheduler {
 
     fn wait_on_permit(&mut self, binding: &mut BindingCycle) -> Progress {
         let uid = binding.cycle.queued.uid().clone();
-        let status = match self.shared.waiting_pods.get(&uid) {
-            None => Status::SUCCESS,
+        let signal = match self.shared.waiting_pods.get(&uid) {
+            None => None,
             Some(WaitingPod { signal: None, .. }) => {
                 binding.stage_stamp = binding.stage_stamp.or_else(|| self.shared.metering().stamp());
                 return Progress::Blocked;
             }
-            Some(WaitingPod { signal: Some(signal), .. }) => {
-                binding.cycle.update_trace(|trace| trace.phase = Phase::WaitOnPermit);
-                signal.clone()
-            }
+            Some(WaitingPod { signal: Some(signal), .. }) => Some(signal.clone()),
         };
+        let has_waited = signal.is_some();
+        let status = signal.unwrap_or(Status::SUCCESS);
 
         if let Some(since) = binding.stage_stamp.take() {
             self.shared.metering().take(Measurement::PermitWait { code: status.code(), since });
@@ -266,18 +284,23 @@ impl Scheduler {
         self.shared.waiting_pods.remove(&uid);
 
         if status.is_rejected() {
-            return Progress::Failed(rejection_while_waiting(&binding.host, status));
+            return Progress::Failed(Phase::WaitOnPermit, rejection_while_waiting(&binding.host, status));
         }
         if !status.is_success() {
             let text = format!("waiting on permit for pod: {}", status.message());
-            return Progress::Failed(Failure::Status(Status::error(text)));
+            return Progress::Failed(Phase::WaitOnPermit, Failure::Status(Status::error(text)));
         }
 
         // No later stage can make the pod unschedulable, so its in-flight events are no longer needed.
         self.queue.done(&uid);
-        self.record_stage(&binding.cycle.queued.pod().key(), PodStage::Binding);
-        let node = binding.host.clone();
-        binding.cycle.update_trace(|trace| trace.outcome = CycleOutcome::Binding { node });
+        if has_waited {
+            self.record_attempt_stage(&binding.cycle, PodStage::Binding);
+            binding.cycle.update_trace(|trace| {
+                trace.phases.set(Phase::WaitOnPermit, PhaseResult::Ended(status));
+                trace.outcome = CycleOutcome::Binding { node: binding.host.clone() };
+            });
+        }
+        binding.cycle.bypass_until(Phase::PreBind, Bypass::NotApplicable);
 
         binding.stage = BindingStage::PreBind;
         binding.stage_stamp = self.shared.metering().stamp();
@@ -291,7 +314,6 @@ impl Scheduler {
             return Progress::Blocked;
         }
 
-        let mut verdicts = Vec::new();
         for plugin in &framework.plugins.bind {
             let Some(bind) = plugin.as_bind() else { continue };
             let name = plugin.name();
@@ -308,17 +330,9 @@ impl Scheduler {
             let call = bind_call(&action, &assumed.pod, &binding.host);
             let returned = if call.is_some() { Returned::Blocked } else { Returned::Status(&status) };
             binding.cycle.state.end_call(|| Call::new(Method::Bind, name, returned));
-            verdicts.push(PluginVerdict::new(name, &status));
 
-            if action == BindAction::Skip {
-                continue;
-            }
-
-            binding.cycle.update_trace(|trace| {
-                trace.bind = Some(verdicts);
-                trace.phase = Phase::Bind;
-            });
             if let Some(call) = call {
+                binding.cycle.set_result(Phase::Bind, || PhaseResult::Running(WaitsFor::Binding(name)));
                 let id = self.emit(call);
                 self.pending_effects
                     .insert(id, PendingEffect::Bind { uid: assumed.uid().clone(), plugin: name });
@@ -326,14 +340,19 @@ impl Scheduler {
                 return Progress::Blocked;
             }
 
+            trace_bind_result(&mut binding.cycle, name, &status);
+            if action == BindAction::Skip {
+                continue;
+            }
+
             return match bind_failure(name, status) {
                 None if binding.cycle.is_resize() => Progress::Bound,
                 None => self.binding_done(binding),
-                Some(failure) => Progress::Failed(failure),
+                Some(failure) => Progress::Failed(Phase::Bind, failure),
             };
         }
 
-        Progress::Failed(Failure::Status(Status::skip()))
+        Progress::Failed(Phase::Bind, Failure::Status(Status::skip()))
     }
 
     /// Handles the result of the Bind call.
@@ -347,12 +366,7 @@ impl Scheduler {
 
         let status = result.map_or_else(Status::error, |()| Status::SUCCESS);
         binding.cycle.state.report(|| Call::new(Method::Bind, plugin, Returned::Status(&status)));
-        let verdict = PluginVerdict::new(plugin, &status);
-        binding.cycle.update_trace(|trace| {
-            if let Some(last) = trace.bind.as_mut().and_then(|verdicts| verdicts.last_mut()) {
-                *last = verdict;
-            }
-        });
+        trace_bind_result(&mut binding.cycle, plugin, &status);
 
         match bind_failure(plugin, status) {
             None if binding.cycle.is_resize() => deferred_resize::complete(self, binding.cycle),
@@ -364,7 +378,7 @@ impl Scheduler {
                 let profile = &binding.cycle.profile_name;
                 let since = binding.stage_stamp;
                 self.shared.metering().point(profile, "Bind", Code::Error, since);
-                self.fail_bind(*binding, failure);
+                self.fail_binding_at(*binding, Phase::Bind, failure);
             }
         }
     }
@@ -380,20 +394,31 @@ impl Scheduler {
         let Some(extender) = extenders.get(index) else { return };
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return };
 
-        match extender.bind_response(response) {
+        let result = extender.bind_response(response);
+        let status = result.as_ref().map_or_else(Status::error, |()| Status::SUCCESS);
+        trace_bind_result(&mut binding.cycle, EXTENDER_NAME, &status);
+
+        match result {
             Ok(()) => {
                 self.binding_done(&mut binding);
                 self.resume_after_bind(number, binding);
             }
             Err(error) if extender.is_skipped_after(&error) => {
                 binding.stage = BindingStage::Bind;
+                binding.cycle.set_result(Phase::Bind, || PhaseResult::NotReached);
                 self.resume_after_bind(number, binding);
             }
-            Err(error) => self.fail_bind(*binding, Failure::Status(Status::error(error))),
+            Err(_) => self.fail_binding_at(*binding, Phase::Bind, Failure::Status(status)),
         }
     }
 
-    pub(super) fn fail_bind(&mut self, binding: BindingCycle, failure: Failure) {
+    fn fail_binding_at(&mut self, mut binding: BindingCycle, phase: Phase, failure: Failure) {
+        binding.cycle.set_result(phase, || PhaseResult::Ended(failure.status()));
+        self.end_failed_binding(binding, failure);
+    }
+
+    /// Ends a binding cycle whose trace has the failure.
+    pub(super) fn end_failed_binding(&mut self, binding: BindingCycle, failure: Failure) {
         let profiles = Arc::clone(&self.shared.profiles);
         if let Some(framework) = framework_of(&profiles, binding.cycle.queued.pod()) {
             self.handle_binding_cycle_error(binding, framework, failure);
@@ -418,7 +443,7 @@ impl Scheduler {
         let node = binding.host.clone();
         binding.cycle.update_trace(|trace| {
             trace.outcome = CycleOutcome::Bound { node };
-            trace.next = Some(Phase::PostBind);
+            trace.phases.set(Phase::Bind, PhaseResult::Ended(Status::SUCCESS));
         });
         binding.stage = BindingStage::PostBind;
         Progress::Advanced
@@ -454,7 +479,7 @@ impl Scheduler {
         let plugins = framework.plugins.post_bind.iter().map(|plugin| plugin.name()).collect();
         binding.cycle.update_trace(|trace| {
             trace.post_bind = Some(plugins);
-            trace.phase = Phase::PostBind;
+            trace.phases.set(Phase::PostBind, PhaseResult::Ended(Status::SUCCESS));
         });
         Progress::Bound
     }
@@ -545,6 +570,29 @@ impl Scheduler {
             }
         }
     }
+}
+
+/// Writes the result of WaitOnPermit before the binding cycle resumes. Without a pending plugin, that is its next step.
+fn trace_permit_wait(cycle: &mut Cycle, waiting: Option<&WaitingPod>) {
+    let waiting = waiting.filter(|waiting| waiting.signal.is_none());
+    cycle.update_trace(|trace| {
+        let result = waiting.map_or(PhaseResult::NotReached, |waiting| {
+            let plugins = trace.verdicts(Phase::Permit).iter().map(|verdict| verdict.plugin);
+            PhaseResult::Running(WaitsFor::Plugins(
+                plugins.filter(|it| waiting.pending_plugins.contains_key(*it)).collect(),
+            ))
+        });
+        trace.phases.set(Phase::WaitOnPermit, result);
+    });
+}
+
+fn trace_bind_result(cycle: &mut Cycle, plugin: &'static str, status: &Status) {
+    cycle.update_trace(|trace| {
+        // Binder extenders share a name.
+        let verdicts = trace.bind.get_or_insert_default();
+        verdicts.retain(|verdict| verdict.plugin != plugin);
+        verdicts.push(PluginVerdict::new(plugin, status));
+    });
 }
 
 /// Returns the API call that a Bind plugin has asked for, if any.

@@ -62,7 +62,7 @@ impl Scheduler {
             Command::Configure { configuration } => self.configure(&configuration),
             Command::Observe => self.observed_periods.set_observing(true, self.shared.now, self.counts),
             Command::Operate => reconfigure::operate(self),
-            Command::AllowWaitingPod { uid, plugin } => self.shared.waiting_pods.allow(&uid, &plugin),
+            Command::AllowWaitingPod { uid, plugin } => self.allow_waiting_pod(&uid, &plugin),
             Command::RejectWaitingPod { uid, plugin, message } => {
                 self.shared.waiting_pods.reject(&uid, &plugin, &message);
             }

@@ -15,7 +15,7 @@ use crate::queue::{PoppedFrom, QueueProfile};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, Str, Time};
 
-use super::trace::{CycleTrace, Phase};
+use super::trace::{Bypass, CycleTrace, Interruption, Phase, PhaseResult};
 
 /// The state of a scheduling cycle between two phases.
 #[derive(Clone, Debug)]
@@ -54,8 +54,10 @@ pub(super) struct Cycle {
     pub placement: Option<Arc<[usize]>>,
     /// The previous state of the selected node, while the pod is assumed only in the snapshot.
     pub node_before: Option<Arc<NodeInfo>>,
-    /// The trace, if tracing is enabled.
-    pub trace: Option<Box<CycleTrace>>,
+    /// The start time, unless the cycle was restored from a snapshot.
+    pub started: Option<Time>,
+    /// The trace, if tracing is enabled. Views and clones share it until it changes.
+    pub trace: Option<Arc<CycleTrace>>,
 }
 
 impl Cycle {
@@ -81,6 +83,7 @@ impl Cycle {
             is_stepped: false,
             placement: None,
             node_before: None,
+            started: None,
             trace: None,
             queued,
         }
@@ -99,8 +102,23 @@ impl Cycle {
     /// Updates the trace, if tracing is enabled.
     pub(crate) fn update_trace(&mut self, change: impl FnOnce(&mut CycleTrace)) {
         if let Some(trace) = &mut self.trace {
-            change(trace);
+            change(Arc::make_mut(trace));
         }
+    }
+
+    /// Stores the result of a phase in the trace.
+    pub(crate) fn set_result(&mut self, phase: Phase, result: impl FnOnce() -> PhaseResult) {
+        self.update_trace(|trace| trace.phases.set(phase, result()));
+    }
+
+    /// Notes in the trace why the attempt goes on at `phase`.
+    pub(crate) fn bypass_until(&mut self, phase: Phase, why: Bypass) {
+        self.update_trace(|trace| trace.phases.bypass_until(phase, why));
+    }
+
+    /// Notes in the trace that the attempt was ended from outside.
+    pub(crate) fn interrupt(&mut self, why: Interruption, status: &Status) {
+        self.update_trace(|trace| trace.phases.interrupt(why, status));
     }
 
     /// Returns the assumed pod, which has the selected node in its spec.
@@ -135,7 +153,29 @@ impl FeasibleNodes {
     }
 }
 
-/// The result of one phase.
+/// How a phase of a scheduling cycle ends. No phase can be left without its result.
+pub(super) struct Exit {
+    pub result: PhaseResult,
+    pub next: Next,
+}
+
+impl Exit {
+    pub const fn ended(status: Status, next: Next) -> Self {
+        Self { result: PhaseResult::Ended(status), next }
+    }
+
+    /// Succeeds, and continues with a phase.
+    pub const fn to(phase: Phase) -> Self {
+        Self::ended(Status::SUCCESS, Next::Phase(phase))
+    }
+
+    /// Fails the cycle with a status and clears the pod's nomination.
+    pub fn failed(status: Status) -> Self {
+        Self::ended(status.clone(), Next::Failed(Failure::Status(status), NominatingInfo::clear()))
+    }
+}
+
+/// What follows a phase.
 pub(super) enum Next {
     /// The cycle continues with this phase.
     Phase(Phase),
@@ -147,13 +187,6 @@ pub(super) enum Next {
     Bind,
     /// A pod group member fits in the current placement. Contains the Permit status.
     Tried(Status),
-}
-
-impl Next {
-    /// Fails the cycle with a status and clears the pod's nomination.
-    pub fn failed(status: Status) -> Self {
-        Self::Failed(Failure::Status(status), NominatingInfo::clear())
-    }
 }
 
 /// A cycle that is waiting for its preemption victims to be evicted.
@@ -254,6 +287,17 @@ impl Failure {
             Self::NoNodes => "no nodes available to schedule pods".to_owned(),
             Self::Fit(fit_error) => fit_error.message(),
             Self::Status(status) => status.message(),
+        }
+    }
+
+    /// Returns the status of a failure in a binding cycle, which has only one node.
+    pub fn status(&self) -> Status {
+        let of_node = |error: &FitError| Some(error.diagnosis.node_to_status.iter().next()?.1.clone());
+        match self {
+            Self::Fit(error) if let Some(status) = of_node(error) => status,
+            Self::NoNodes | Self::Fit(_) => Status::unschedulable(self.message()),
+            Self::Status(status) if status.is_skip() => Status::error("every Bind plugin has returned Skip"),
+            Self::Status(status) => status.clone(),
         }
     }
 

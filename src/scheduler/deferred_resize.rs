@@ -9,12 +9,12 @@ use schedscope_api::go_quoted;
 use schedscope_api::objects::Pod;
 
 use crate::Scheduler;
-use crate::cycle::{Cycle, Failure, Next};
+use crate::cycle::{Cycle, Exit, Failure, Next};
 use crate::failure::truncate_message;
 use crate::framework::SchedulingOperation::PodResize;
 use crate::framework::{NominatingInfo, Snapshot, Status};
 use crate::pod_stages::PodStage;
-use crate::trace::{CycleOutcome, CycleTrace};
+use crate::trace::{CycleOutcome, CycleTrace, Phase, PhaseResult};
 use crate::view::ObjectEvent;
 
 /// Returns whether a pod has a deferred resize that this scheduler has yet to make room for.
@@ -76,10 +76,10 @@ pub(crate) fn missing_node(snapshot: &Snapshot, pod: &Pod) -> Option<Status> {
 /// Goes on to Bind, unless the binding cycle that placed the pod is still running. A pod can have only one.
 // DIVERGES: If a resize fits before the response to the pod's Binding has arrived, kube-scheduler reports that at once;
 // here the attempt fails, and is repeated after a backoff.
-pub(crate) fn after_selection(scheduler: &Scheduler, cycle: &Cycle) -> Next {
+pub(crate) fn after_selection(scheduler: &Scheduler, cycle: &Cycle) -> Exit {
     match scheduler.binding_cycles.get(cycle.queued.uid()) {
-        Some(_) => Next::failed(Status::error("the earlier binding cycle of the pod has not ended")),
-        None => Next::Bind,
+        Some(_) => Exit::failed(Status::error("the earlier binding cycle of the pod has not ended")),
+        None => Exit::ended(Status::SUCCESS, Next::Bind),
     }
 }
 
@@ -88,8 +88,8 @@ pub(crate) fn complete(scheduler: &mut Scheduler, mut cycle: Cycle) {
     leave_queue(scheduler, &cycle);
 
     let node = cycle.queued.pod().spec.node_name.clone();
-    cycle.update_trace(|trace| trace.next = None);
-    scheduler.finish_trace(cycle, CycleOutcome::ResizeFits { node });
+    cycle.set_result(Phase::Bind, || PhaseResult::Ended(Status::SUCCESS));
+    scheduler.finish_attempt(cycle, CycleOutcome::ResizeFits { node });
 }
 
 /// Ends a failed cycle. Only an Event reports the failure, because the pod remains scheduled.
@@ -140,5 +140,4 @@ fn still_waiting(scheduler: &Scheduler, cycle: &Cycle) -> Option<Arc<Pod>> {
 fn leave_queue(scheduler: &mut Scheduler, cycle: &Cycle) {
     scheduler.queue.done(cycle.queued.uid());
     scheduler.last_messages.remove(cycle.queued.uid());
-    scheduler.record_stage(&cycle.queued.pod().key(), PodStage::Removed);
 }

@@ -4,14 +4,14 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use schedscope_api::NamespacedName;
+use schedscope_api::{NamespacedName, Time};
 
 use super::internals::{HandledEvent, StepStart};
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLogs;
 use super::pod_names::PodNames;
 use super::pod_stages::StageChange;
-use super::trace::CycleTrace;
+use super::recent_attempts::RecentAttempts;
 use super::view::{CycleSummary, ObjectEvent, Pods, QueueMoveRecord};
 
 /// Maximum number of entries of each kind.
@@ -25,8 +25,13 @@ pub(super) struct DiagnosticLog {
     pub stage_changes: Arc<VecDeque<StageChange>>,
     /// Total number of stage changes logged.
     pub n_stage_changes: u64,
-    /// The trace of the most recent finished cycle.
-    pub last_trace: Option<Arc<CycleTrace>>,
+    /// The errors that no Event reports, such as a failed status patch.
+    pub errors: Arc<VecDeque<(Time, String)>>,
+    /// Total number of entries added to `history`.
+    pub n_summaries: u64,
+    /// Total number of entries added to `events`.
+    pub n_events: u64,
+    pub attempts: RecentAttempts,
     /// The trace of the most recent finished pod group cycle.
     pub last_group: Option<Arc<GroupTrace>>,
     /// The number of cycles that had started when the scheduler last restarted.
@@ -65,11 +70,17 @@ impl DiagnosticLog {
     }
 
     pub(crate) fn add_history(&mut self, entry: CycleSummary) {
+        self.n_summaries += 1;
         self.n_dropped += push_bounded(&mut self.history, entry);
     }
 
     pub(crate) fn add_event(&mut self, event: ObjectEvent) {
+        self.n_events += 1;
         self.n_dropped += push_bounded(&mut self.events, event);
+    }
+
+    pub(crate) fn add_error(&mut self, at: Time, text: &str) {
+        self.n_dropped += push_bounded(&mut self.errors, (at, text.to_owned()));
     }
 
     pub(crate) fn add_stage_change(&mut self, change: StageChange) {

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use crate::framework::{Framework, NominatingInfo, PodInfo, QueuedPodInfo};
+use crate::framework::{Framework, NominatingInfo, PodInfo, QueuedPodInfo, Status};
 use schedscope_api::objects::Pod;
 
 use super::Scheduler;
 use super::cycle::{Next, framework_of};
 
-use super::trace::{CycleOutcome, CycleTrace, Phase, PoppedFrom, PriorBinding};
+use super::trace::{AfterFailure, CycleOutcome, CycleTrace, Phase, PhaseResult, PoppedFrom, PriorBinding};
 
 impl Scheduler {
     /// Dry-runs a scheduling cycle for the pod on the current cluster state, up to node selection.
@@ -100,54 +100,40 @@ impl Scheduler {
         self.add_trace(&mut cycle, PoppedFrom::ActiveQ);
 
         let outcome = loop {
-            let phase = cycle.next;
-            let next = match phase {
-                Phase::PreFilter => self.pre_filter(&mut cycle, framework),
-                Phase::Filter => self.filter(&mut cycle, framework),
-                Phase::PreScore => self.pre_score(&mut cycle, framework),
-                Phase::Score => self.score(&mut cycle, framework),
-                Phase::Select => self.select_host(&mut cycle),
-                Phase::PostFilter if has_post_filter => self.post_filter(&mut cycle, framework),
-                _ => {
-                    break match cycle.host.take() {
-                        Some(node) => CycleOutcome::Tried { node },
-                        None => CycleOutcome::Unschedulable {
-                            message: self.fit_error(&mut cycle).message(),
-                            nominated_node: None,
-                        },
-                    };
-                }
+            let is_in_dry_run = match cycle.next {
+                Phase::PostFilter => has_post_filter,
+                phase => phase <= Phase::Select,
             };
+            if !is_in_dry_run {
+                break match cycle.host.take() {
+                    Some(node) => CycleOutcome::Tried { node },
+                    None => unschedulable(self.fit_error(&mut cycle).message(), &NominatingInfo::Noop),
+                };
+            }
 
-            let state = cycle.state.clone();
-            cycle.update_trace(|trace| {
-                trace.phase = phase;
-                if phase == Phase::Filter {
-                    trace.filter_state = state.clone();
-                }
-                trace.cycle_state = state;
-            });
-
-            match next {
-                Next::Phase(next) => cycle.next = next,
+            match self.run_phase(&mut cycle, framework) {
+                Next::Phase(_) => {}
                 Next::Failed(failure, nominating) if failure.is_rejection() => {
                     break unschedulable(failure.message(), &nominating);
                 }
                 // With synchronous preemption, the cycle would end after the evictions. A dry run evicts no
                 // pods.
                 Next::Suspended(nominating) => {
+                    cycle.set_result(Phase::PostFilter, || PhaseResult::Ended(Status::SUCCESS));
                     break unschedulable(self.fit_error(&mut cycle).message(), &nominating);
                 }
-                Next::Failed(failure, _) => break CycleOutcome::Error { message: failure.message() },
+                Next::Failed(failure, _) => {
+                    break CycleOutcome::Error { message: failure.message(), then: AfterFailure::Requeued };
+                }
                 Next::Bind | Next::Tried(_) => cycle.next = Phase::Bind,
             }
         };
 
         cycle.update_trace(|trace| {
             trace.outcome = outcome;
-            trace.next = None;
+            trace.phases.finish();
         });
-        cycle.trace.map(|trace| *trace)
+        cycle.trace.map(Arc::unwrap_or_clone)
     }
 }
 

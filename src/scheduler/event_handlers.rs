@@ -210,9 +210,7 @@ impl Scheduler {
 
     /// Moves a pod that was bound from the queue to the cache.
     fn handle_pod_assigned(&mut self, old: &Arc<Pod>, new: Arc<Pod>) {
-        if self.is_queued(old.uid()) || self.queue.is_in_flight(old.uid()) {
-            self.record_stage(&old.key(), PodStage::Removed);
-        }
+        let was_pending = self.is_queued(old.uid()) || self.queue.is_in_flight(old.uid());
         if !self.is_responsible_for(old) {
             self.add_assigned_pod_to_cache(new);
             self.log.foreign_pods.remove(&old.key());
@@ -223,6 +221,11 @@ impl Scheduler {
             // Upstream's two handlers run concurrently. The queue's handler receives a deletion.
             self.handle_unscheduled_pod_removal(old);
             self.add_assigned_pod_to_cache(new);
+        }
+
+        // The event of its own assignment can still move the pod in the queue.
+        if was_pending {
+            self.record_stage(&old.key(), PodStage::Removed);
         }
     }
 

@@ -15,7 +15,7 @@ use super::Scheduler;
 use super::cycle::{BindingCycle, BindingStage, Cycle, FeasibleNodes};
 use super::effect::EffectKind;
 use super::pending_effect::PendingEffect;
-use super::trace::{ExtenderTrace, FilterTrace, NodeVerdict};
+use super::trace::{ExtenderTrace, FilterTrace, NodeVerdict, Phase, PhaseResult, WaitsFor};
 
 /// The factor from the extender score range, up to 10 (`MaxExtenderPriority`), to the plugin range, up to
 /// 100.
@@ -176,6 +176,7 @@ impl Scheduler {
         self.pending_effects.insert(id, PendingEffect::ExtenderBind { uid, extender: index });
         binding.next_binder = index + 1;
         binding.stage = BindingStage::BindCalled;
+        binding.cycle.set_result(Phase::Bind, || PhaseResult::Running(WaitsFor::Binding(EXTENDER_NAME)));
         true
     }
 }

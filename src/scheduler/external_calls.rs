@@ -11,7 +11,7 @@ use super::Scheduler;
 use super::cycle::Cycle;
 use super::effect::{EffectId, EffectKind};
 use super::pending_effect::PendingEffect;
-use super::trace::Phase;
+use super::trace::{Phase, PhaseResult, WaitsFor};
 
 /// A checkpoint from the start of a phase that may make external calls.
 pub(super) struct PhaseCheckpoint {
@@ -56,7 +56,13 @@ impl Scheduler {
         self.shared.rng.replace(checkpoint.rng);
         self.shared.states = checkpoint.states;
         self.next_start_node_index = checkpoint.next_start_node_index;
-        self.cycle = Some(checkpoint.cycle);
+
+        let mut cycle = checkpoint.cycle;
+        let is_write = external_calls.iter().any(|call| matches!(call, ExternalCall::Write(_)));
+        cycle.set_result(cycle.next, || {
+            PhaseResult::Running(if is_write { WaitsFor::Write } else { WaitsFor::Extender })
+        });
+        self.cycle = Some(cycle);
 
         for call in external_calls {
             let id = self.emit(match call.clone() {

@@ -14,7 +14,7 @@ use super::cycle::{Cycle, Failure};
 use super::effect::{EffectId, EffectKind};
 use super::pending_effect::PendingEffect;
 use super::tasks::TaskMode;
-use super::trace::CycleOutcome;
+use super::trace::{AfterFailure, CycleOutcome};
 use super::view::ObjectEvent;
 use super::{Scheduler, deferred_resize};
 
@@ -147,13 +147,11 @@ impl Scheduler {
 
     pub(super) fn finish_failed(
         &mut self,
-        mut cycle: Cycle,
+        cycle: Cycle,
         message: String,
         is_rejection: bool,
         nominating_info: &NominatingInfo,
     ) {
-        cycle.update_trace(|trace| trace.next = None);
-
         self.shared.metering().record_with(|meter| {
             // The metrics of attempts count only initial placements.
             if cycle.is_resize() {
@@ -175,9 +173,13 @@ impl Scheduler {
             let nominated_node = nominating_info.nominated_node().cloned();
             CycleOutcome::Unschedulable { message, nominated_node }
         } else {
-            CycleOutcome::Error { message }
+            let is_queued = self.is_queued(cycle.queued.uid());
+            CycleOutcome::Error {
+                message,
+                then: if is_queued { AfterFailure::Requeued } else { AfterFailure::Dropped },
+            }
         };
-        self.finish_trace(cycle, outcome);
+        self.finish_attempt(cycle, outcome);
     }
 
     /// Patches the pod's condition and nomination if they differ from its status (`updatePod`). Returns

@@ -11,7 +11,7 @@ use crate::framework::runtime::NodeSearch;
 use crate::framework::{Code, Framework, Status};
 use crate::input::Command;
 use crate::plan::scratch_copy;
-use crate::trace::{NodeVerdict, Phase, SelectionReason, SelectionTrace};
+use crate::trace::{Bypass, NodeVerdict, Phase, PhaseResult, SelectionReason, SelectionTrace};
 
 /// Why a node cannot be selected for a pod.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -75,8 +75,6 @@ pub(crate) fn select(scheduler: &mut Scheduler, uid: &Uid, node: &Str) -> Result
     };
     let mut cycle = scheduler.cycle.take_if(is_open).ok_or(NodeRefusal::WrongPhase)?;
     let result = select_in(scheduler, &mut cycle, node);
-    let next = cycle.next;
-    cycle.update_trace(|trace| trace.next = Some(next));
     scheduler.cycle = Some(cycle);
     result
 }
@@ -96,6 +94,7 @@ fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result
         cycle.assumed = None;
         cycle.next = Phase::Assume;
         cycle.update_trace(|trace| {
+            trace.phases.repeat_from(Phase::Assume);
             trace.reserve = None;
             trace.unreserve = None;
         });
@@ -120,7 +119,8 @@ fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result
         let reason = SelectionReason::Operator;
         trace.selection =
             Some(SelectionTrace { host: node.clone(), reason, total, ties: Vec::new(), runner_up: None });
-        trace.phase = Phase::Select;
+        trace.phases.bypass_until(Phase::Select, Bypass::Picked);
+        trace.phases.set(Phase::Select, PhaseResult::Ended(Status::SUCCESS));
     });
 
     // The ranking assumes that the pod is on the best node.
@@ -141,8 +141,10 @@ fn check_candidate(
 
     let mut copy = scratch_copy(scheduler);
     let mut cycle = cycle.clone();
+    cycle.state.stop_observing();
     cycle.state.picked_candidate = Some(node.clone());
-    if let Next::Failed(_, nomination) | Next::Suspended(nomination) = copy.post_filter(&mut cycle, framework)
+    if let Next::Failed(_, nomination) | Next::Suspended(nomination) =
+        copy.post_filter(&mut cycle, framework).next
         && nomination.nominated_node() == Some(node)
     {
         return Ok(());

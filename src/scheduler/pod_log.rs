@@ -106,8 +106,12 @@ pub enum VerdictClass {
         /// The reasons for the rejection.
         reason: Str,
     },
+    /// This plugin returned an error for the node.
+    Failed(Str),
     /// PreFilter excluded the node.
     Excluded,
+    /// The node is not in the placement of the pod's group.
+    OutsidePlacement,
     /// The search ended before it reached the node.
     NotEvaluated,
     /// Any verdict beyond the limit on distinct verdicts.
@@ -132,7 +136,9 @@ impl VerdictClass {
         match verdict {
             NodeVerdict::Feasible => Self::Feasible,
             NodeVerdict::Rejected(status) => Self::rejected(status),
+            NodeVerdict::Failed(status) => Self::Failed(status.plugin().into()),
             NodeVerdict::Excluded => Self::Excluded,
+            NodeVerdict::OutsidePlacement => Self::OutsidePlacement,
             NodeVerdict::NotEvaluated => Self::NotEvaluated,
         }
     }
@@ -460,7 +466,7 @@ mod tests {
         let nodes = names(5_000);
         let mut logs = PodLogs::default();
         let pod = |n: u64| NamespacedName::new("default", format!("p-{n}"));
-        let outcome = || CycleOutcome::Error { message: String::new() };
+        let outcome = || CycleOutcome::Abandoned;
         // Each attempt of a pod differs from the one before it.
         for number in 0..6_000 {
             let verdicts = vec![rejected(&format!("reason {number}")); 5_000];

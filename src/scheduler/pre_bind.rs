@@ -14,7 +14,7 @@ use crate::framework::{Code, Framework, Handle, PreBindProgress, Status};
 use super::Scheduler;
 use super::binding_cycle::Progress;
 use super::cycle::{BindingCycle, BindingStage, Failure, framework_of};
-use super::trace::Phase;
+use super::trace::{Phase, PhaseResult, WaitsFor};
 
 /// The cancellation reason for plugins that run in parallel with one that failed.
 const ANOTHER_FAILED: &str = "some other PreBind operation failed";
@@ -28,15 +28,17 @@ impl Scheduler {
                 if outcome.is_ok() && binding.cancelled.is_none() { Code::Success } else { Code::Error };
             let since = binding.stage_stamp.take();
             framework.metering.point(&framework.profile_name, "PreBind", code, since);
-            binding.cycle.update_trace(|trace| trace.phase = Phase::PreBind);
         }
 
         match (outcome, &binding.cancelled) {
             (None, _) => Progress::Blocked,
-            (Some(Err(status)), _) => Progress::Failed(Failure::Status(status)),
+            (Some(Err(status)), _) => Progress::Failed(Phase::PreBind, Failure::Status(status)),
             // The pod was preempted after all plugins succeeded.
-            (Some(Ok(())), Some(reason)) => Progress::Failed(Failure::Status(Status::error(reason))),
+            (Some(Ok(())), Some(reason)) => {
+                Progress::Failed(Phase::PreBind, Failure::Status(Status::error(reason)))
+            }
             (Some(Ok(())), None) => {
+                binding.cycle.set_result(Phase::PreBind, || PhaseResult::Ended(Status::SUCCESS));
                 binding.stage = BindingStage::Bind;
                 Progress::Advanced
             }
@@ -64,6 +66,10 @@ impl Scheduler {
 
         self.execute_requests();
         if is_pending {
+            let finished = &binding.cycle.state.skip_pre_bind_plugins;
+            let pending = binding.pre_bind_started.iter().filter(|plugin| !finished.contains(*plugin));
+            let waits_for = WaitsFor::Plugins(pending.copied().collect());
+            binding.cycle.set_result(Phase::PreBind, || PhaseResult::Running(waits_for));
             return None;
         }
         Some(binding.pre_bind_failure.take().map_or(Ok(()), Err))

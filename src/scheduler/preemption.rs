@@ -352,6 +352,9 @@ impl Scheduler {
                 }
                 Err(failure) => {
                     self.record_internal_error(&format!("preempting pod {}: {failure}", entry.pod.key()));
+                    if run.is_async {
+                        self.log.attempts.add_eviction_error(&run.preemptor.uid, victim, &failure);
+                    }
                     run.fail(failure, self.options.parallelism);
                     if self.options.gates.has(Behavior::PreemptionCancelsBinding) {
                         run.last = None;

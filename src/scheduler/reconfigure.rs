@@ -170,10 +170,10 @@ fn take_over(mut restarted: Scheduler, old: &Scheduler, arrival: fn(&Object) -> 
     restarted.counts = old.counts;
     restarted.observed_periods = old.observed_periods.clone();
     restarted.n_outcomes = old.n_outcomes;
+    restarted.observer = old.observer.clone();
 
     restarted.log = old.log.clone();
-    // The traces name the old plugins, and are not those of the last cycle if the restart abandons one.
-    restarted.log.last_trace = None;
+    restarted.abandon_attempts_of(old);
     restarted.log.last_group = None;
     restarted.log.n_cycles_at_restart = Some(old.counts.cycles);
     restarted.mark_step_start();

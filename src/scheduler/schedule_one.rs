@@ -12,8 +12,8 @@ use crate::config::{Behavior, Gate};
 use crate::framework::extender::{EXTENDER_NAME, Extender};
 use crate::framework::runtime::{NodeSearch, PermitOutcome, PostFilterOutcome, SearchOutcome};
 use crate::framework::{
-    CycleState, Diagnosis, Evaluation, FitError, Framework, NodeList, NodeToStatus, NominatingInfo, PodInfo,
-    QueuedPodInfo, Reason, Rejections, Snapshot, Status, TieBreak,
+    Code, CycleState, Diagnosis, Evaluation, FitError, Framework, NodeList, NodeToStatus, NominatingInfo,
+    PodInfo, QueuedPodInfo, Reason, Rejections, Snapshot, Status, TieBreak,
 };
 use crate::queue::Popped;
 use schedscope_api::objects::Pod;
@@ -22,13 +22,14 @@ use schedscope_api::{Str, Uid};
 use crate::plugins::dynamic_resources::node_allocatable_claim_statuses;
 
 use super::batch::{self, RankedNode, Ranking};
-use super::cycle::{Cycle, Failure, FeasibleNodes, Next, Suspended, framework_of};
+use super::cycle::{Cycle, Exit, Failure, FeasibleNodes, Next, Suspended, framework_of};
 use super::effect::ApiFailure;
 use super::input::Command;
 use super::sampling::{NodeSampling, SamplingRule};
 use super::trace::{
-    CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, NominatedPass, Phase, PoppedFrom, PostFilterTrace,
-    PriorBinding, ScoreTrace, SearchExtent, SelectionReason, SelectionTrace,
+    Bypass, CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, NominatedPass, Phase, PhaseResult,
+    PhaseResults, PoppedFrom, PostFilterTrace, PriorBinding, ScoreTrace, SearchExtent, SelectionReason,
+    SelectionTrace, Shortcut, WaitsFor,
 };
 use super::view::ObjectEvent;
 use super::{Scheduler, deferred_resize};
@@ -61,18 +62,7 @@ impl Scheduler {
         let phase = cycle.next;
         self.report_phase(&cycle, phase);
         let before = self.checkpoint_phase(&cycle, framework);
-        let next = match phase {
-            Phase::PreFilter => self.pre_filter(&mut cycle, framework),
-            Phase::Filter => self.filter(&mut cycle, framework),
-            Phase::PostFilter => self.post_filter(&mut cycle, framework),
-            Phase::PreScore => self.pre_score(&mut cycle, framework),
-            Phase::Score => self.score(&mut cycle, framework),
-            Phase::Select => self.select_host(&mut cycle),
-            Phase::Assume => self.assume(&mut cycle),
-            Phase::Reserve => self.reserve(&mut cycle, framework),
-            Phase::Permit => self.permit(&mut cycle, framework),
-            Phase::Pop | Phase::WaitOnPermit | Phase::PreBind | Phase::Bind | Phase::PostBind => Next::Bind,
-        };
+        let next = self.run_phase(&mut cycle, framework);
         // A phase that needs the result of an external call is undone, and runs again when the result has arrived.
         if let Some(before) = before
             && self.emit_external_calls(before)
@@ -80,28 +70,18 @@ impl Scheduler {
             return true;
         }
 
-        if cycle.trace.is_some() {
+        if phase == Phase::Filter && cycle.trace.is_some() {
             let mut state = cycle.state.clone();
-            if phase == Phase::Filter {
-                let handle = self.shared.handle(framework);
-                let pod = cycle.pod_info();
-                framework.keep_filter_evidence(&handle, &mut state, pod, handle.snapshot.list());
-            }
+            let handle = self.shared.handle(framework);
+            framework.keep_filter_evidence(&handle, &mut state, cycle.pod_info(), handle.snapshot.list());
             cycle.update_trace(|trace| {
-                trace.phase = phase;
-                if phase == Phase::Filter {
-                    trace.filter_state = state.clone();
-                }
+                trace.filter_state = state.clone();
                 trace.cycle_state = state;
             });
         }
 
         match next {
-            Next::Phase(next) => {
-                cycle.next = next;
-                cycle.update_trace(|trace| trace.next = Some(next));
-                self.cycle = Some(cycle);
-            }
+            Next::Phase(_) => self.cycle = Some(cycle),
             Next::Suspended(nominating_info) => {
                 self.suspended = Some(Suspended { cycle, nominating_info });
                 self.start_preemptions();
@@ -117,6 +97,42 @@ impl Scheduler {
             Next::Bind | Next::Tried(_) => self.begin_binding_cycle(cycle),
         }
         true
+    }
+
+    /// Runs the next phase of a scheduling cycle, and writes its result to the trace.
+    pub(super) fn run_phase(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+        let phase = cycle.next;
+        let Exit { result, next } = match phase {
+            Phase::PreFilter => self.pre_filter(cycle, framework),
+            Phase::Filter => self.filter(cycle, framework),
+            Phase::PostFilter => self.post_filter(cycle, framework),
+            Phase::PreScore => self.pre_score(cycle, framework),
+            Phase::Score => self.score(cycle, framework),
+            Phase::Select => self.select_host(cycle),
+            Phase::Assume => self.assume(cycle),
+            Phase::Reserve => self.reserve(cycle, framework),
+            Phase::Permit => self.permit(cycle, framework),
+            Phase::Pop | Phase::WaitOnPermit | Phase::PreBind | Phase::Bind | Phase::PostBind => {
+                return Next::Bind;
+            }
+        };
+        if let Next::Phase(following) = next {
+            cycle.next = following;
+        }
+        if cycle.trace.is_none() {
+            return next;
+        }
+
+        let state = cycle.state.clone();
+        cycle.update_trace(|trace| {
+            trace.phases.set(phase, result);
+            if phase == Phase::Filter {
+                trace.filter_state = state.clone();
+            }
+            trace.cycle_state = state;
+        });
+        record_bypassed_phases(cycle, phase);
+        next
     }
 
     /// Pops a pod and updates the snapshot (`ScheduleOne` up to `schedulingCycle`).
@@ -142,6 +158,7 @@ impl Scheduler {
     }
 
     fn begin_popped_cycle(&mut self, popped: Popped, is_stepped: bool) {
+        self.begin_attempts();
         if self.is_scheduled_with_group(popped.info.pod()) {
             return self.begin_group_cycle(popped, is_stepped);
         }
@@ -161,12 +178,13 @@ impl Scheduler {
     /// Creates a cycle that has not run any phase.
     pub(super) fn new_cycle(&self, queued: QueuedPodInfo, number: u64) -> Cycle {
         let metering = self.shared.metering();
-        let mut state = match self.observer.clone().filter(|it| it.begin_cycle(number, queued.uid())) {
+        let mut state = match self.observer.clone().and_then(|it| it.begin_cycle(number, queued.uid())) {
             Some(observer) => CycleState::observed(observer),
             None => CycleState::sampled(metering.is_sample()),
         };
         state.skip_evidence = !self.options.is_tracing;
-        let cycle = Cycle { stamp: metering.stamp(), ..Cycle::new(queued, number, state) };
+        let started = Some(self.shared.now);
+        let cycle = Cycle { stamp: metering.stamp(), started, ..Cycle::new(queued, number, state) };
         if cycle.state.is_observed() && self.options.gates.has(Behavior::SignatureOnEnqueue) {
             self.report_phase(&cycle, Phase::Pop);
             self.report_signing(&cycle);
@@ -185,7 +203,7 @@ impl Scheduler {
             return;
         }
 
-        cycle.trace = Some(Box::new(CycleTrace {
+        cycle.trace = Some(Arc::new(CycleTrace {
             number: cycle.number,
             started: self.shared.now,
             pod_info: Arc::clone(cycle.pod_info()),
@@ -197,8 +215,8 @@ impl Scheduler {
             gates: self.options.gates,
             explainers: self.shared.explainers_of(&cycle.profile_name),
             snapshot: self.shared.snapshot.clone(),
-            phase: Phase::Pop,
-            next: Some(Phase::PreFilter),
+            phases: PhaseResults::popped(),
+            is_trial: cycle.state.pod_group_cycle.is_some(),
             pre_filter: None,
             filter: None,
             post_filter: None,
@@ -235,18 +253,23 @@ impl Scheduler {
 
     pub(super) fn skip_attempt(&mut self, mut cycle: Cycle, reason: String) {
         self.queue.done(cycle.queued.uid());
-        cycle.update_trace(|trace| trace.next = None);
-        self.finish_trace(cycle, CycleOutcome::Skipped { reason });
+        cycle.update_trace(|trace| {
+            if trace.phases.failed().is_none() {
+                trace.phases.set(Phase::Pop, PhaseResult::Ended(Status::new(Code::Skip, reason.clone())));
+            }
+        });
+        self.finish_attempt(cycle, CycleOutcome::Skipped { reason });
     }
 
-    pub(super) fn pre_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+    pub(super) fn pre_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Exit {
         if framework.operation.is_resize()
             && let Some(error) = deferred_resize::missing_node(&self.shared.snapshot, cycle.queued.pod())
         {
-            return Next::failed(error);
+            return Exit::failed(error);
         }
         if self.num_nodes(cycle) == 0 {
-            return Next::Failed(Failure::NoNodes, NominatingInfo::clear());
+            let status = Status::unschedulable(Failure::NoNodes.message());
+            return Exit::ended(status, Next::Failed(Failure::NoNodes, NominatingInfo::clear()));
         }
 
         let pod_info = Arc::clone(cycle.pod_info());
@@ -261,16 +284,16 @@ impl Scheduler {
 
         let status = outcome.status;
         if status.is_success() {
-            return Next::Phase(Phase::Filter);
+            return Exit::to(Phase::Filter);
         }
         if !status.is_rejected() {
-            return Next::failed(Status::error(status.message()));
+            return Exit::failed(Status::error(status.message()));
         }
 
         cycle.diagnosis.pre_filter_msg = status.message();
         cycle.diagnosis.add_plugin_status(&status);
-        cycle.diagnosis.node_to_status.set_absent(status);
-        self.handle_no_feasible_nodes(cycle, framework)
+        cycle.diagnosis.node_to_status.set_absent(status.clone());
+        Exit::ended(status, self.handle_no_feasible_nodes(cycle, framework))
     }
 
     /// Continues with PostFilter if the profile has PostFilter plugins, and fails the cycle otherwise.
@@ -296,7 +319,7 @@ impl Scheduler {
     /// Runs the part of `findNodesThatFitPod` after PreFilter. Uses only the nominated node if it passes.
     /// Otherwise filters the nodes that PreFilter allowed, starting where the last cycle stopped, until
     /// enough are feasible.
-    pub(super) fn filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+    fn filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Exit {
         let nominated = cycle.queued.pod().status.nominated_node_name.clone();
         self.take_node_hint(cycle, framework);
         let nominated = match &cycle.node_hint {
@@ -321,7 +344,7 @@ impl Scheduler {
             evidence.verdicts = (0..self.shared.snapshot.num_nodes())
                 .map(|position| match is_in_placement(&position) {
                     true => NodeVerdict::NotEvaluated,
-                    false => NodeVerdict::Excluded,
+                    false => NodeVerdict::OutsidePlacement,
                 })
                 .collect();
         }
@@ -335,14 +358,17 @@ impl Scheduler {
                 passed.and_then(|nodes| self.run_extender_filters(cycle, framework, nodes, &mut evidence));
             if self.shared.call_results.borrow().has_missing() {
                 // The phase reruns when the response arrives. Make no other calls until then.
-                return Next::Phase(Phase::Filter);
+                return Exit::to(Phase::Filter);
             }
             if let Ok(feasible) = passed
                 && feasible.len() > 0
             {
                 cycle.feasible = feasible;
                 cycle.is_nominated_node = true;
-                evidence.nominated_node = Some(nominated);
+                evidence.shortcut = Some(match cycle.queued.pod().status.nominated_node_name.is_empty() {
+                    true => Shortcut::Hint(nominated),
+                    false => Shortcut::Nominated(nominated),
+                });
                 evidence.n_to_find = 1;
                 self.counts.evaluated += 1;
                 cycle.update_trace(|trace| trace.filter = Some(evidence));
@@ -357,8 +383,10 @@ impl Scheduler {
                     cycle.diagnosis.unschedulable_plugins.iter().map(AsRef::as_ref).collect();
                 let excluded = Status::unresolvable(Reason::excluded_by(&plugins));
                 cycle.diagnosis.node_to_status.set_absent(excluded);
-                if cycle.trace.is_some() {
-                    evidence.verdicts.fill(NodeVerdict::Excluded);
+                for (verdict, node) in evidence.verdicts.iter_mut().zip(self.shared.snapshot.list()) {
+                    if verdict.is_candidate() && !result.node_names.contains(node.name()) {
+                        *verdict = NodeVerdict::Excluded;
+                    }
                 }
                 let position = |name: &Str| self.shared.snapshot.position(name);
                 Some(result.node_names.iter().filter_map(position).filter(is_in_placement).collect())
@@ -398,7 +426,7 @@ impl Scheduler {
                 cycle.feasible = feasible;
                 self.after_filter(cycle, framework)
             }
-            Err(status) => Next::failed(status),
+            Err(status) => Exit::failed(status),
         }
     }
 
@@ -479,14 +507,17 @@ impl Scheduler {
         );
     }
 
-    fn after_filter(&self, cycle: &mut Cycle, framework: &Framework) -> Next {
+    fn after_filter(&self, cycle: &mut Cycle, framework: &Framework) -> Exit {
         match cycle.feasible.len() {
-            0 => self.handle_no_feasible_nodes(cycle, framework),
-            1 => Next::Phase(Phase::Select),
+            0 => Exit::ended(
+                Status::bare(Code::Unschedulable),
+                self.handle_no_feasible_nodes(cycle, framework),
+            ),
+            1 => Exit::to(Phase::Select),
             _ if framework.has_score_plugins() || !self.shared.extenders.is_empty() => {
-                Next::Phase(Phase::PreScore)
+                Exit::to(Phase::PreScore)
             }
-            _ => Next::Phase(Phase::Select),
+            _ => Exit::to(Phase::Select),
         }
     }
 
@@ -541,7 +572,7 @@ impl Scheduler {
         NodeSampling { n_nodes, rule }
     }
 
-    pub(super) fn post_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+    pub(super) fn post_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Exit {
         let pod_info = Arc::clone(cycle.pod_info());
         let handle = self.shared.handle(framework);
         let PostFilterOutcome { result, status, verdicts } = framework.run_post_filter_plugins(
@@ -560,13 +591,15 @@ impl Scheduler {
 
         let nominated_node = nominating_info.nominated_node().cloned();
         cycle.update_trace(|trace| {
-            trace.post_filter = Some(PostFilterTrace { verdicts, nominated_node, evidence });
+            trace.post_filter =
+                Some(PostFilterTrace { verdicts, nominated_node, eviction_error: None, evidence });
         });
 
         if self.preemption_runs.iter().any(|run| !run.is_async) {
-            return Next::Suspended(nominating_info);
+            let result = PhaseResult::Running(WaitsFor::Evictions);
+            return Exit { result, next: Next::Suspended(nominating_info) };
         }
-        Next::Failed(Failure::Fit(self.fit_error(cycle)), nominating_info)
+        Exit::ended(status, Next::Failed(Failure::Fit(self.fit_error(cycle)), nominating_info))
     }
 
     /// Finishes a suspended cycle after its evictions have succeeded or failed.
@@ -574,11 +607,16 @@ impl Scheduler {
         let Some(Suspended { mut cycle, mut nominating_info }) = self.suspended.take() else {
             return self.handle_group_preemption_result(evicted);
         };
+        let mut status = Status::SUCCESS;
         if let Err(reason) = evicted {
             // This matches DefaultPreemption's result for a failed eviction.
-            cycle.diagnosis.post_filter_msg = format!("preemption: {reason}");
+            status = Status::error(format!("preemption: {reason}"));
+            cycle.diagnosis.post_filter_msg = status.message();
             nominating_info = NominatingInfo::Noop;
+            cycle.update_trace(|trace| record_failed_preemption(trace, &status, &reason));
         }
+        cycle.set_result(Phase::PostFilter, || PhaseResult::Ended(status));
+
         let failure = Failure::Fit(self.fit_error(&mut cycle));
         if cycle.state.pod_group_cycle.is_some() {
             return self.handle_member_result(cycle, Next::Failed(failure, nominating_info));
@@ -587,16 +625,16 @@ impl Scheduler {
         self.runs_automatically = false;
     }
 
-    pub(super) fn pre_score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+    fn pre_score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Exit {
         let pod_info = Arc::clone(cycle.pod_info());
         let handle = self.shared.handle(framework);
         let nodes = cycle.feasible.list(handle.snapshot);
         let (status, verdicts) = framework.run_pre_score_plugins(&handle, &mut cycle.state, &pod_info, nodes);
         cycle.update_trace(|trace| trace.pre_score = Some(verdicts));
-        if status.is_success() { Next::Phase(Phase::Score) } else { Next::failed(status) }
+        if status.is_success() { Exit::to(Phase::Score) } else { Exit::failed(status) }
     }
 
-    pub(super) fn score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+    fn score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Exit {
         // The raw scores are part of the evidence.
         cycle.state.skip_evidence &= !self.may_rescore(cycle);
 
@@ -604,7 +642,7 @@ impl Scheduler {
         let nodes = cycle.feasible.list(handle.snapshot);
         let mut scores = match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), nodes) {
             Ok(scores) => scores,
-            Err(status) => return Next::failed(status),
+            Err(status) => return Exit::failed(status),
         };
         let (extenders, columns) = self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
 
@@ -624,11 +662,11 @@ impl Scheduler {
         }
 
         cycle.scores = Some(scores);
-        Next::Phase(Phase::Select)
+        Exit::to(Phase::Select)
     }
 
     /// Selects the highest-scoring node. Random tie-breaking uses the core's seeded generator.
-    pub(super) fn select_host(&mut self, cycle: &mut Cycle) -> Next {
+    fn select_host(&mut self, cycle: &mut Cycle) -> Exit {
         let totals = match &cycle.scores {
             Some(scores) => Cow::Borrowed(&scores.totals),
             None => Cow::Owned(vec![1; cycle.feasible.len()]),
@@ -636,7 +674,7 @@ impl Scheduler {
 
         let snapshot = &self.shared.snapshot;
         let nodes = cycle.feasible.list(snapshot);
-        let no_node = || Next::failed(Status::error("no node to choose from"));
+        let no_node = || Exit::failed(Status::error("no node to choose from"));
         let Some(best) = totals.iter().max().copied() else { return no_node() };
         let ties = || totals.iter().enumerate().filter(|(_, total)| **total == best).map(|(index, _)| index);
         let n_ties = ties().count();
@@ -673,6 +711,8 @@ impl Scheduler {
             SelectionReason::BatchHint
         } else if cycle.is_nominated_node {
             SelectionReason::Nominated
+        } else if cycle.trace.as_deref().is_some_and(has_stopped_at_first_node) {
+            SelectionReason::FirstFeasible
         } else if cycle.feasible.len() == 1 {
             SelectionReason::OnlyFeasible
         } else if n_ties > 1 {
@@ -693,12 +733,12 @@ impl Scheduler {
         }
 
         self.shared.metering().record_algorithm(cycle.stamp);
-        Next::Phase(Phase::Assume)
+        Exit::to(Phase::Assume)
     }
 
     /// Assumes the pod on its node in the cache, so that the next cycle can start before the binding
     /// completes.
-    pub(super) fn assume(&mut self, cycle: &mut Cycle) -> Next {
+    pub(super) fn assume(&mut self, cycle: &mut Cycle) -> Exit {
         let host = cycle.host.clone().unwrap_or_default();
         let mut assumed = PodInfo::clone(cycle.pod_info());
         Arc::make_mut(&mut assumed.pod).spec.node_name = host.clone();
@@ -713,21 +753,21 @@ impl Scheduler {
 
         if cycle.state.pod_group_cycle.is_some() {
             self.assume_in_snapshot(cycle, &host);
-            return Next::Phase(Phase::Reserve);
+            return Exit::to(Phase::Reserve);
         }
 
         supersede_binding(self, assumed.uid());
         if let Err(error) = self.cache.assume_pod(Arc::clone(&assumed)) {
-            return Next::failed(Status::error(error));
+            return Exit::failed(Status::error(error));
         }
         if self.options.gates.is_enabled(Gate::GenericWorkload) {
             self.shared.pod_groups.assume(&assumed.pod);
         }
         self.shared.nominator.delete_nominated_pod_if_exists(&assumed.pod);
-        Next::Phase(Phase::Reserve)
+        Exit::to(Phase::Reserve)
     }
 
-    pub(super) fn reserve(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+    pub(super) fn reserve(&mut self, cycle: &mut Cycle, framework: &Framework) -> Exit {
         let (assumed, host) = assumed_and_host(cycle);
         let handle = self.shared.handle(framework);
         let (status, verdicts) =
@@ -735,13 +775,13 @@ impl Scheduler {
         cycle.update_trace(|trace| trace.reserve = Some(verdicts));
         self.execute_requests();
         if status.is_success() {
-            return Next::Phase(Phase::Permit);
+            return Exit::to(Phase::Permit);
         }
         self.unreserve_and_forget(cycle, framework);
-        Next::Failed(rejection_on_host(&host, status), NominatingInfo::clear())
+        failure_on_host(&host, status)
     }
 
-    pub(super) fn permit(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+    fn permit(&mut self, cycle: &mut Cycle, framework: &Framework) -> Exit {
         let (assumed, host) = assumed_and_host(cycle);
         let PermitOutcome { waits, status, verdicts } =
             framework.run_permit_plugins(&self.shared.handle(framework), &mut cycle.state, &assumed, &host);
@@ -749,7 +789,7 @@ impl Scheduler {
 
         if cycle.state.pod_group_cycle.is_some() && (status.is_success() || status.is_wait()) {
             self.execute_requests();
-            return Next::Tried(status);
+            return Exit::ended(status.clone(), Next::Tried(status));
         }
 
         if status.is_wait() {
@@ -758,12 +798,12 @@ impl Scheduler {
         self.execute_requests();
         if status.is_success() || status.is_wait() {
             self.activate_after_cycle();
-            return Next::Bind;
+            return Exit::ended(status, Next::Bind);
         }
 
         self.pods_to_activate.clear();
         self.unreserve_and_forget(cycle, framework);
-        Next::Failed(rejection_on_host(&host, status), NominatingInfo::clear())
+        failure_on_host(&host, status)
     }
 
     /// Runs Unreserve and removes the assumed pod from the cache. Returns whether the pod was removed.
@@ -791,14 +831,44 @@ impl Scheduler {
     }
 }
 
+/// Notes in the trace why the phases between one that has ended and the next do not run.
+fn record_bypassed_phases(cycle: &mut Cycle, ended: Phase) {
+    let next = cycle.next;
+    if ended == Phase::PreFilter {
+        return cycle.bypass_until(next, Bypass::RejectedAtPreFilter);
+    }
+
+    cycle.bypass_until(next.min(Phase::PreScore), Bypass::NotApplicable);
+    cycle.bypass_until(next, if cycle.is_resize() { Bypass::NotApplicable } else { Bypass::NoChoice });
+}
+
+/// In kube-scheduler, the plugin itself waits for a synchronous eviction, and returns its error.
+fn record_failed_preemption(trace: &mut CycleTrace, status: &Status, reason: &ApiFailure) {
+    let Some(post_filter) = &mut trace.post_filter else { return };
+    post_filter.nominated_node = None;
+    post_filter.eviction_error = Some(reason.to_string());
+    if let Some(verdict) = post_filter.verdicts.last_mut() {
+        verdict.status = status.clone();
+    }
+}
+
+fn has_stopped_at_first_node(trace: &CycleTrace) -> bool {
+    trace
+        .filter
+        .as_ref()
+        .is_some_and(|it| it.n_to_find == 1 && it.verdicts.contains(&NodeVerdict::NotEvaluated))
+}
+
 fn record_verdicts(
     verdicts: &mut [NodeVerdict],
     feasible: &[usize],
     rejections: &Rejections,
     error: Option<&(usize, Status)>,
 ) {
-    let failed = rejections.iter().chain(error.map(|(position, status)| (*position, status)));
-    let failed = failed.map(|(position, status)| (position, NodeVerdict::Rejected(status.clone())));
+    let rejected =
+        rejections.iter().map(|(position, status)| (position, NodeVerdict::Rejected(status.clone())));
+    let failed =
+        rejected.chain(error.map(|(position, status)| (*position, NodeVerdict::Failed(status.clone()))));
     for (position, verdict) in
         feasible.iter().map(|position| (*position, NodeVerdict::Feasible)).chain(failed)
     {
@@ -831,14 +901,17 @@ fn assumed_and_host(cycle: &Cycle) -> (Arc<PodInfo>, Str) {
     (cycle.assumed_pod(), cycle.host.clone().unwrap_or_default())
 }
 
-/// Converts a failure at Reserve or Permit. A rejection is reported as a fit error for a single node.
-fn rejection_on_host(host: &Str, status: Status) -> Failure {
+/// Fails at Reserve or Permit. A rejection is reported as a fit error for a single node.
+fn failure_on_host(host: &Str, status: Status) -> Exit {
     if !status.is_rejected() {
-        return Failure::Status(status);
+        return Exit::failed(status);
     }
     let mut diagnosis = Diagnosis { node_to_status: NodeToStatus::new(), ..Diagnosis::default() };
     diagnosis.add_plugin_status(&status);
-    fit_error_on_host(host, status, diagnosis)
+    Exit::ended(
+        status.clone(),
+        Next::Failed(fit_error_on_host(host, status, diagnosis), NominatingInfo::clear()),
+    )
 }
 
 /// Converts the rejection of a pod that waited at Permit to a fit error. The plugin name may be empty.

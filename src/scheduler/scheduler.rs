@@ -41,8 +41,8 @@ use super::preemptor::Preemptor;
 use super::shared_state::SharedState;
 use super::state::CycleOrigin;
 use super::tasks::{BackgroundTask, TaskMode};
-use super::trace::{CycleOutcome, Phase};
-use super::view::{Counts, CycleSummary, ObjectEvent, QueueMoveRecord};
+use super::trace::Phase;
+use super::view::{Counts, ObjectEvent, QueueMoveRecord};
 
 /// An error from creating a scheduler.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -434,9 +434,7 @@ impl Scheduler {
                 observer.request(&request);
             }
             match request {
-                HandleRequest::AllowWaitingPod { uid, plugin } => {
-                    self.shared.waiting_pods.allow(&uid, &plugin);
-                }
+                HandleRequest::AllowWaitingPod { uid, plugin } => self.allow_waiting_pod(&uid, &plugin),
                 HandleRequest::RejectWaitingPod { uid, plugin, message } => {
                     self.shared.waiting_pods.reject(&uid, &plugin, &message);
                 }
@@ -487,6 +485,7 @@ impl Scheduler {
 
     pub(crate) fn record_internal_error(&mut self, text: &str) {
         const INTERNAL_ERRORS_MAX: usize = 100;
+        self.log.add_error(self.shared.now, text);
         if self.internal_errors.len() < INTERNAL_ERRORS_MAX {
             self.internal_errors.push_back(text.to_owned());
         }
@@ -495,43 +494,6 @@ impl Scheduler {
     pub(crate) fn record_cache_error<E: Display>(&mut self, result: Result<(), E>) {
         if let Err(error) = result {
             self.record_internal_error(&error.to_string());
-        }
-    }
-
-    /// Finalizes the trace of a finished cycle and adds its summary to the history.
-    pub(crate) fn finish_trace(&mut self, cycle: Cycle, outcome: CycleOutcome) {
-        self.n_outcomes += 1;
-        let Some(mut trace) = cycle.trace else {
-            if self.log.is_lean {
-                let number = cycle.number;
-                let started = self.shared.now;
-                let pod = cycle.pod_info().pod.key();
-                self.log.add_history(CycleSummary {
-                    number,
-                    started,
-                    pod,
-                    host: cycle.host.clone(),
-                    outcome,
-                });
-                // The stored trace belongs to an earlier cycle.
-                self.log.last_trace = None;
-            }
-            return;
-        };
-
-        trace.outcome = outcome.clone();
-        self.log.pods.end_attempt(&trace);
-        self.log.add_history(CycleSummary {
-            number: trace.number,
-            started: trace.started,
-            pod: trace.pod_key(),
-            host: trace.selection.as_ref().map(|selection| selection.host.clone()),
-            outcome,
-        });
-
-        let is_newest = self.log.last_trace.as_ref().is_none_or(|last| last.number <= trace.number);
-        if is_newest {
-            self.log.last_trace = Some(Arc::from(trace));
         }
     }
 

@@ -4,6 +4,7 @@
 //! were during the cycle, so that every number can be explained later.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
 
 use crate::config::FeatureGates;
@@ -15,48 +16,13 @@ use crate::framework::{
     CycleState, ExplainContext, FilterEvidence, NodeInfo, PodInfo, SchedulingOperation, ScoreOrigin,
     ScoreTerm, Snapshot, StateContext, StateDescription, StateEntry, Status,
 };
-use crate::named_enum::named_enum;
 use crate::sampling::NodeSampling;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
 pub use crate::nominated_pass::NominatedPass;
+pub use crate::phase_result::{Bypass, Interruption, Phase, PhaseResult, PhaseResults, WaitsFor};
 pub use crate::prior_binding::{EvaluatedState, PriorBinding};
 pub use crate::queue::PoppedFrom;
-
-named_enum! {
-    /// The phases of a cycle, in order. If no node is feasible, PostFilter replaces all later phases.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    pub enum Phase {
-        /// Pops the pod and updates the snapshot.
-        Pop,
-        /// Runs the PreFilter plugins on the pod.
-        PreFilter,
-        /// Runs the Filter plugins on each node.
-        Filter,
-        /// Runs the PostFilter plugins, such as preemption, because no node is feasible.
-        PostFilter,
-        /// Runs the PreScore plugins on the feasible nodes.
-        PreScore,
-        /// Runs the Score plugins to rank the feasible nodes.
-        Score,
-        /// Selects one of the highest-scoring nodes.
-        Select,
-        /// Assumes the pod on its node in the cache.
-        Assume,
-        /// Runs the Reserve plugins, which reserve resources for the pod.
-        Reserve,
-        /// Runs the Permit plugins, which allow, delay or reject the pod.
-        Permit,
-        /// Waits for the Permit plugins that delay the pod.
-        WaitOnPermit,
-        /// Runs the PreBind plugins.
-        PreBind,
-        /// Writes the Binding to the API server.
-        Bind,
-        /// Runs the PostBind plugins.
-        PostBind,
-    }
-}
 
 /// The Filter result for one node.
 #[derive(Clone, Debug, PartialEq)]
@@ -65,10 +31,52 @@ pub enum NodeVerdict {
     Feasible,
     /// The plugin named in the status rejected the node. Later plugins did not run.
     Rejected(Status),
-    /// PreFilter excluded the node, or it is not in the placement of the pod's group.
+    /// The plugin named in the status returned an error, which ends the search.
+    Failed(Status),
+    /// PreFilter excluded the node.
     Excluded,
-    /// The search found enough feasible nodes before it reached this one (`percentageOfNodesToScore`).
+    /// The node is not in the placement in which the pod's group is tried.
+    OutsidePlacement,
+    /// The search ended before it reached the node.
     NotEvaluated,
+}
+
+impl NodeVerdict {
+    /// Returns the status of the plugin that the node did not pass.
+    pub const fn status(&self) -> Option<&Status> {
+        match self {
+            Self::Rejected(status) | Self::Failed(status) => Some(status),
+            Self::Feasible | Self::Excluded | Self::OutsidePlacement | Self::NotEvaluated => None,
+        }
+    }
+
+    /// Returns whether the Filter plugins were called for the node.
+    pub const fn is_evaluated(&self) -> bool {
+        matches!(self, Self::Feasible) || self.status().is_some()
+    }
+
+    /// Returns whether the node was among those to search.
+    pub const fn is_candidate(&self) -> bool {
+        self.is_evaluated() || matches!(self, Self::NotEvaluated)
+    }
+}
+
+/// A node that Filter evaluates first. If it passes, there is no search.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Shortcut {
+    /// The pod's `nominatedNodeName`.
+    Nominated(Str),
+    /// The next node in the ranking of the previous cycle (opportunistic batching).
+    Hint(Str),
+}
+
+impl fmt::Display for Shortcut {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Nominated(node) => write!(f, "the nominated node {node}"),
+            Self::Hint(node) => write!(f, "the hinted node {node}"),
+        }
+    }
 }
 
 /// The trace of the Filter phase.
@@ -93,8 +101,8 @@ pub struct FilterTrace {
     pub search: Option<SearchExtent>,
     /// The node hint from the previous cycle's ranking.
     pub node_hint: Option<Str>,
-    /// The nominated or hinted node, if it passed and no other node was evaluated.
-    pub nominated_node: Option<Str>,
+    /// The node that passed before the search, so that no other was evaluated.
+    pub shortcut: Option<Shortcut>,
 }
 
 /// The planned and the actual size of a search for feasible nodes.
@@ -112,11 +120,17 @@ impl FilterTrace {
     /// Returns whether any node got as far as a plugin. Filter stops at the first plugin that rejects a node.
     pub fn reaches(&self, plugin: &str) -> bool {
         let earlier = self.plugins.split(|other| *other == plugin).next().unwrap_or_default();
-        self.verdicts.iter().any(|verdict| match verdict {
-            NodeVerdict::Feasible => true,
-            NodeVerdict::Rejected(status) => !earlier.contains(&status.plugin()),
-            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => false,
-        })
+        let is_stopped =
+            |verdict: &NodeVerdict| verdict.status().is_some_and(|it| earlier.contains(&it.plugin()));
+        self.verdicts.iter().any(|verdict| verdict.is_evaluated() && !is_stopped(verdict))
+    }
+
+    /// Returns the first error of a plugin, with the position of its node.
+    pub fn error(&self) -> Option<(usize, &Status)> {
+        let statuses = self.verdicts.iter().map(NodeVerdict::status).enumerate();
+        statuses
+            .filter_map(|(position, status)| Some((position, status?)))
+            .find(|(_, status)| status.is_error())
     }
 
     /// Returns the number of feasible nodes.
@@ -126,14 +140,10 @@ impl FilterTrace {
 
     /// Returns whether a plugin ran for the node at a position and returned Success.
     pub fn has_passed(&self, plugin: &str, position: usize) -> bool {
-        let mut plugins = self.plugins.iter().copied();
-        let is_reached = match self.verdicts.get(position) {
-            Some(NodeVerdict::Feasible) => plugins.any(|it| it == plugin),
-            Some(NodeVerdict::Rejected(status)) => {
-                plugins.take_while(|it| *it != status.plugin()).any(|it| it == plugin)
-            }
-            Some(NodeVerdict::Excluded | NodeVerdict::NotEvaluated) | None => false,
-        };
+        let Some(verdict) = self.verdicts.get(position).filter(|it| it.is_evaluated()) else { return false };
+        let stopped_at = verdict.status().map(Status::plugin);
+        let is_reached =
+            self.plugins.iter().take_while(|it| Some(**it) != stopped_at).any(|it| *it == plugin);
         is_reached && !self.skipped.contains(plugin)
     }
 }
@@ -158,6 +168,11 @@ impl ExtenderTrace {
     pub const fn is_omitted(&self) -> bool {
         matches!(self.error, Some(ExtenderError::Omitted))
     }
+
+    /// Returns the error of a request that was sent.
+    pub fn failure(&self) -> Option<&ExtenderError> {
+        self.error.as_ref().filter(|_| !self.is_omitted())
+    }
 }
 
 /// The trace of the PostFilter phase.
@@ -165,8 +180,10 @@ impl ExtenderTrace {
 pub struct PostFilterTrace {
     /// The result of each plugin.
     pub verdicts: Vec<PluginVerdict>,
-    /// The node that the pod was nominated to, if any.
+    /// The node that a plugin has nominated, if any.
     pub nominated_node: Option<Str>,
+    /// The error of the first eviction that failed. With asynchronous preemption, it arrives after the cycle.
+    pub eviction_error: Option<String>,
     /// The candidates and victims that DefaultPreemption evaluated.
     pub evidence: Option<Arc<PreemptionEvidence>>,
 }
@@ -209,6 +226,8 @@ impl ScoreTrace {
 pub enum SelectionReason {
     /// The node was the only feasible one, so scoring was skipped.
     OnlyFeasible,
+    /// The profile has no Score plugins, so the search ended at the first feasible node.
+    FirstFeasible,
     /// The pod was nominated to the node, which passed the filters.
     Nominated,
     /// The node was the hint from the previous ranking and passed the filters (opportunistic batching).
@@ -234,6 +253,15 @@ pub struct SelectionTrace {
     pub ties: Vec<Str>,
     /// The best node below the highest total, and its total.
     pub runner_up: Option<(Str, i64)>,
+}
+
+/// What becomes of a pod after a failed attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AfterFailure {
+    /// It returns to the queue.
+    Requeued,
+    /// It was deleted or bound meanwhile, so the scheduler forgets it.
+    Dropped,
 }
 
 /// The outcome of a cycle so far.
@@ -274,11 +302,15 @@ pub enum CycleOutcome {
         /// The node that the pod is nominated to.
         nominated_node: Option<Str>,
     },
-    /// An error occurred, and the pod is retried.
+    /// An error occurred.
     Error {
         /// The error message.
         message: String,
+        /// What became of the pod.
+        then: AfterFailure,
     },
+    /// The scheduler restarted during the attempt.
+    Abandoned,
     /// The pod was skipped.
     Skipped {
         /// The reason for skipping the pod.
@@ -295,6 +327,7 @@ impl CycleOutcome {
                 | Self::ResizeFits { .. }
                 | Self::Unschedulable { .. }
                 | Self::Error { .. }
+                | Self::Abandoned
                 | Self::Skipped { .. }
         )
     }
@@ -325,10 +358,10 @@ pub struct CycleTrace {
     pub gates: FeatureGates,
     /// The node snapshot that the cycle used.
     pub snapshot: Snapshot,
-    /// The last phase that ran.
-    pub phase: Phase,
-    /// The next phase, or `None` if the cycle has finished.
-    pub next: Option<Phase>,
+    /// How each phase went.
+    pub phases: PhaseResults,
+    /// Whether this is the trial of a pod group's member, whose outcome does not apply until the group is decided.
+    pub is_trial: bool,
     /// The result of each PreFilter plugin.
     pub pre_filter: Option<Vec<PluginVerdict>>,
     /// The Filter results.
@@ -349,7 +382,7 @@ pub struct CycleTrace {
     pub pre_bind_pre_flight: Option<Vec<PluginVerdict>>,
     /// The result of each PreBind plugin.
     pub pre_bind: Option<Vec<PluginVerdict>>,
-    /// The result of each Bind plugin that ran.
+    /// The result of each binder extender and each Bind plugin that has returned.
     pub bind: Option<Vec<PluginVerdict>>,
     /// The PostBind plugins that ran.
     pub post_bind: Option<Vec<&'static str>>,

@@ -11,7 +11,7 @@ use crate::framework::explain::About;
 use crate::framework::saved::saved_struct;
 use crate::framework::{ClusterEvent, NodeInfo};
 use schedscope_api::objects::{Pod, PodDisruptionBudget, PodGroup, ResourceClaim};
-use schedscope_api::{Duration, Kind, NamespacedName, SharedMap, Str, Time};
+use schedscope_api::{Duration, Kind, NamespacedName, SharedMap, Str, Time, Uid};
 
 use super::internals::Profiles;
 use super::observed_periods::ObservedPeriods;
@@ -126,6 +126,8 @@ pub struct CycleSummary {
     pub started: Time,
     /// The pod.
     pub pod: NamespacedName,
+    /// The UID of the pod.
+    pub uid: Uid,
     /// The selected node, even if the cycle failed afterward.
     pub host: Option<Str>,
     /// The outcome.
@@ -271,6 +273,8 @@ pub struct View {
     pub nodes: Vec<Arc<NodeInfo>>,
     /// The current cycle, or the last one.
     pub cycle: Option<Arc<CycleTrace>>,
+    /// The other attempts that have ended since that cycle began, in that order, and then those in their binding cycle.
+    pub other_cycles: Vec<Arc<CycleTrace>>,
     /// Whether no cycle has started since a restart with another configuration.
     pub has_just_restarted: bool,
     /// Whether a cycle with feasible nodes is between Filter and Permit, so that the user can select its node.
@@ -279,8 +283,14 @@ pub struct View {
     pub group: Option<Arc<GroupTrace>>,
     /// A bounded history of finished cycles, oldest first.
     pub history: Arc<VecDeque<CycleSummary>>,
+    /// The number of entries that `history` has received.
+    pub n_summaries: u64,
     /// A bounded history of recorded Events, oldest first.
     pub events: Arc<VecDeque<ObjectEvent>>,
+    /// The number of entries that `events` has received.
+    pub n_events: u64,
+    /// A bounded history of the errors that no Event reports, oldest first.
+    pub errors: Arc<VecDeque<(Time, String)>>,
     /// The bounded history of each pod, by name.
     pub pod_logs: SharedMap<NamespacedName, Arc<PodLog>>,
     /// The registered events, by profile and plugin.
@@ -301,6 +311,22 @@ pub struct View {
     pub profiles: Profiles,
     /// Number of entries dropped from `history`, `events` and `moves` to stay within their limits.
     pub n_dropped: u64,
+}
+
+impl View {
+    /// Returns the attempts that have ended after the first `n`, as far as the history has them.
+    pub fn summaries_after(&self, n: u64) -> impl Iterator<Item = &CycleSummary> {
+        last_entries(&self.history, self.n_summaries.saturating_sub(n))
+    }
+
+    /// Returns the Events after the first `n`, as far as the history has them.
+    pub fn events_after(&self, n: u64) -> impl Iterator<Item = &ObjectEvent> {
+        last_entries(&self.events, self.n_events.saturating_sub(n))
+    }
+}
+
+fn last_entries<T>(entries: &VecDeque<T>, n: u64) -> impl Iterator<Item = &T> {
+    entries.range(entries.len().saturating_sub(usize::try_from(n).unwrap_or(usize::MAX))..)
 }
 
 // The scheduler computes the omitted counts on demand.

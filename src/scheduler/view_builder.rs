@@ -62,6 +62,11 @@ impl Scheduler {
         let nodes: Vec<Arc<NodeInfo>> =
             self.cache.nodes().filter(|node| node.node().is_some()).cloned().collect();
 
+        let cycle = self.current_trace();
+        let is_other =
+            |trace: &&Arc<CycleTrace>| cycle.as_ref().is_none_or(|cycle| !Arc::ptr_eq(cycle, trace));
+        let other_cycles = self.later_traces().filter(is_other).cloned().collect();
+
         let queued = active_q.iter().chain(&backoff_q).chain(&unschedulable_pods);
         let counts = Counts {
             active: active_q.len(),
@@ -93,7 +98,8 @@ impl Scheduler {
             binding,
             in_flight: pending.in_flight.iter().map(|in_flight| Arc::clone(&in_flight.pod)).collect(),
             nodes,
-            cycle: self.current_trace(),
+            cycle,
+            other_cycles,
             can_select_node: self
                 .cycle
                 .as_ref()
@@ -102,7 +108,10 @@ impl Scheduler {
             group: self.group_trace(),
             foreign_pods: self.log.foreign_pods.clone(),
             history: Arc::clone(&self.log.history),
+            n_summaries: self.log.n_summaries,
             events: Arc::clone(&self.log.events),
+            n_events: self.log.n_events,
+            errors: Arc::clone(&self.log.errors),
             pod_logs: self.log.pods.logs.clone(),
             listeners: Arc::clone(&self.shared.listeners),
             out_of_tree_plugins: Arc::clone(&self.shared.out_of_tree_plugins),
@@ -299,36 +308,40 @@ impl Scheduler {
         &self.log.history
     }
 
-    /// Returns the trace of the current cycle, or else the newest trace among the binding cycles and the last
-    /// finished cycle.
+    /// Returns the trace of the current scheduling cycle.
+    fn scheduling_trace(&self) -> Option<&Arc<CycleTrace>> {
+        self.cycle.as_ref().or_else(|| Some(&self.suspended.as_ref()?.cycle))?.trace.as_ref()
+    }
+
+    /// Returns the traces of the attempts that have ended since the newest cycle began, and of the binding cycles.
+    fn later_traces(&self) -> impl DoubleEndedIterator<Item = &Arc<CycleTrace>> {
+        let bindings = self.binding_cycles.iter().filter_map(|binding| binding.cycle.trace.as_ref());
+        self.log.attempts.traces().iter().chain(bindings)
+    }
+
+    /// Returns the last of those traces that belongs to the newest cycle. A lean run leaves none.
+    fn last_trace(&self) -> Option<&Arc<CycleTrace>> {
+        self.later_traces().rfind(|trace| trace.number == self.counts.cycles)
+    }
+
+    /// Returns the trace of the newest cycle, which may have ended.
     pub fn newest_trace(&self) -> Option<&CycleTrace> {
-        let suspended = self.suspended.iter().map(|suspended| &suspended.cycle);
-        let in_progress = self.cycle.iter().chain(suspended).find_map(|cycle| cycle.trace.as_deref());
-        in_progress.or_else(|| {
-            let bindings = self.binding_cycles.iter().filter_map(|binding| binding.cycle.trace.as_deref());
-            bindings.chain(self.log.last_trace.as_deref()).max_by_key(|trace| trace.number)
-        })
+        self.scheduling_trace().or_else(|| self.last_trace()).map(Arc::as_ref)
     }
 
-    /// Returns the trace of a pod's cycle if it is in progress or was the last to finish.
+    /// Returns the trace of a pod's attempt if it is in progress, or has ended since the newest cycle began.
     pub fn trace_of(&self, pod: &NamespacedName) -> Option<&CycleTrace> {
-        let bindings = self.binding_cycles.iter().map(|binding| &binding.cycle);
-        let suspended = self.suspended.iter().map(|suspended| &suspended.cycle);
-        let in_progress = self.cycle.iter().chain(suspended).chain(bindings);
-        let in_progress = in_progress.filter_map(|cycle| cycle.trace.as_deref());
-        in_progress.chain(self.log.last_trace.as_deref()).find(|trace| trace.pod_key() == *pod)
+        let mut traces = self.scheduling_trace().into_iter().chain(self.later_traces().rev());
+        traces.find(|trace| trace.pod_key() == *pod).map(Arc::as_ref)
     }
 
-    /// Returns the trace to display: that of the current cycle, or else the newest one, which may be of a
-    /// binding cycle that is being stepped.
+    /// Returns the trace to display: that of the newest cycle.
     fn current_trace(&self) -> Option<Arc<CycleTrace>> {
-        let cycle = self.cycle.as_ref().or_else(|| Some(&self.suspended.as_ref()?.cycle));
-        let in_progress = cycle.and_then(|cycle| cycle.trace.as_ref());
-        if let Some(trace) = in_progress {
-            return Some(Arc::new((**trace).clone()));
+        if let Some(trace) = self.scheduling_trace() {
+            return Some(Arc::clone(trace));
         }
 
-        if let Some(group) = &self.group {
+        if let Some(group) = self.group.as_ref().filter(|group| group.n_submitted == 0) {
             // Between two members, use the last evaluated member, or else the first member.
             let run = group.trace().and_then(|trace| trace.runs.first());
             let member =
@@ -341,20 +354,11 @@ impl Scheduler {
             if let Some((info, trace)) = first {
                 let mut cycle = self.new_cycle(info.clone(), self.counts.cycles);
                 self.add_trace(&mut cycle, trace.popped_from);
-                return cycle.trace.map(Arc::from);
+                return cycle.trace;
             }
         }
 
-        let newest_binding = self
-            .binding_cycles
-            .iter()
-            .filter_map(|binding| binding.cycle.trace.as_ref())
-            .max_by_key(|trace| trace.number);
-        match (newest_binding, &self.log.last_trace) {
-            (Some(binding), Some(last)) if binding.number < last.number => Some(Arc::clone(last)),
-            (Some(binding), _) => Some(Arc::new((**binding).clone())),
-            (None, last) => last.clone(),
-        }
+        self.last_trace().cloned()
     }
 
     fn queue_row(&self, info: &QueuedPodInfo) -> QueueRow {

@@ -21,12 +21,13 @@ use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
 use schedscope_recording::recorder::RecorderStats;
 use schedscope_recording::{Divergence, SavedView};
-use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::controllers::manager::ControllersView;
+use schedscope_sandbox::controllers::{ControllerEventLog, RunningControllers};
 use schedscope_sandbox::faults::FaultsView;
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::internals::Internals;
+use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::View;
 
 use crate::causes::Diagnoser;
@@ -88,7 +89,7 @@ pub struct SessionView {
     pub replay: Option<Arc<ReplayView>>,
     /// The latest explanation of what happened to a pod or a workload.
     pub explained: Option<Arc<Explained>>,
-    /// Set if the cycle in `scheduler` is that of `explained`, and not the scheduler's latest.
+    /// Set if the cycle in `scheduler` is not the scheduler's latest, but, for example, that of `explained`.
     pub cycle_source: Option<CycleSource>,
     /// Set while the session is being recorded.
     pub recorder: Option<RecorderView>,
@@ -100,6 +101,8 @@ pub struct SessionView {
     pub outputs: Vec<OutputStatus>,
     /// Set if simulated controllers are running.
     pub controllers: Option<Arc<ControllersView>>,
+    /// What the simulated controllers have done up to this position.
+    pub controller_log: ControllerEventLog,
     /// The injected faults of a sandbox.
     pub faults: FaultsView,
     /// The rules of the scheduler's configuration.
@@ -161,6 +164,7 @@ impl SessionView {
             redacts_files: false,
             outputs: Vec::new(),
             controllers: None,
+            controller_log: ControllerEventLog::default(),
             faults: FaultsView::default(),
             rules: Vec::new(),
             latency: None,
@@ -178,7 +182,7 @@ impl SessionView {
     }
 
     /// Puts the cycle of the latest explanation in place of the scheduler's, unless they are the same.
-    pub(crate) fn with_explained_cycle(mut self) -> Self {
+    pub(crate) fn with_explained_cycle(self) -> Self {
         let Some(cycle) = self.explained.as_ref().and_then(|explained| explained.cycle.clone()) else {
             return self;
         };
@@ -189,8 +193,14 @@ impl SessionView {
             return self;
         }
 
-        Arc::make_mut(&mut self.scheduler).cycle = Some(cycle.trace);
-        self.cycle_source = Some(cycle.source);
+        self.with_cycle(cycle.trace, cycle.source)
+    }
+
+    /// Puts another cycle in place of the scheduler's latest.
+    #[must_use]
+    pub fn with_cycle(mut self, trace: Arc<CycleTrace>, source: CycleSource) -> Self {
+        Arc::make_mut(&mut self.scheduler).cycle = Some(trace);
+        self.cycle_source = Some(source);
         self
     }
 
@@ -198,7 +208,7 @@ impl SessionView {
     /// the dump was taken plus the simulated time, because the simulated clock is unrelated to the dump's.
     pub fn age_of(&self, pod: &Pod) -> Option<Duration> {
         let inventory = &self.input.inventory;
-        if inventory.is_snapshot && !inventory.has_session_clock {
+        if inventory.has_unrelated_clock() {
             let is_simulated =
                 |created: &Time| *created <= self.now && self.now.saturating_since(*created) <= self.elapsed;
             let since_capture = |age: Duration| age.saturating_add(self.elapsed);

@@ -140,9 +140,11 @@ fn changed_nodes(before: &View, after: &View) -> BTreeSet<Str> {
 
 fn new_phase(before: &View, after: &View) -> Option<Phase> {
     let cycle = after.cycle.as_ref()?;
-    let is_same =
-        before.cycle.as_ref().is_some_and(|old| (old.number, old.phase) == (cycle.number, cycle.phase));
-    (!is_same).then_some(cycle.phase)
+    let is_same = before
+        .cycle
+        .as_ref()
+        .is_some_and(|old| (old.number, old.phases.last()) == (cycle.number, cycle.phases.last()));
+    (!is_same).then_some(cycle.phases.last())
 }
 
 #[cfg(test)]

@@ -84,10 +84,17 @@ fn take_in_console(
 
         report("evidence", Learner::new(&course).cannot_see(&question.evidence));
 
-        // The result of an incorrect answer is the longest, so it leaves the least room for the reason.
-        let guess = incorrect_answer(question, &played.answer);
-        learner
-            .enter(&guess.map_or_else(|| String::from("lesson reveal"), |guess| format!("answer {guess}")));
+        // What an incorrect answer adds to the panel must leave room for the reason and its evidence.
+        let guesses = incorrect_answers(question, &played.answer);
+        let seen = guesses.iter().skip(1).try_for_each(|guess| {
+            let mut learner = Learner::new(&course);
+            learner.enter(&format!("answer {guess}"));
+            learner.sees(&question.evidence).and_then(|()| learner.can_read(&question.because))
+        });
+        report("evidence", seen);
+
+        let command = guesses.first().map(|guess| format!("answer {guess}"));
+        learner.enter(command.as_deref().unwrap_or("lesson reveal"));
         report("until", learner.is_at(played.answered_at, played.digests[1]));
         report("evidence", learner.sees(&question.evidence));
         report("because", learner.can_read(&question.because));
@@ -105,10 +112,13 @@ fn follow_hints(question: &Question, course: &Course) -> Result<(), Obstacle> {
     })
 }
 
-fn incorrect_answer<'q>(question: &'q Question, answer: &Answer) -> Option<&'q str> {
+/// Returns the incorrect answers to try, longest first.
+fn incorrect_answers<'q>(question: &'q Question, answer: &Answer) -> Vec<&'q str> {
     let typed = ["yes", "no", "0", "1"].into_iter().filter(|_| question.choices.is_empty());
     let guesses = question.choices.iter().map(String::as_str).chain(typed);
-    guesses.filter(|guess| answer.is(guess) == Some(false)).max_by_key(|guess| guess.len())
+    let mut guesses: Vec<&str> = guesses.filter(|guess| answer.is(guess) == Some(false)).collect();
+    guesses.sort_by_key(|guess| std::cmp::Reverse(guess.len()));
+    guesses
 }
 
 fn compare(question: &Question, answer: &Answer) -> Vec<(&'static str, String)> {

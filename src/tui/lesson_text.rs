@@ -61,6 +61,7 @@ impl Writer<'_> {
             LessonBlock::Question(number, n, question) => {
                 self.heading((Role::Accent, &format!("{number}/{n} ")), question, Role::Strong);
             }
+            LessonBlock::AboutGuess(facts) => self.paragraph((Role::Info, ""), facts, Role::Info),
             LessonBlock::Hint(hint) => self.heading((Role::Info, "Hint: "), hint, Role::Text),
             LessonBlock::Result(response, answer) => {
                 let (role, glyph, verdict) = match response {

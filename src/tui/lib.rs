@@ -83,6 +83,7 @@ pub mod widgets;
 
 pub use exit::{ExitReason, TuiError};
 use log_lines::LogRing;
+pub use plain::CycleLines;
 use settings::{Appearance, SettingsSource};
 use shell::Shell;
 use theme::ColorDepth;

@@ -18,8 +18,9 @@ use tracing_subscriber::layer::Context;
 
 use schedscope_api::Time;
 
-/// The event field that holds the session time of the event, in nanoseconds.
-const SIMULATED_AT: &str = "simulated_at";
+/// The field that marks an event as part of the session's history. The pane takes those from the view, so that they
+/// go away when the user steps back.
+const IN_HISTORY: &str = "in_history";
 /// Maximum number of lines in each of the producer and consumer buffers.
 const CAPACITY: usize = 2_000;
 
@@ -43,8 +44,7 @@ pub enum LogLevel {
 pub struct LogLine {
     /// The wall-clock time.
     pub at: SystemTime,
-    /// The session time of the event if the event carries one, otherwise the time at which the console
-    /// received it.
+    /// The session time at which the console received it.
     pub seen: Time,
     /// The severity.
     pub level: LogLevel,
@@ -61,7 +61,7 @@ pub struct LogLines {
     pub lines: VecDeque<LogLine>,
     /// The number of lines dropped to stay within capacity.
     pub n_dropped: u64,
-    /// The current session time, assigned to new lines that have none.
+    /// The current session time, assigned to new lines.
     pub now: Time,
 }
 
@@ -98,15 +98,14 @@ impl LogRing {
     }
 
     /// Moves the buffered lines to `lines`. Returns whether there were any.
-    pub(crate) fn drain_into(&self, lines: &mut LogLines) -> bool {
+    pub fn drain_into(&self, lines: &mut LogLines) -> bool {
         let mut shared = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
         lines.n_dropped += std::mem::take(&mut shared.n_dropped);
         let new = std::mem::take(&mut shared.lines);
         drop(shared);
         let is_any = !new.is_empty();
-        let now = lines.now;
-        let when = |line: &LogLine| if line.seen == Time::ZERO { now } else { line.seen };
-        lines.lines.extend(new.into_iter().map(|line| LogLine { seen: when(&line), ..line }));
+        let seen = lines.now;
+        lines.lines.extend(new.into_iter().map(|line| LogLine { seen, ..line }));
         while lines.lines.len() > CAPACITY {
             lines.lines.pop_front();
             lines.n_dropped += 1;
@@ -119,9 +118,13 @@ impl LogRing {
 /// becomes a log line.
 impl<S: Subscriber> Layer<S> for LogRing {
     fn on_event(&self, event: &Event<'_>, _context: Context<'_, S>) {
+        let metadata = event.metadata();
+        if metadata.fields().field(IN_HISTORY).is_some() {
+            return;
+        }
+
         let mut line = LineText::default();
         event.record(&mut line);
-        let metadata = event.metadata();
         let level = match *metadata.level() {
             Level::TRACE => LogLevel::Trace,
             Level::DEBUG => LogLevel::Debug,
@@ -132,7 +135,13 @@ impl<S: Subscriber> Layer<S> for LogRing {
         let target = metadata.target().to_owned();
         let text = line.message + &line.fields;
         for text in text.trim_end_matches('\n').split('\n').map(str::to_owned) {
-            self.push(LogLine { at: SystemTime::now(), seen: line.at, level, target: target.clone(), text });
+            self.push(LogLine {
+                at: SystemTime::now(),
+                seen: Time::ZERO,
+                level,
+                target: target.clone(),
+                text,
+            });
         }
     }
 }
@@ -141,8 +150,6 @@ impl<S: Subscriber> Layer<S> for LogRing {
 struct LineText {
     message: String,
     fields: String,
-    /// The simulated time of the event, or 0 if it has none.
-    at: Time,
 }
 
 impl Visit for LineText {
@@ -152,13 +159,6 @@ impl Visit for LineText {
             "message" => write!(self.message, "{value:?}"),
             name => write!(self.fields, " {name}={value:?}"),
         };
-    }
-
-    fn record_u64(&mut self, field: &Field, value: u64) {
-        match field.name() {
-            SIMULATED_AT => self.at = Time::from_nanos(value),
-            _ => self.record_debug(field, &value),
-        }
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {
@@ -217,15 +217,12 @@ mod tests {
     }
 
     #[test]
-    fn event_with_simulated_time_keeps_its_timestamp() {
+    fn event_of_the_history_is_left_to_the_view() {
         let ring = LogRing::default();
         let subscriber = tracing_subscriber::registry().with(ring.clone());
-        let at = Time::from_secs(1_767_225_601);
         tracing::subscriber::with_default(subscriber, || {
-            tracing::info!(target: "sandbox", simulated_at = at.as_nanos(), "it runs");
+            tracing::info!(target: "sandbox", in_history = tracing::field::Empty, "it runs");
         });
-        let mut lines = LogLines { now: Time::from_secs(1_767_225_900), ..LogLines::default() };
-        ring.drain_into(&mut lines);
-        assert_eq!((lines.lines[0].text.as_str(), lines.lines[0].seen), ("it runs", at));
+        assert!(!ring.drain_into(&mut LogLines::default()));
     }
 }

@@ -11,7 +11,6 @@ use std::time::Duration;
 use ratatui::layout::Rect;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Lines, Stdin, Take};
 
-use schedscope_analysis::traces::cycle_status_line;
 use schedscope_api::Kind;
 use schedscope_cluster::absence::Absence;
 use schedscope_debugger::breakpoints::DebugCommand;
@@ -34,8 +33,6 @@ use crate::keymap::Keymap;
 use crate::log_lines::LogRing;
 use crate::mode;
 use crate::overlays::plan_prompt;
-use crate::panes::log::outcome_text;
-use crate::panes::predicted::{decision_in, reevaluation_name};
 use crate::panes::{PaneId, Subject};
 use crate::shell::{ExpectedInput, Shell, ShellEffect};
 use crate::signals::{Signal, Signals, suspend};
@@ -45,8 +42,10 @@ use crate::widgets::glyphs::{ASCII, UNICODE};
 use crate::widgets::text::clean;
 use crate::{chrome, input, login};
 
+mod cycles;
 mod writes;
 
+pub use cycles::CycleLines;
 use writes::WriteLines;
 
 /// Width at which panes are rendered, large enough that sentences do not wrap.
@@ -652,8 +651,7 @@ fn warning_line(headline: &str) -> String {
 
 #[derive(Default)]
 struct Printed {
-    /// The number of the last cycle and the line printed for it.
-    cycle: Option<(u64, String)>,
+    cycles: CycleLines,
     watches: Vec<String>,
     /// The warning about incomplete input.
     warning: Option<String>,
@@ -715,42 +713,10 @@ impl Printed {
             self.warning = warning;
         }
 
-        let Some(cycle) = &view.scheduler.cycle else {
-            // A restarted scheduler has no current cycle, but keeps those that were printed.
-            let last = self.cycle.take().map(|(number, _)| number.min(view.scheduler.counts.cycles));
-            self.cycle = last.map(|number| (number, String::new()));
-            return lines;
-        };
-
-        // The report that such a cycle belongs to states its result.
-        if view.cycle_source.is_some() {
+        lines.extend(self.cycles.update(view));
+        if view.scheduler.cycle.is_none() || view.cycle_source.is_some() {
             return lines;
         }
-
-        let last = self.cycle.as_ref().map_or(0, |(number, _)| *number);
-        for past in
-            view.scheduler.history.iter().filter(|past| past.number > last && past.number < cycle.number)
-        {
-            lines.push(format!(
-                "Cycle {}, {}: {}.",
-                past.number,
-                past.pod,
-                outcome_text(&past.outcome, decision_in(view, past.number)).trim_end_matches('.')
-            ));
-        }
-
-        let state =
-            reevaluation_name(view, cycle.number).map(|name| format!(" ({name})")).unwrap_or_default();
-        let current = format!(
-            "Cycle {}{state}, {}: {}.",
-            cycle.number,
-            cycle.pod_info.pod.key(),
-            cycle_status_line(cycle, decision_in(view, cycle.number))
-        );
-        if self.cycle.as_ref().is_none_or(|(_, line)| *line != current) {
-            lines.push(current.clone());
-        }
-        self.cycle = Some((cycle.number, current));
 
         let watches = view
             .debug

@@ -68,6 +68,7 @@ mod live;
 mod model;
 mod mouse;
 mod overlay_stack;
+mod own_cycle;
 mod preview;
 mod quit;
 mod saved_view;
@@ -287,6 +288,12 @@ impl Shell {
             self.workspace.follow_step(&old, &self.model);
             self.workspace.arrangement.is_stepping = true;
         }
+        let position = self.model.view.position.index;
+        if let Some(pod) = self.lesson.as_ref().and_then(|lesson| lesson.course.pod_at(position))
+            && position != old.position.index
+        {
+            self.workspace.show_own_cycle(&pod, &self.model);
+        }
         self.workspace.follow_selection(&self.model);
         if self.model.view.debug.stopped != old.debug.stopped && self.overlays.is_empty() {
             self.workspace.show_breakpoint_hit(&self.model);
@@ -461,7 +468,7 @@ impl Shell {
     /// Sets the current selection.
     pub fn select(&mut self, subject: Subject) {
         self.workspace.pod = subject.pod_in(&self.model.view);
-        self.workspace.select(subject);
+        self.workspace.select(subject, &self.model);
     }
 
     /// Returns whether an overlay is open.
@@ -1294,7 +1301,8 @@ impl Shell {
         self.overlays.close();
     }
 
-    pub(crate) fn focus_pane(&mut self, id: PaneId) {
+    /// Shows a pane and gives it the focus.
+    pub fn focus_pane(&mut self, id: PaneId) {
         self.workspace.focus_keeping_selection(id, &self.model);
     }
 
@@ -1322,7 +1330,7 @@ impl Shell {
 
     /// Renders the focused pane's title and filtered contents as text. Also returns whether the contents were
     /// truncated.
-    pub(crate) fn focused_pane_text(&mut self, area: Rect) -> (Vec<String>, bool) {
+    pub fn focused_pane_text(&mut self, area: Rect) -> (Vec<String>, bool) {
         let filter = self.workspace.filter(self.focused()).map(str::to_owned);
         self.workspace.pane_text(self.focused(), filter.as_deref(), area, &self.model)
     }

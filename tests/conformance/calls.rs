@@ -56,7 +56,7 @@ fn check_filter(log: &CallLog, name: &str) {
         let calls = calls_on(log, Phase::Filter, Method::Filter, node.name());
         let last = calls.last().map(|call| (call.plugin.unwrap(), status(call).unwrap().code()));
         match verdict {
-            NodeVerdict::Rejected(status) => {
+            NodeVerdict::Rejected(status) | NodeVerdict::Failed(status) => {
                 assert_eq!(last, Some((status.plugin(), status.code())), "{name}: {}", node.name());
             }
             NodeVerdict::Feasible => {
@@ -70,7 +70,7 @@ fn check_filter(log: &CallLog, name: &str) {
                 );
             }
             // The nominated node and the one that ends a sampled search are evaluated without a verdict.
-            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => {}
+            NodeVerdict::Excluded | NodeVerdict::OutsidePlacement | NodeVerdict::NotEvaluated => {}
         }
     }
 }

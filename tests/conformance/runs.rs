@@ -12,6 +12,7 @@ use schedscope_recording::{CheckReport, Header, Masking, Record, RecordingReader
 use schedscope_sandbox::testkit::plugins as test_plugins;
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::{Release, SchedulerConfig};
+use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::{Files, archive};
@@ -64,34 +65,12 @@ fn compare_scripts(mut scripts: archive::Texts) -> usize {
 #[ignore = "slow"]
 fn recording_of_every_script_replays_identically_also_with_restarts() {
     let sweep = Sweep::one_in(12);
-    let mut scripts = archive::read_packed("run.tar.zst");
-    scripts.retain(|_, files| files.contains_key("script.txt") && files.contains_key("expected.txt"));
+    let scripts = stored_scripts();
     let mut n_inputs = 0;
     for (name, files) in sweep.select(&scripts) {
-        // Test plugins count their calls, so each script gets its own instances.
-        let mut registry = in_tree_registry();
-        test_plugins::register(&mut registry, &test_plugins::Calls::default()).unwrap();
-        let bytes = SharedBuffer::default();
-        let mut recorder = None;
-        let mut record = |config: &SchedulerConfig, options: &SchedulerOptions, start: Time| {
-            let header = Header::new(config, options, start, name).unwrap();
-            // Annotations control the test plugins, so they must be recorded verbatim.
-            let masking = Masking { preserved_annotations: test_annotations(files), ..Masking::default() };
-            let recorder_options =
-                RecorderOptions { digest_interval_min: 16, masking, ..RecorderOptions::default() };
-            let (started, log) = Recorder::start(Box::new(bytes.clone()), &header, recorder_options).unwrap();
-            recorder = Some(started);
-            Some(log)
-        };
-        let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".into());
-        // Some scripts fail on purpose. The recording up to the failure is still checked.
-        let _ =
-            run::run_recorded(&sources(files), &files["script.txt"], &read_file, &mut |_| {}, &mut record);
-        let Some(recorder) = recorder else { continue };
-        recorder.finish().unwrap();
-        let bytes = bytes.0.lock().unwrap().clone();
+        let Some(bytes) = record(name, files) else { continue };
         let mut report = CheckReport::default();
-        let outcome = check(&mut || Ok(&*bytes), &registry, &mut report);
+        let outcome = check(&mut || Ok(&*bytes), &registry(&test_plugins::Calls::default()), &mut report);
         assert!(outcome.is_ok(), "{name}: {} after {report:?}", outcome.unwrap_err());
         n_inputs += report.inputs;
 
@@ -102,15 +81,47 @@ fn recording_of_every_script_replays_identically_also_with_restarts() {
             Record::Input { at, input, .. } => Some((at, *input)),
             _ => None,
         });
-        let build = |calls: &test_plugins::Calls| {
-            let mut registry = in_tree_registry();
-            test_plugins::register(&mut registry, calls).unwrap();
-            header.scheduler(&registry, false).unwrap()
-        };
+        let build = |calls: &test_plugins::Calls| header.scheduler(&registry(calls), false).unwrap();
         // A restart takes time in proportion to the cluster, and the long scripts have large clusters.
         assert_restarts_change_nothing(name, build, &inputs.take(100).collect::<Vec<_>>(), |_, _| {});
     }
     assert!(n_inputs > sweep.scale(5_000) as u64, "{n_inputs}");
+}
+
+/// Returns the scripts for which kube-scheduler's output is stored.
+pub fn stored_scripts() -> archive::Texts {
+    let mut scripts = archive::read_packed("run.tar.zst");
+    scripts.retain(|_, files| files.contains_key("script.txt") && files.contains_key("expected.txt"));
+    scripts
+}
+
+/// Returns the in-tree plugins and the test plugins, which count their calls in `calls`.
+pub fn registry(calls: &test_plugins::Calls) -> Registry {
+    let mut registry = in_tree_registry();
+    test_plugins::register(&mut registry, calls).unwrap();
+    registry
+}
+
+/// Runs a script and returns its recording, unless it fails before it has a scheduler.
+pub fn record(name: &str, files: &Files) -> Option<Vec<u8>> {
+    let bytes = SharedBuffer::default();
+    let mut recorder = None;
+    let mut record = |config: &SchedulerConfig, options: &SchedulerOptions, start: Time| {
+        let header = Header::new(config, options, start, name).unwrap();
+        // Annotations control the test plugins, so they must be recorded verbatim.
+        let masking = Masking { preserved_annotations: test_annotations(files), ..Masking::default() };
+        let recorder_options =
+            RecorderOptions { digest_interval_min: 16, masking, ..RecorderOptions::default() };
+        let (started, log) = Recorder::start(Box::new(bytes.clone()), &header, recorder_options).unwrap();
+        recorder = Some(started);
+        Some(log)
+    };
+
+    let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".into());
+    // Some scripts fail on purpose. The recording up to the failure is still of use.
+    let _ = run::run_recorded(&sources(files), &files["script.txt"], &read_file, &mut |_| {}, &mut record);
+    recorder?.finish().unwrap();
+    Some(bytes.contents())
 }
 
 /// Returns the test plugin annotations that occur in a script's files.
@@ -124,7 +135,13 @@ fn test_annotations(files: &Files) -> BTreeSet<String> {
 
 /// An in-memory writer whose contents can be inspected.
 #[derive(Clone, Debug, Default)]
-struct SharedBuffer(Arc<Mutex<Vec<u8>>>);
+pub struct SharedBuffer(Arc<Mutex<Vec<u8>>>);
+
+impl SharedBuffer {
+    pub fn contents(&self) -> Vec<u8> {
+        self.0.lock().unwrap().clone()
+    }
+}
 
 impl Write for SharedBuffer {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {

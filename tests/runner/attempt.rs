@@ -95,10 +95,11 @@ impl Attempt<'_> {
                     });
                 }
             }
-            CycleOutcome::Error { message } | CycleOutcome::Skipped { reason: message } => {
+            CycleOutcome::Error { message, .. } | CycleOutcome::Skipped { reason: message } => {
                 end_with_error(decision, message);
             }
             CycleOutcome::InProgress
+            | CycleOutcome::Abandoned
             | CycleOutcome::Tried { .. }
             | CycleOutcome::Waiting { .. }
             | CycleOutcome::Binding { .. }
@@ -178,7 +179,10 @@ fn record_selection(decision: &mut Decision, trace: &CycleTrace) {
     decision.feasible_nodes = match (&trace.score, selection.reason) {
         // Extenders may return nodes that are not in the snapshot, or duplicates.
         (Some(score), _) => score.nodes.len(),
-        (None, SelectionReason::Nominated | SelectionReason::OnlyFeasible) => 1,
+        (
+            None,
+            SelectionReason::Nominated | SelectionReason::OnlyFeasible | SelectionReason::FirstFeasible,
+        ) => 1,
         (None, _) => trace.filter.as_ref().map_or(0, |filter| filter.n_feasible()),
     };
     let all_were_found = decision.feasible_nodes == decision.totals.len();

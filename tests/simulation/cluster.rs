@@ -95,6 +95,9 @@ pub fn scheduler(plan: &Plan, plugin_calls: &PluginCalls) -> Scheduler {
     Scheduler::new(frameworks_with_test_plugins(plugin_calls, &options.gates), options).expect("a scheduler")
 }
 
+/// Returns the next command for a scheduler that has work.
+pub type Operator = Box<dyn FnMut(&Scheduler) -> Command>;
+
 /// A simulated cluster that runs a plan.
 pub struct SimulatedCluster<'a> {
     plan: &'a Plan,
@@ -115,6 +118,8 @@ pub struct SimulatedCluster<'a> {
     is_healed: bool,
     /// Returns the UID for the name of a new pod. Without it, no UID is repeated.
     pub repeated_uids: Option<fn(&str) -> String>,
+    /// Selects each command in place of `ScheduleOne`. The invariants of [`Checks`] do not hold under an operator.
+    pub operator: Option<Operator>,
     pub stats: Stats,
     /// Each input with its time and the digest after it. `None` disables recording.
     pub recorded: Option<Vec<(Time, Input, u64)>>,
@@ -127,6 +132,11 @@ impl<'a> SimulatedCluster<'a> {
         let mut controllers = Controllers::new(plan.seed);
         controllers.start(&mut api, START);
         Self::with(plan, api, controllers, plugin_calls, START)
+    }
+
+    /// Replaces the scheduler, which has handled no input, by one without test plugins.
+    pub fn with_scheduler(self, core: Scheduler) -> Self {
+        Self { restarts: Restarts::new(core.clone(), &self.plugin_calls), core, ..self }
     }
 
     fn with(
@@ -154,6 +164,7 @@ impl<'a> SimulatedCluster<'a> {
             orphan_deadline: None,
             is_healed: false,
             repeated_uids: None,
+            operator: None,
             stats: Stats::default(),
             recorded: None,
         }
@@ -433,7 +444,9 @@ impl<'a> SimulatedCluster<'a> {
     fn advance_to(&mut self, end: Time) -> Result<(), Violation> {
         self.pump();
         loop {
-            let attempt = self.core.can_schedule().then_some(self.next_attempt);
+            let has_work =
+                self.core.can_schedule() || self.core.has_stepped_binding_cycle() && !self.core.is_in_cycle();
+            let attempt = has_work.then_some(self.next_attempt);
             let next = [
                 self.watches.next(),
                 self.calls.next(),
@@ -495,7 +508,8 @@ impl<'a> SimulatedCluster<'a> {
             (_, false) => Duration::from_secs(60),
         };
         self.next_attempt = self.now + spacing;
-        self.handle(Input::Command(Command::ScheduleOne))
+        let command = self.operator.as_mut().map_or(Command::ScheduleOne, |operator| operator(&self.core));
+        self.handle(Input::Command(command))
     }
 
     /// Returns the pods bound to nodes that do not exist.
@@ -540,7 +554,7 @@ impl<'a> SimulatedCluster<'a> {
                 continue;
             }
             self.stats.calls += 1;
-            if self.repeated_uids.is_none() {
+            if self.checks_calls() {
                 self.checks.called(&effect, self.now)?;
             }
             let latency = (self.plan.has_latency && !self.is_healed).then_some(self.plan.seed);
@@ -552,7 +566,14 @@ impl<'a> SimulatedCluster<'a> {
         if self.repeated_uids.is_some() {
             return repeated_uids::check(&self.core, self.now);
         }
+        if self.operator.is_some() {
+            return Ok(());
+        }
         self.checks.after(&self.core, &self.api, self.now)
+    }
+
+    const fn checks_calls(&self) -> bool {
+        self.repeated_uids.is_none() && self.operator.is_none()
     }
 
     /// Executes a call and schedules its response.
@@ -563,6 +584,7 @@ impl<'a> SimulatedCluster<'a> {
         self.stats.failed_calls += u64::from(fault.is_some());
         let is_done = fault.is_none_or(|failure_kind| failure_kind == FailureKind::ResponseLost);
         let lost = |name: &Str| fault.map(|failure_kind| failure(failure_kind, name));
+        let checks_calls = self.checks_calls();
         let (api, now) = (&mut self.api, self.now);
         let answer = match kind {
             EffectKind::Event(_) => return Ok(()),
@@ -594,7 +616,7 @@ impl<'a> SimulatedCluster<'a> {
                     if fault.is_some() {
                         self.checks.allow_overcommit(node);
                     }
-                    if self.repeated_uids.is_none() {
+                    if checks_calls {
                         self.checks.bound(api, uid, node, now)?;
                     }
                 }

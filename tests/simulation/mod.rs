@@ -15,10 +15,10 @@
 
 mod calls;
 mod checks;
-mod cluster;
+pub mod cluster;
 mod model;
 mod objects;
-mod plan;
+pub mod plan;
 mod pod_groups;
 mod repeated_uids;
 pub mod restarts;

@@ -10,7 +10,7 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::hold;
 use schedscope_scheduler::plugins::names;
-use schedscope_scheduler::trace::CycleOutcome;
+use schedscope_scheduler::trace::{CycleOutcome, WaitsFor};
 
 use super::assessment::{Assessment, Candidate, Intent, Nodes, having, names_of};
 use super::cause::Cause;
@@ -244,7 +244,9 @@ fn by_scheduler(cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation
         return causes;
     }
 
-    let wait = if fits { held_by_plugin(cluster, pod) } else { preempting(cluster, pod, evaluation) };
+    // A pod in its binding cycle has its place, and its nomination only announces the node.
+    let has_place = fits || cluster.scheduler.binding_cycle_start(pod.uid()).is_some();
+    let wait = if has_place { held_by_plugin(cluster, pod) } else { preempting(cluster, pod, evaluation) };
     if let Some(cause) = wait {
         causes.outcome = DiagnosisOutcome::Blocked(cause);
         causes.further.clear();
@@ -261,6 +263,11 @@ fn held_by_plugin(cluster: ClusterState<'_>, pod: &Pod) -> Option<Cause> {
     };
     if let Some(waiting) = cluster.scheduler.waiting_pods().get(pod.uid()) {
         return waiting.pending_plugins.keys().next().map(|plugin| held(plugin.clone(), "Permit"));
+    }
+    if let Some((phase, WaitsFor::Plugins(plugins))) =
+        cluster.scheduler.trace_of(&pod.key()).and_then(|it| it.phases.running())
+    {
+        return plugins.first().map(|plugin| held((*plugin).into(), phase.as_str()));
     }
     let gating = cluster.scheduler.gating_plugin(pod.uid());
     gating
@@ -297,7 +304,7 @@ fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Causes {
     let root = if evaluation.n_feasible == 0 { assessment.root(&intent.nodes) } else { None };
 
     let message = match &trace.outcome {
-        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => {
+        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message, .. } => {
             Some(message.clone())
         }
         _ => None,

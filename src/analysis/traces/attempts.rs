@@ -188,6 +188,8 @@ pub fn verdict(class: &VerdictClass) -> String {
         VerdictClass::Rejected { plugin, reason } if reason.is_empty() => format!("rejected by {plugin}"),
         VerdictClass::Rejected { plugin, reason } => format!("{reason} ({plugin})"),
         VerdictClass::Excluded => "excluded by PreFilter".to_owned(),
+        VerdictClass::Failed(plugin) => format!("Error in {plugin}"),
+        VerdictClass::OutsidePlacement => "outside the placement".to_owned(),
         VerdictClass::NotEvaluated => "not evaluated".to_owned(),
         VerdictClass::Other => "rejected for another reason".to_owned(),
     }

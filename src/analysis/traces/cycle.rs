@@ -1,14 +1,20 @@
 //! One-line summaries of a scheduling cycle: its status, the selected node and its margin, and preemption
 //! victims.
 
+use std::collections::BTreeSet;
+
+use schedscope_api::Str;
 use schedscope_api::time::human_duration;
 use schedscope_reconstruction::RECONSTRUCTED_CYCLE;
+use schedscope_scheduler::framework::Status;
 use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence};
 use schedscope_scheduler::trace::{
-    CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, SelectionReason, SelectionTrace,
+    AfterFailure, CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PhaseResult, SelectionReason,
+    SelectionTrace, WaitsFor,
 };
 
 use super::filter_summary::FilterSummary;
+use super::phase::wait_text;
 use crate::wording::text::{counted, listed};
 
 const N_VICTIMS_NAMED: usize = 3;
@@ -56,18 +62,21 @@ fn outcome_text(trace: &CycleTrace, decision: DecisionMode) -> String {
             format!("fits on {node}")
         }
         CycleOutcome::Tried { node } => format!("fits on {node}, if enough of its group fit"),
-        CycleOutcome::Waiting { node } => {
-            let waiting = trace.permit.iter().flatten().filter(|verdict| verdict.status.is_wait());
-            let holders: Vec<&str> = waiting.map(|verdict| verdict.plugin).collect();
-            match holders.as_slice() {
-                [] => format!("reserved on {node}; waiting at Permit"),
-                holders => format!("reserved on {node}; waiting at Permit for {}", listed(holders, 3)),
+        CycleOutcome::Waiting { node } => match trace.phases.running() {
+            Some((_, WaitsFor::Plugins(holders))) => {
+                format!("reserved on {node}; waiting at Permit for {}", listed(holders, 3))
             }
-        }
+            _ => format!("reserved on {node}; the wait at Permit has ended"),
+        },
         CycleOutcome::Binding { node } if is_predicted => {
             format!("would bind to {node}; the cluster has not decided")
         }
-        CycleOutcome::Binding { node } => format!("placed on {node}; the binding cycle runs"),
+        CycleOutcome::Binding { node } => match trace.phases.running() {
+            Some((Phase::PreBind, waits_for)) => {
+                format!("placed on {node}; PreBind is {}", wait_text(waits_for))
+            }
+            _ => format!("placed on {node}; the binding cycle runs"),
+        },
         CycleOutcome::Bound { node } => match &trace.selection {
             Some(selection) => format!("{bound} to {node}: {}", selection_text(trace, selection, node)),
             None => format!("{bound} to {node}"),
@@ -80,36 +89,58 @@ fn outcome_text(trace: &CycleTrace, decision: DecisionMode) -> String {
             format!("{predicted}the resize waits on {node}{}; {cause}", preempted(trace))
         }
         CycleOutcome::Unschedulable { message, nominated_node } => {
-            let cause = why_unschedulable(trace).unwrap_or_else(|| message.clone());
+            let cause = why_unschedulable(trace, message);
             match nominated_node {
-                Some(node) if is_predicted => {
+                Some(node) if is_predicted || trace.is_trial => {
                     format!("would be nominated to {node}{}; {cause}", preempted(trace))
                 }
                 Some(node) => format!("nominated to {node}{}; {cause}", preempted(trace)),
                 None if is_predicted => format!("predicted: {cause}"),
+                None if let Some(error) = eviction_error(trace) => format!("{error}; {cause}"),
                 None => cause,
             }
         }
-        CycleOutcome::Error { message } => format!("failed, will be retried: {message}"),
+        CycleOutcome::Error { message, then } => {
+            let then = match then {
+                _ if trace.is_trial => "",
+                AfterFailure::Requeued => ", will be retried",
+                AfterFailure::Dropped => ", and is dropped because it is deleted or bound",
+            };
+            // Bind has no message if every plugin skips the pod.
+            format!(
+                "failed{then}: {}",
+                if message.is_empty() { "no Bind plugin took the pod" } else { message }
+            )
+        }
+        CycleOutcome::Abandoned => String::from("abandoned: the scheduler restarted"),
         CycleOutcome::Skipped { reason } => format!("skipped: {reason}"),
     }
 }
 
 /// Returns why the only node of a resize has rejected it.
 fn resize_rejection(trace: &CycleTrace) -> Option<String> {
-    trace.filter.as_ref()?.verdicts.iter().find_map(|verdict| match verdict {
-        NodeVerdict::Rejected(status) => Some(status.message()),
-        _ => None,
-    })
+    trace.filter.as_ref()?.verdicts.iter().find_map(NodeVerdict::status).map(Status::message)
 }
 
 /// Names the victims of the cycle's preemption: `, preempting batch/train-3`. Empty if there are none.
 fn preempted(trace: &CycleTrace) -> String {
     let names: Vec<String> = trace.victims().map(|victim| victim.pod.key().to_string()).collect();
-    if names.is_empty() { String::new() } else { format!(", preempting {}", listed(&names, N_VICTIMS_NAMED)) }
+    match eviction_error(trace) {
+        Some(error) => format!(", but {error}"),
+        None if names.is_empty() => String::new(),
+        None => format!(", preempting {}", listed(&names, N_VICTIMS_NAMED)),
+    }
+}
+
+fn eviction_error(trace: &CycleTrace) -> Option<String> {
+    Some(format!("an eviction failed: {}", trace.post_filter.as_ref()?.eviction_error.as_ref()?))
 }
 
 fn progress_text(trace: &CycleTrace) -> String {
+    if let Some((phase, waits_for)) = trace.phases.running() {
+        let evidence = trace.preemption().map(|evidence| format!(": {}", preemption(evidence)));
+        return format!("{phase} is {}{}", wait_text(waits_for), evidence.unwrap_or_default());
+    }
     if trace.is_resize()
         && let Some(node) = trace.selected_node()
     {
@@ -121,7 +152,7 @@ fn progress_text(trace: &CycleTrace) -> String {
     if let Some(post_filter) = &trace.post_filter {
         return match (&post_filter.nominated_node, &post_filter.evidence) {
             (_, Some(evidence)) => preemption(evidence),
-            (Some(node), None) => format!("nominated to {node}"),
+            (Some(node), None) => format!("would be nominated to {node}"),
             (None, None) => String::from("no node nominated"),
         };
     }
@@ -134,31 +165,55 @@ fn progress_text(trace: &CycleTrace) -> String {
     }
 
     let n_nodes = counted(trace.nodes().len(), "node");
-    let Some(verdicts) = &trace.pre_filter else {
-        let after = human_duration(trace.queued_for);
-        return format!("popped from {} after {after}; {n_nodes} to evaluate", trace.popped_from.as_str());
-    };
-    if let Some(rejection) =
-        verdicts.iter().find(|verdict| verdict.status.is_rejected() || verdict.status.is_error())
-    {
-        return format!("{} rejects the pod: {}", rejection.plugin, rejection.status.message());
+    if trace.pre_filter.is_none() {
+        return format!("popped from {}; {n_nodes} in the snapshot", trace.popped_from.as_str());
+    }
+    if let Some(rejection) = pre_filter_rejection(trace) {
+        return rejection;
     }
 
-    let narrowing =
-        verdicts.iter().filter_map(|verdict| Some((verdict.plugin, verdict.node_names.as_ref()?)));
-    match narrowing.min_by_key(|(_, names)| names.len()) {
-        Some((plugin, names)) => {
-            format!("{plugin} narrows the search to {} of {n_nodes}", names.len())
-        }
-        None => format!("all {n_nodes} will be evaluated"),
+    let narrowing: Vec<&str> = narrowing_verdicts(trace).map(|(plugin, _)| plugin).collect();
+    match n_nodes_after_pre_filter(trace) {
+        Some(n_left) => format!("{} narrows the search to {n_left} of {n_nodes}", listed(&narrowing, 3)),
+        None => format!("PreFilter excludes none of {n_nodes}"),
     }
+}
+
+/// Says where a pod was popped from, and when: `from activeQ, 2s after its last attempt`. It can have spent that
+/// time in any of the queues.
+pub fn popped(trace: &CycleTrace) -> String {
+    let since = if trace.attempt > 1 { "its last attempt" } else { "it was queued" };
+    format!("from {}, {} after {since}", trace.popped_from.as_str(), human_duration(trace.queued_for))
+}
+
+fn narrowing_verdicts(trace: &CycleTrace) -> impl Iterator<Item = (&'static str, &BTreeSet<Str>)> {
+    trace
+        .pre_filter
+        .iter()
+        .flatten()
+        .filter_map(|verdict| Some((verdict.plugin, verdict.node_names.as_ref()?)))
+}
+
+/// Returns the number of existing nodes to which PreFilter has restricted the search, if it has.
+pub fn n_nodes_after_pre_filter(trace: &CycleTrace) -> Option<usize> {
+    let (_, names) = narrowing_verdicts(trace).next()?;
+    let is_allowed = |name: &&Str| narrowing_verdicts(trace).all(|(_, names)| names.contains(*name));
+    Some(names.iter().filter(is_allowed).filter(|name| trace.snapshot.get(name).is_some()).count())
+}
+
+fn pre_filter_rejection(trace: &CycleTrace) -> Option<String> {
+    let PhaseResult::Ended(status) = trace.phases.get(Phase::PreFilter) else { return None };
+    // No single plugin is responsible if several have restricted the pod to different nodes.
+    let plugin = if status.plugin().is_empty() { "PreFilter" } else { status.plugin() };
+    (status.is_rejected() && trace.pre_filter.is_some())
+        .then(|| format!("{plugin} rejects the pod: {}", status.message()))
 }
 
 fn filtered(trace: &CycleTrace, filter: &FilterTrace) -> String {
     let n_feasible = filter.n_feasible();
     let n_nodes = counted(filter.verdicts.len(), "node");
-    if let Some(node) = &filter.nominated_node {
-        return format!("the nominated node {node} fits; no other is evaluated");
+    if let Some(shortcut) = &filter.shortcut {
+        return format!("{shortcut} fits; no other is evaluated");
     }
     if n_feasible == 0 {
         return format!("none of {n_nodes} fits{}", reasons(trace, filter));
@@ -174,22 +229,29 @@ fn reasons(trace: &CycleTrace, filter: &FilterTrace) -> String {
     let names = FilterSummary::of_cycle(trace).by_name();
     let mut parts: Vec<String> = names.iter().map(|(name, n)| format!("{n} {name}")).collect();
 
-    let n_excluded = filter.verdicts.iter().filter(|verdict| **verdict == NodeVerdict::Excluded).count();
-    if n_excluded > 0 {
-        parts.push(format!("{n_excluded} excluded by PreFilter"));
+    for (verdict, text) in [
+        (NodeVerdict::Excluded, "excluded by PreFilter"),
+        (NodeVerdict::OutsidePlacement, "outside the placement"),
+    ] {
+        let n = filter.verdicts.iter().filter(|other| **other == verdict).count();
+        parts.extend((n > 0).then(|| format!("{n} {text}")));
     }
     if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) }
 }
 
-fn why_unschedulable(trace: &CycleTrace) -> Option<String> {
-    match &trace.filter {
-        Some(filter) if filter.n_feasible() == 0 => Some(filtered(trace, filter)),
-        Some(_) => None,
-        None => {
-            let rejection = trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected())?;
-            Some(format!("{} rejects the pod: {}", rejection.plugin, rejection.status.message()))
+/// Returns the cause of a rejection. `message` is that of its Event, which for a reconstruction is the cluster's.
+fn why_unschedulable(trace: &CycleTrace, message: &str) -> String {
+    let cause = match trace.phases.failed() {
+        Some(Phase::PreFilter) => pre_filter_rejection(trace),
+        Some(Phase::Filter) => {
+            trace.filter.as_ref().filter(|it| it.n_feasible() == 0).map(|it| filtered(trace, it))
         }
-    }
+        Some(phase) if matches!(trace.phases.get(phase), PhaseResult::Ended(_)) => {
+            Some(format!("rejected at {phase}: {message}"))
+        }
+        Some(_) | None => None,
+    };
+    cause.unwrap_or_else(|| message.to_owned())
 }
 
 /// Describes the highest-scoring node before a node is selected. Empty before Score.
@@ -225,6 +287,9 @@ fn selection_text(trace: &CycleTrace, selection: &SelectionTrace, named: &str) -
             format!("only {host} fits, so nothing is scored")
         }
         SelectionReason::OnlyFeasible => String::from("the only one that fits, so nothing was scored"),
+        SelectionReason::FirstFeasible => {
+            format!("{host} is the first that fits, and the profile has no Score plugins")
+        }
         SelectionReason::Operator => format!("{host} was picked by the operator"),
         SelectionReason::BatchHint => {
             format!("{} was next in the ranking of the previous, equivalent pod", selection.host)
@@ -291,11 +356,6 @@ pub fn victims(candidate: &Candidate) -> String {
         n => format!(", {n} of them violating disruption budgets"),
     };
     format!("{} ({}){pdb}", counted(pods.len(), "pod"), listed(&named, N_VICTIMS_NAMED))
-}
-
-/// Returns the next phase, or `None` if the outcome is final.
-pub fn next_phase(trace: &CycleTrace) -> Option<Phase> {
-    if trace.outcome.is_final() { None } else { trace.next }
 }
 
 /// Returns each plugin's weighted score difference between the selected node and the runner-up, largest

@@ -89,7 +89,7 @@ fn describe_shortfall(demand: &Demand) -> String {
 /// Returns why a full evaluation failed, or else the message of the pod's last attempt.
 pub(crate) fn failure_message(scheduler: &Scheduler, pod: &Pod, trace: &CycleTrace) -> String {
     match &trace.outcome {
-        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => message.clone(),
+        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message, .. } => message.clone(),
         _ => scheduler.last_message(pod.uid()).map(ToString::to_string).unwrap_or_default(),
     }
 }

@@ -1,18 +1,16 @@
 //! Explains the calls to extenders, whose results appear in columns like those of plugins.
 
 use schedscope_scheduler::framework::{Code, Status};
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, ExtenderTrace, FilterTrace};
+use schedscope_scheduler::trace::{CycleTrace, ExtenderTrace, FilterTrace, Phase};
 
 use super::result_explanation::ResultExplanation;
 use crate::wording::text::counted;
 
 /// Returns the combined Filter result of the extenders for the nodes that they did not reject.
-pub fn extenders_code(trace: &CycleTrace, filter: &FilterTrace) -> Code {
-    let has_failed = |call: &ExtenderTrace| call.error.is_some();
-    let ended_cycle = matches!(trace.outcome, CycleOutcome::Error { .. }) && trace.selection.is_none();
-    if ended_cycle && trace.pre_score.is_none() && filter.extenders.last().is_some_and(has_failed) {
+pub fn extenders_code(filter: &FilterTrace) -> Code {
+    if filter.extenders.iter().any(|call| call.failure().is_some()) {
         Code::Error
-    } else if filter.extenders.iter().all(has_failed) {
+    } else if filter.extenders.iter().all(ExtenderTrace::is_omitted) {
         Code::Skip
     } else {
         Code::Success
@@ -41,7 +39,7 @@ pub(super) fn filter_result(
     rejection: Option<&Status>,
 ) -> ResultExplanation {
     let calls = || filter.extenders.iter().filter(|call| call.nodes.contains(node));
-    let code = rejection.map_or_else(|| extenders_code(trace, filter), Status::code);
+    let code = rejection.map_or_else(|| extenders_code(filter), Status::code);
     let sentence = match (rejection, code) {
         (Some(status), _) => {
             let rejecter = calls().find(|call| call.rejected.contains(node));
@@ -49,11 +47,13 @@ pub(super) fn filter_result(
             format!("{name} rejected the node after it passed the plugins: {}.", status.message())
         }
         (None, Code::Success) => String::from("No extender rejected the node."),
-        (None, Code::Error) => String::from("The call to an extender that is not ignorable failed."),
-        (None, _) if calls().all(ExtenderTrace::is_omitted) => {
-            String::from("No extender was called, so the node stays feasible.")
+        (None, Code::Error) if trace.phases.failed() == Some(Phase::Filter) && filter.n_feasible() > 0 => {
+            String::from("The call to an extender that is not ignorable failed.")
         }
-        (None, _) => String::from("No extender responded, so the node stays feasible."),
+        (None, Code::Error) => {
+            String::from("The call to an ignorable extender failed, so the node stays feasible.")
+        }
+        (None, _) => String::from("No extender was called, so the node stays feasible."),
     };
     ResultExplanation::new(code, sentence).with_arithmetic(calls().map(describe_extender_call).collect())
 }

@@ -17,6 +17,7 @@ pub mod glossary;
 mod node;
 mod node_outcome;
 mod objects;
+mod phase;
 pub(crate) mod plugin_result;
 mod pod_group_cycle;
 mod pod_state;
@@ -37,7 +38,8 @@ pub use attempts::{
     since_last_attempt, triggered_by, verdict,
 };
 pub use cycle::{
-    DecisionMode, cycle_status_line, leader, margins, next_phase, preemption, selection, victims,
+    DecisionMode, cycle_status_line, leader, margins, n_nodes_after_pre_filter, popped, preemption,
+    selection, victims,
 };
 pub use demands::requests;
 pub use devices::{ClaimEvaluation, DeviceEvaluation, RequestEvaluation, allocates_devices, devices};
@@ -52,6 +54,7 @@ pub use gang::{Gang, GangMember, GangMemberState, gang, gang_headline};
 pub use node::{NodeSummary, ResourceUse, main_uses, node_summary, resource_uses, stranded};
 pub use node_outcome::{Behind, Gap, NodeOutcome, node_outcome};
 pub use objects::{ObjectDescription, RelatedObject, describe_object, kind_label};
+pub use phase::{bypass_text, status_text, wait_text, why_not_run};
 pub use plugin_result::{ResultPhase, no_filter, plugin_result, skip_reason};
 pub use pod_group_cycle::{group_status_line, member_verdict, placement_verdict};
 pub use pod_state::{

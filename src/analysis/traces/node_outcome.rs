@@ -9,7 +9,7 @@ use schedscope_scheduler::framework::{MAX_NODE_SCORE, Status};
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, ScoreTrace, SelectionReason};
 use schedscope_scheduler::weights::{DecidingWeight, deciding_weights};
 
-use super::plugin_result::{ResultPhase, excluded, not_evaluated, plugin_result};
+use super::plugin_result::{OUTSIDE_PLACEMENT, ResultPhase, excluded, not_evaluated, plugin_result};
 use crate::wording::text::{counted, listed};
 
 /// The reason why a node was or was not selected.
@@ -90,8 +90,13 @@ pub fn node_outcome(trace: &CycleTrace, node: &str) -> Option<NodeOutcome> {
         return Some(rejected(trace, filter, node, status));
     }
     match filter.verdicts.get(position)? {
-        NodeVerdict::Rejected(status) => return Some(rejected(trace, filter, node, status)),
+        NodeVerdict::Rejected(status) | NodeVerdict::Failed(status) => {
+            return Some(rejected(trace, filter, node, status));
+        }
         NodeVerdict::Excluded => return Some(NodeOutcome::NotConsidered(excluded(trace, node))),
+        NodeVerdict::OutsidePlacement => {
+            return Some(NodeOutcome::NotConsidered(OUTSIDE_PLACEMENT.to_owned()));
+        }
         NodeVerdict::NotEvaluated => return Some(NodeOutcome::NotConsidered(not_evaluated(filter))),
         NodeVerdict::Feasible => {}
     }

@@ -5,11 +5,16 @@ use schedscope_scheduler::framework::{
     Code, CycleState, ExplainContext, NodeInfo, PluginExplanation, Status,
 };
 use schedscope_scheduler::full_evaluation::Rejection;
-use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, NominatedPass};
+use schedscope_scheduler::sampling::SamplingRule;
+use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, NominatedPass, Phase};
 
+use super::phase::why_not_run;
 use super::result_explanation::{NOT_APPLICABLE, ResultExplanation};
 use super::{extender_results, score_results};
 use crate::wording::text::{counted, listed};
+
+pub(super) const OUTSIDE_PLACEMENT: &str =
+    "Not evaluated: the node is outside the placement of the pod's group.";
 
 /// The extension point whose result is explained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -44,23 +49,19 @@ fn filter_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) -> ResultExp
     match verdict {
         NodeVerdict::Excluded => return ResultExplanation::not_called(excluded(trace, node.name())),
         NodeVerdict::NotEvaluated => return ResultExplanation::not_called(not_evaluated(filter)),
-        NodeVerdict::Feasible | NodeVerdict::Rejected(_) => {}
+        NodeVerdict::OutsidePlacement => return ResultExplanation::not_called(OUTSIDE_PLACEMENT),
+        NodeVerdict::Feasible | NodeVerdict::Rejected(_) | NodeVerdict::Failed(_) => {}
     }
     if filter.skipped.contains(plugin) {
         return ResultExplanation::skipped(format!("{plugin} skipped: {}.", skip_reason(trace, plugin)));
     }
 
-    let rejection = match verdict {
-        NodeVerdict::Rejected(status) if status.plugin() == plugin => Some(status),
-        NodeVerdict::Rejected(status) if is_after(filter, order, status) => {
-            return ResultExplanation::not_called(format!(
-                "Not run: {} had rejected the node.",
-                status.plugin()
-            ));
-        }
-        _ => None,
-    };
+    if let Some(status) = verdict.status().filter(|status| is_after(filter, order, status)) {
+        let what = if status.is_error() { "failed on" } else { "rejected" };
+        return ResultExplanation::not_called(format!("Not run: {} had {what} the node.", status.plugin()));
+    }
 
+    let rejection = verdict.status().filter(|status| status.plugin() == plugin);
     if plugin == EXTENDER_NAME {
         return extender_results::filter_result(trace, filter, node.name(), rejection);
     }
@@ -88,7 +89,9 @@ pub(super) fn explain_filter_result(
     let code = rejection.map_or(Code::Success, Status::code);
     let explain = |state: &CycleState, node: &NodeInfo| {
         let context = ExplainContext { state, ..trace.filter_context(node) };
-        let mut own = trace.explainers.get(plugin)?.explain_filter(&context, rejection)?;
+        // A plugin explains its verdict on the node, and an error is none.
+        let explainer = trace.explainers.get(plugin).filter(|_| code != Code::Error)?;
+        let mut own = explainer.explain_filter(&context, rejection)?;
         if own.sentence.is_empty() {
             own.sentence = describe_status(plugin, rejection);
         }
@@ -107,7 +110,8 @@ pub(super) fn explain_filter_result(
     let PluginExplanation { sentence, arithmetic, hint } =
         own.unwrap_or_else(|| PluginExplanation::new(describe_status(plugin, rejection)));
     let hint = hint.or_else(|| preemption_hint(trace, node, code).map(String::from));
-    ResultExplanation { code: Some(code), sentence, arithmetic, hint }
+    let repeats_status = sentence == describe_status(plugin, rejection);
+    ResultExplanation { code: Some(code), sentence, arithmetic, hint, repeats_status }
 }
 
 /// Combines the explanations of the Filter passes with and without the nominated pods. A plugin has none for a pass
@@ -174,7 +178,7 @@ pub fn no_filter(trace: &CycleTrace) -> String {
         .iter()
         .flatten()
         .find(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
-    let Some(verdict) = rejection else { return String::from("Filter has not run yet.") };
+    let Some(verdict) = rejection else { return why_not_run(trace, Phase::Filter) };
 
     let mut sentences = vec![format!(
         "Filter did not run: {} ended the attempt at PreFilter: {}.",
@@ -201,13 +205,21 @@ pub(super) fn excluded(trace: &CycleTrace, node: &str) -> String {
 }
 
 pub(super) fn not_evaluated(filter: &FilterTrace) -> String {
-    match &filter.nominated_node {
-        Some(node) => format!("Not evaluated: the nominated node {node} passed."),
-        None => format!(
-            "Not evaluated: the search ends at {} (percentageOfNodesToScore).",
-            counted(filter.n_to_find, "feasible node")
-        ),
+    if let Some(shortcut) = &filter.shortcut {
+        return format!("Not evaluated: {shortcut} passed.");
     }
+    if let Some((_, error)) = filter.error() {
+        return format!("Not evaluated: the search ended with an error of {}.", error.plugin());
+    }
+    if filter.search.is_some_and(|search| search.sampling.rule == SamplingRule::FirstFeasible) {
+        return String::from(
+            "Not evaluated: without Score plugins, the search ends at the first feasible node.",
+        );
+    }
+    format!(
+        "Not evaluated: the search ends at {} (percentageOfNodesToScore).",
+        counted(filter.n_to_find, "feasible node")
+    )
 }
 
 /// Returns the reason why a Filter plugin returns Skip at PreFilter.

@@ -6,6 +6,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::time::format_age;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
+use schedscope_scheduler::config::Gate;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::pod_group_trace::MemberVerdict;
@@ -13,6 +14,7 @@ use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{BindingRow, QueueRow, View, WaitingRow};
 
 use super::cycle::DecisionMode;
+use super::phase::wait_text;
 use super::pod_group_cycle::{group_status_line, member_verdict};
 use super::registered_events::registered_events;
 use crate::wording::text::listed;
@@ -186,8 +188,11 @@ fn describe_location(
         }
         PodLocation::Unschedulable(row) => unschedulable(view, row, decision),
         PodLocation::InCycle(_) => {
-            let phase = view.cycle.as_ref().map_or("", |cycle| cycle.phase.as_str());
-            let headline = format!("Being scheduled; {phase} is done.");
+            let progress = view.cycle.as_ref().map(|cycle| match cycle.phases.running() {
+                Some((phase, waits_for)) => format!("{phase} is {}", wait_text(waits_for)),
+                None => format!("{} is done", cycle.phases.last()),
+            });
+            let headline = format!("Being scheduled; {}.", progress.unwrap_or_default());
             PodDescription::new(headline, "The remaining phases determine the result.")
         }
         PodLocation::InGroup(_) => in_group(view, key),
@@ -240,6 +245,8 @@ fn active(view: &View, position: usize, row: &QueueRow) -> PodDescription {
     // The time in this queue says nothing about a pod that was Pending before this scheduler got it.
     if let Some(verdict) = row.pod.condition("PodScheduled")
         && verdict.status == "False"
+        // The API server sets this reason, and only a scheduler's first attempt replaces it.
+        && verdict.reason != "SchedulingGated"
         && row.attempts == 0
     {
         let age = verdict.last_transition_time.map(|since| format_age(view.now.saturating_since(since)));
@@ -293,7 +300,8 @@ fn backoff(view: &View, row: &QueueRow) -> PodDescription {
         Some(left) => format!("Back in activeQ in {left}"),
         None => String::from("Back in activeQ when its backoff ends"),
     };
-    let early = if row.is_error_backoff { "" } else { ", or as soon as activeQ is empty" };
+    let can_be_popped = !row.is_error_backoff && view.gates.is_enabled(Gate::SchedulerPopFromBackoffQ);
+    let early = if can_be_popped { ", or as soon as activeQ is empty" } else { "" };
     PodDescription { headline, next: format!("{when}{early}.") }
 }
 

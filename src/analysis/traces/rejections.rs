@@ -63,7 +63,13 @@ pub fn node_rejections(view: &View, node: &str) -> NodeRejections {
             Some(VerdictClass::Excluded) => {
                 by_reason.entry(("PreFilter".into(), "excluded".into())).or_default().push(row.pod.key());
             }
-            Some(VerdictClass::NotEvaluated | VerdictClass::Other) | None => rejections.n_unknown += 1,
+            Some(
+                VerdictClass::Failed(_)
+                | VerdictClass::OutsidePlacement
+                | VerdictClass::NotEvaluated
+                | VerdictClass::Other,
+            )
+            | None => rejections.n_unknown += 1,
         }
     }
 

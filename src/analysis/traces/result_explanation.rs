@@ -16,15 +16,29 @@ pub struct ResultExplanation {
     pub arithmetic: Vec<String>,
     /// What would change the result.
     pub hint: Option<String>,
+    /// Whether the sentence only repeats the status, so that the reason is in the calculation.
+    pub(super) repeats_status: bool,
 }
 
 impl ResultExplanation {
     pub(super) fn new(code: Code, sentence: impl Into<String>) -> Self {
-        Self { code: Some(code), sentence: sentence.into(), arithmetic: Vec::new(), hint: None }
+        Self {
+            code: Some(code),
+            sentence: sentence.into(),
+            arithmetic: Vec::new(),
+            hint: None,
+            repeats_status: false,
+        }
     }
 
     pub(super) fn not_called(sentence: impl Into<String>) -> Self {
-        Self { code: None, sentence: sentence.into(), arithmetic: Vec::new(), hint: None }
+        Self {
+            code: None,
+            sentence: sentence.into(),
+            arithmetic: Vec::new(),
+            hint: None,
+            repeats_status: false,
+        }
     }
 
     pub(super) fn skipped(sentence: String) -> Self {
@@ -33,6 +47,15 @@ impl ResultExplanation {
 
     pub(super) fn with_arithmetic(self, arithmetic: Vec<String>) -> Self {
         Self { arithmetic, ..self }
+    }
+
+    /// Returns the reason for the result with its values, in as few words as there are.
+    pub fn reason(&self) -> String {
+        if self.repeats_status && !self.arithmetic.is_empty() {
+            format!("{}.", self.arithmetic.join("; "))
+        } else {
+            self.sentence.clone()
+        }
     }
 
     /// Returns the sentence followed by the hint.

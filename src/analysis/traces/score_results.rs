@@ -3,9 +3,10 @@
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::framework::{Code, ExplainContext, MAX_NODE_SCORE, NodeInfo};
 use schedscope_scheduler::plugins::names;
-use schedscope_scheduler::trace::{CycleTrace, ScoreTrace};
+use schedscope_scheduler::trace::{Bypass, CycleTrace, NodeVerdict, Phase, PhaseResult, ScoreTrace};
 
 use super::extender_results::score_lines;
+use super::phase::why_not_run;
 use super::result_explanation::{NOT_APPLICABLE, ResultExplanation};
 use crate::wording::amount::truncation;
 use crate::wording::text::counted;
@@ -83,16 +84,28 @@ fn rank(score: &ScoreTrace, scores: &PluginScores, normalized: i64) -> String {
 
 /// Explains why a scheduling cycle has no scores.
 pub fn no_scores(trace: &CycleTrace) -> String {
-    match &trace.filter {
-        Some(filter) if trace.next.is_none() || trace.selection.is_some() => match filter.n_feasible() {
-            0 => String::from("Not scored: no node passed the filters."),
-            1 => String::from("Not scored: only one node passed the filters."),
-            _ if filter.nominated_node.is_some() => {
-                String::from("Not scored: the nominated node passed the filters and is selected.")
-            }
-            _ => String::from("Not scored: the profile has no score plugins."),
-        },
-        _ => String::from("Score has not run yet."),
+    if trace.phases.failed() == Some(Phase::Filter)
+        && trace.filter.as_ref().is_some_and(|it| it.n_feasible() == 0 && it.error().is_none())
+    {
+        return String::from("Not scored: no node passed the filters.");
+    }
+    let Some(filter) = trace
+        .filter
+        .as_ref()
+        .filter(|_| *trace.phases.get(Phase::Score) == PhaseResult::Bypassed(Bypass::NoChoice))
+    else {
+        return why_not_run(trace, Phase::Score);
+    };
+
+    match &filter.shortcut {
+        Some(shortcut) => format!("Not scored: {shortcut} passed the filters and is selected."),
+        None if filter.n_feasible() == 1 && !filter.verdicts.contains(&NodeVerdict::NotEvaluated) => {
+            String::from("Not scored: only one node passed the filters.")
+        }
+        None if filter.n_feasible() == 1 && filter.n_to_find > 1 => {
+            String::from("Not scored: only one of the evaluated nodes passed the filters.")
+        }
+        None => String::from("Not scored: the profile has no score plugins."),
     }
 }
 

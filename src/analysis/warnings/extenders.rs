@@ -31,9 +31,8 @@ pub(super) fn rejection(sandbox: &Sandbox, pod: &Arc<Pod>) -> Option<String> {
         return None;
     }
     match &trace.outcome {
-        CycleOutcome::Unschedulable { message, nominated_node: None } | CycleOutcome::Error { message } => {
-            Some(message.clone())
-        }
+        CycleOutcome::Unschedulable { message, nominated_node: None }
+        | CycleOutcome::Error { message, .. } => Some(message.clone()),
         _ => None,
     }
 }

@@ -11,7 +11,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Object, ObjectStore};
 use schedscope_scheduler::framework::{ActionType, ClusterEvent, Reason, Status};
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, Phase};
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, Phase, PhaseResult, WaitsFor};
 use schedscope_scheduler::view::{Counts, CycleSummary, QueueMoveRecord};
 use schedscope_scheduler::{HintResult, QueueMove, Scheduler};
 
@@ -321,7 +321,9 @@ impl<'a> EvalContext<'a> {
     /// counters then include that outcome too early, and must be corrected.
     fn later_outcome(&self) -> Option<&'a CycleOutcome> {
         match self.subject {
-            Subject::Phase(trace, phase) if phase < trace.phase.min(Phase::Bind) => Some(&trace.outcome),
+            Subject::Phase(trace, phase) if phase < trace.phases.last().min(Phase::Bind) => {
+                Some(&trace.outcome)
+            }
             _ => None,
         }
     }
@@ -415,7 +417,13 @@ fn phase_rows<'a>(trace: &'a CycleTrace, phase: Phase, visit: &mut dyn FnMut(&Ro
     match phase {
         Phase::Pop | Phase::Assume | Phase::WaitOnPermit => false,
         Phase::PreFilter | Phase::PreScore => verdicts(None),
-        Phase::Reserve | Phase::Permit | Phase::PreBind | Phase::Bind => verdicts(host),
+        Phase::Reserve | Phase::Permit | Phase::PreBind => verdicts(host),
+        Phase::Bind => {
+            // A plugin whose API call is in flight has no status yet.
+            verdicts(host)
+                || matches!(trace.phases.get(phase), PhaseResult::Running(WaitsFor::Binding(plugin))
+                    if visit(&Row { plugin: Some(plugin), node: host, ..Row::default() }))
+        }
         Phase::PostBind => trace
             .post_bind
             .iter()
@@ -441,8 +449,8 @@ fn filter_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> boo
         let node = Some(&**node.name());
         let rejection = match verdict {
             NodeVerdict::Feasible => None,
-            NodeVerdict::Rejected(status) => Some(status),
-            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => continue,
+            NodeVerdict::Rejected(status) | NodeVerdict::Failed(status) => Some(status),
+            NodeVerdict::Excluded | NodeVerdict::OutsidePlacement | NodeVerdict::NotEvaluated => continue,
         };
 
         // The plugins before the one that rejected the node have passed it.
@@ -493,25 +501,7 @@ fn score_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> bool
 
 /// Returns the phases that a trace has data for, in order.
 pub(crate) fn phases_done(trace: &CycleTrace) -> impl Iterator<Item = Phase> + '_ {
-    Phase::ALL.into_iter().filter(|phase| {
-        *phase <= trace.phase
-            && match phase {
-                Phase::Pop => true,
-                Phase::PreFilter => trace.pre_filter.is_some(),
-                Phase::Filter => trace.filter.is_some(),
-                Phase::PostFilter => trace.post_filter.is_some(),
-                Phase::PreScore => trace.pre_score.is_some(),
-                Phase::Score => trace.score.is_some(),
-                Phase::Select => trace.selection.is_some(),
-                Phase::Assume => trace.selection.is_some() && trace.post_filter.is_none(),
-                Phase::Reserve => trace.reserve.is_some(),
-                Phase::Permit => trace.permit.is_some(),
-                Phase::WaitOnPermit => trace.phase == Phase::WaitOnPermit,
-                Phase::PreBind => trace.pre_bind.is_some(),
-                Phase::Bind => trace.bind.is_some(),
-                Phase::PostBind => trace.post_bind.is_some(),
-            }
-    })
+    Phase::ALL.into_iter().filter(|phase| trace.phases.get(*phase).has_run())
 }
 
 const fn outcome_name(outcome: &CycleOutcome) -> &'static str {
@@ -524,13 +514,14 @@ const fn outcome_name(outcome: &CycleOutcome) -> &'static str {
         CycleOutcome::ResizeFits { .. } => "ResizeFits",
         CycleOutcome::Unschedulable { .. } => "Unschedulable",
         CycleOutcome::Error { .. } => "Error",
+        CycleOutcome::Abandoned => "Abandoned",
         CycleOutcome::Skipped { .. } => "Skipped",
     }
 }
 
 fn message(outcome: &CycleOutcome) -> &str {
     match outcome {
-        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => message,
+        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message, .. } => message,
         CycleOutcome::Skipped { reason } => reason,
         _ => "",
     }

@@ -32,7 +32,7 @@ impl SchedulerProgress {
         Self {
             n_moves: scheduler.n_moves(),
             n_outcomes: scheduler.n_outcomes(),
-            phase: scheduler.newest_trace().map(|trace| (trace.number, trace.pod_key(), trace.phase)),
+            phase: scheduler.newest_trace().map(|trace| (trace.number, trace.pod_key(), trace.phases.last())),
             is_in_group: scheduler.is_in_group_cycle(),
         }
     }
@@ -43,7 +43,7 @@ impl SchedulerProgress {
             Some((number, _, _)) if *number > trace.number => false,
             // The members of a pod group share a cycle number, and each may be tried in several placements.
             Some((number, pod, done))
-                if *number == trace.number && *done <= trace.phase && *pod == trace.pod_key() =>
+                if *number == trace.number && *done <= trace.phases.last() && *pod == trace.pod_key() =>
             {
                 phase > *done
             }

@@ -76,7 +76,7 @@ impl CallRecorder {
         }
 
         // A phase that waits for an external call has been rolled back.
-        phases.retain(|phase, _| *phase <= self.trace.phase || *phase >= Phase::Select);
+        phases.retain(|phase, _| *phase <= self.trace.phases.last() || *phase >= Phase::Select);
         if let Some(PhaseCalls { calls, listed_nodes, .. }) = phases.get_mut(&Phase::Score) {
             // kube-scheduler runs all plugins on each node, and NormalizeScore after the last node.
             let rank = |name: &Str| listed_nodes.iter().position(|listed| listed == name);
@@ -228,10 +228,10 @@ impl CallObserver for CallRecorder {
 }
 
 impl CycleObserver for CallRecorder {
-    fn begin_cycle(&self, number: u64, pod: &Uid) -> bool {
+    fn begin_cycle(self: Arc<Self>, number: u64, pod: &Uid) -> Option<Arc<dyn CallObserver>> {
         let is_observed = number == self.trace.number && pod == self.trace.uid();
         self.progress().has_begun |= is_observed;
-        is_observed
+        is_observed.then_some(self)
     }
 
     fn begin_phase(&self, phase: Phase) {

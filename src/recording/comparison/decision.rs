@@ -119,11 +119,11 @@ fn node_result(trace: &CycleTrace, node: &Str) -> NodeResult {
 
     match trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index)) {
         Some(NodeVerdict::Feasible) => NodeResult::Feasible(score_summary(trace, node)),
-        Some(NodeVerdict::Rejected(status)) => {
+        Some(NodeVerdict::Rejected(status) | NodeVerdict::Failed(status)) => {
             NodeResult::Rejected { plugin: status.plugin().to_owned(), reason: status.reasons().join("; ") }
         }
         Some(NodeVerdict::Excluded) => NodeResult::Excluded,
-        Some(NodeVerdict::NotEvaluated) | None => NodeResult::NotEvaluated,
+        Some(NodeVerdict::OutsidePlacement | NodeVerdict::NotEvaluated) | None => NodeResult::NotEvaluated,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::fmt;
+use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, Time};
 
@@ -70,14 +71,15 @@ impl EventMessage {
 /// The most recent events of all controllers.
 #[derive(Clone, Debug, Default)]
 pub struct ControllerEventLog {
-    events: VecDeque<ControllerEvent>,
+    /// Shared with views and snapshots.
+    events: Arc<VecDeque<ControllerEvent>>,
     n_events: u64,
     n_progress: u64,
 }
 
 impl ControllerEventLog {
     /// Returns the retained events, oldest first.
-    pub const fn events(&self) -> &VecDeque<ControllerEvent> {
+    pub fn events(&self) -> &VecDeque<ControllerEvent> {
         &self.events
     }
 
@@ -116,9 +118,10 @@ impl ControllerEventLog {
             ControllerEvent { at, controller, kind, object: object.clone(), is_warning, reason, note };
         self.n_events += 1;
         self.n_progress += u64::from(is_progress);
-        if self.events.len() == CAPACITY {
-            self.events.pop_front();
+        let events = Arc::make_mut(&mut self.events);
+        if events.len() == CAPACITY {
+            events.pop_front();
         }
-        self.events.push_back(event);
+        events.push_back(event);
     }
 }

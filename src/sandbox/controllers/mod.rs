@@ -50,11 +50,13 @@ use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 use crate::edit::{EditError, EditOutcome, UpgradeStrategy};
 use crate::file_order::FileOrder;
 use crate::pod_timing::StartTime;
+use crate::store::requests::ClientRequest;
 use crate::store::{Applied, SandboxApi};
 use crate::workloads::JobFailure;
 use context::{Controller, ControllerContext, Item, SharedState};
 use device_drivers::DeviceDrivers;
 use drain::Drainer;
+use event_log::EventMessage;
 pub use event_log::{ControllerEvent, ControllerEventLog};
 use kubelet_admission::StartFailure;
 use manager::disruption::NewBudgetController;
@@ -361,6 +363,12 @@ impl Controllers {
     /// Returns the event log, if the resource controllers run.
     pub(crate) fn event_log(&self) -> Option<&ControllerEventLog> {
         self.is_running().then_some(&self.state.event_log)
+    }
+
+    /// Logs a client's Binding, which has no cycle that could report it.
+    pub(crate) fn log_binding(&mut self, now: Time, request: &ClientRequest) {
+        let message = EventMessage::normal("Binding", format!("a client {}", request.text())).repeatable();
+        self.state.event_log.add(now, "api", "Pod", &request.key, message);
     }
 
     /// Returns a view of the workloads and the optional controllers, if there are any.

@@ -82,6 +82,11 @@ impl CycleState {
         Self { observer: Some(observer), ..Self::default() }
     }
 
+    /// Stops reporting calls, for a copy whose calls are not part of the cycle.
+    pub(crate) fn stop_observing(&mut self) {
+        self.observer = None;
+    }
+
     /// Returns a state that shares this one's entries and has nothing else.
     pub fn entries_only(&self) -> Self {
         Self { entries: self.entries.clone(), ..Self::default() }

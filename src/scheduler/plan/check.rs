@@ -79,15 +79,15 @@ fn reserve(
         by: Phase::PreFilter.as_str().to_owned(),
         message,
     };
-    match copy.pre_filter(&mut cycle, framework) {
+    match copy.pre_filter(&mut cycle, framework).next {
         Next::Phase(Phase::Filter) => filter_node(copy, &cycle, framework, node)?,
         Next::Failed(failure, _) => return Err(rejected(failure.message()).into()),
         _ => return Err(rejected(cycle.diagnosis.pre_filter_msg).into()),
     }
 
     cycle.host = Some(node.clone());
-    let is_reserved = matches!(copy.assume(&mut cycle), Next::Phase(_))
-        && matches!(copy.reserve(&mut cycle, framework), Next::Phase(_));
+    let is_reserved = matches!(copy.assume(&mut cycle).next, Next::Phase(_))
+        && matches!(copy.reserve(&mut cycle, framework).next, Next::Phase(_));
     if is_reserved { Ok(PlannedChange::of_reserved(&cycle)) } else { Err(Outdated::Changed) }
 }
 

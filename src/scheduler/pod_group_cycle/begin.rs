@@ -10,7 +10,7 @@ use crate::framework::pod_group::{PodGroupInfo, PodGroupStage};
 use crate::framework::{NominatingInfo, QueuedPodInfo, Status};
 use crate::pod_group_trace::{GroupMember, GroupOutcome, GroupStep, GroupTrace};
 use crate::queue::Popped;
-use crate::trace::PoppedFrom;
+use crate::trace::{Phase, PhaseResult, PoppedFrom};
 use schedscope_api::NamespacedName;
 use schedscope_api::objects::Pod;
 
@@ -39,8 +39,9 @@ impl Scheduler {
                 let mut cycle = self.new_cycle(popped.info, self.counts.cycles);
                 self.add_trace(&mut cycle, popped_from);
                 let text = format!("error while retrieving pod group state: {error}");
-                let failure = Failure::Status(Status::error(text));
-                self.handle_scheduling_failure(cycle, failure, &NominatingInfo::Noop);
+                let status = Status::error(text);
+                cycle.set_result(Phase::Pop, || PhaseResult::Ended(status.clone()));
+                self.handle_scheduling_failure(cycle, Failure::Status(status), &NominatingInfo::Noop);
                 return;
             }
         };

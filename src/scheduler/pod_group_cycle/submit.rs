@@ -11,7 +11,7 @@ use crate::effect::{EffectId, EffectKind};
 use crate::framework::{Code, Framework, NominatingInfo, Status};
 use crate::pending_effect::PendingEffect;
 use crate::pod_group_trace::{GroupOutcome, GroupStep};
-use crate::trace::Phase;
+use crate::trace::{Interruption, Phase};
 use schedscope_api::Str;
 use schedscope_api::objects::Condition;
 
@@ -88,6 +88,7 @@ impl Scheduler {
         cycle.state.pod_group_cycle = None;
         cycle.state.skip_all_post_filter_plugins = false;
         cycle.placement = None;
+        cycle.update_trace(|trace| trace.is_trial = false);
 
         match submission {
             Submission::Bind => {
@@ -95,6 +96,9 @@ impl Scheduler {
                 self.prepare_for_binding_cycle(cycle, framework);
             }
             Submission::Return(failure, nominating_info) => {
+                if cycle.trace.as_ref().is_some_and(|trace| trace.phases.failed().is_none()) {
+                    cycle.interrupt(Interruption::GroupFailed, &failure.status());
+                }
                 self.handle_scheduling_failure(cycle, failure, &nominating_info);
             }
         }
@@ -102,17 +106,15 @@ impl Scheduler {
 
     /// Runs Assume, Reserve and Permit again, this time against the cache (`prepareForBindingCycle`).
     fn prepare_for_binding_cycle(&mut self, mut cycle: Cycle, framework: &Framework) {
-        let mut phase = Phase::Assume;
-        loop {
-            let next = match phase {
-                Phase::Assume => self.assume(&mut cycle),
-                Phase::Reserve => self.reserve(&mut cycle, framework),
-                _ => self.permit(&mut cycle, framework),
-            };
-            cycle.update_trace(|trace| trace.phase = phase);
+        cycle.next = Phase::Assume;
+        cycle.update_trace(|trace| {
+            trace.phases.repeat_from(Phase::Assume);
+            trace.permit = None;
+        });
 
-            match next {
-                Next::Phase(next) => phase = next,
+        loop {
+            match self.run_phase(&mut cycle, framework) {
+                Next::Phase(_) => {}
                 Next::Failed(failure, _) => {
                     self.handle_scheduling_failure(cycle, failure, &NominatingInfo::clear());
                     return;

@@ -27,7 +27,7 @@ use crate::Scheduler;
 use crate::cycle::{Cycle, Failure, Next};
 use crate::framework::{Framework, NominatingInfo, Status};
 use crate::pod_group_trace::{GroupStep, MemberTrial, MemberVerdict, RunPurpose};
-use crate::trace::{CycleOutcome, Phase};
+use crate::trace::{AfterFailure, Bypass, CycleOutcome, Phase};
 use schedscope_api::Str;
 
 use super::state::{GroupCycle, GroupResult, MemberOutcome, MemberResult};
@@ -66,7 +66,7 @@ impl Scheduler {
                 // Later members must see this one on its nominated node, as if the preemption had completed.
                 cycle.host = Some(node.clone());
                 cycle.next = Phase::Assume;
-                cycle.update_trace(|trace| trace.next = Some(Phase::Assume));
+                cycle.bypass_until(Phase::Assume, Bypass::NoChoice);
                 group.pending_nomination = Some((failure, NominatingInfo::Override(node)));
                 self.cycle = Some(cycle);
                 self.group = Some(group);
@@ -147,7 +147,7 @@ fn record_member_trace(group: &mut GroupCycle, cycle: &mut Cycle, outcome: &Memb
     };
 
     cycle.update_trace(|trace| {
-        trace.next = None;
+        trace.phases.finish();
         trace.outcome = match &verdict {
             MemberVerdict::Fits { node, .. } => CycleOutcome::Tried { node: node.clone() },
             MemberVerdict::NeedsPreemption { node, message, .. } => {
@@ -156,7 +156,9 @@ fn record_member_trace(group: &mut GroupCycle, cycle: &mut Cycle, outcome: &Memb
             MemberVerdict::Rejected { message } => {
                 CycleOutcome::Unschedulable { message: message.clone(), nominated_node: None }
             }
-            MemberVerdict::Error { message } => CycleOutcome::Error { message: message.clone() },
+            MemberVerdict::Error { message } => {
+                CycleOutcome::Error { message: message.clone(), then: AfterFailure::Requeued }
+            }
         };
     });
 
@@ -165,6 +167,6 @@ fn record_member_trace(group: &mut GroupCycle, cycle: &mut Cycle, outcome: &Memb
         verdict,
         selection: cycle.trace.as_ref().and_then(|trace| trace.selection.clone()),
         n_feasible: cycle.feasible.len(),
-        trace: if keeps_trace { cycle.trace.clone().map(Arc::from) } else { None },
+        trace: if keeps_trace { cycle.trace.clone() } else { None },
     });
 }

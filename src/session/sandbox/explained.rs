@@ -271,7 +271,7 @@ pub fn explain_in_replay(
 ) -> Result<Option<HistoryReport>, HistoryError> {
     let is_applied = |trace: &CycleTrace| {
         let is_unanswered =
-            trace.phase == Phase::Bind && matches!(trace.outcome, CycleOutcome::Binding { .. });
+            trace.phases.last() == Phase::Bind && matches!(trace.outcome, CycleOutcome::Binding { .. });
         pod.history.pod.is_assigned() || !is_unanswered
     };
     let Some(decision) = find_decision(replay, &pod.history.pod).filter(|it| is_applied(&it.trace)) else {

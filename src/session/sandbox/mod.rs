@@ -13,6 +13,8 @@ use std::sync::Arc;
 use std::sync::mpsc::TryRecvError;
 use std::time::Instant;
 
+use tracing::field::Empty;
+
 use schedscope_api::{Duration, Str};
 use schedscope_apiserver::publish::{Publisher, Ticket};
 use schedscope_apiserver::watch_cache::WatchCache;
@@ -28,7 +30,6 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
-use schedscope_sandbox::store::requests::ClientVerb;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::meter::Meter;
 
@@ -343,12 +344,6 @@ impl SandboxBackend {
             return ticket.reject("unexpected response from the sandbox");
         };
 
-        // A binding of another scheduler has no cycle that the log could show.
-        if result.is_ok() && matches!(request.verb, ClientVerb::Bind { .. }) {
-            let simulated_at = self.target().now().as_nanos();
-            tracing::info!(target: "api", simulated_at, "a client {}", request.text());
-        }
-
         let response = publisher.reply(request, result);
         if self.debugger.check_breakpoints(start) {
             self.notices.reply(&self.playback.pause_at_breakpoint(&self.debugger));
@@ -587,14 +582,15 @@ impl SandboxBackend {
         Reply::Done
     }
 
+    /// Writes the new events to the log file.
     fn log_controller_events(&mut self) {
         let Some(log) = self.debugger.target().sandbox().and_then(Sandbox::controllers) else { return };
         for event in log.since(self.n_logged) {
             let simulated_at = event.at.as_nanos();
             if event.is_warning {
-                tracing::warn!(target: "sandbox", simulated_at, "{event}");
+                tracing::warn!(target: "sandbox", in_history = Empty, simulated_at, "{event}");
             } else {
-                tracing::info!(target: "sandbox", simulated_at, "{event}");
+                tracing::info!(target: "sandbox", in_history = Empty, simulated_at, "{event}");
             }
         }
         // The total is lower after a rewind.
@@ -720,6 +716,7 @@ impl Backend for SandboxBackend {
             unsaved: self.unsaved,
             redacts_files: self.recording.is_redacted(),
             controllers: target.sandbox().and_then(Sandbox::controllers_view).map(Arc::new),
+            controller_log: target.sandbox().and_then(Sandbox::controllers).cloned().unwrap_or_default(),
             rules: target.scheduler().rules(),
             faults: target.sandbox().map(Sandbox::faults).unwrap_or_default(),
             latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
@@ -755,7 +752,7 @@ pub(crate) fn attach_meter(scheduler: &mut Scheduler, latencies: &Arc<Latencies>
 
 pub(crate) fn log_internal_errors(scheduler: &mut Scheduler) {
     for error in scheduler.take_internal_errors() {
-        tracing::warn!(target: "scheduler", "{error}");
+        tracing::warn!(target: "scheduler", in_history = Empty, "{error}");
     }
 }
 

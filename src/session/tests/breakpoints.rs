@@ -49,7 +49,7 @@ fn run(session: &mut SandboxBackend) {
 /// Returns the pod and phase of the current cycle.
 fn current_phase(session: &SandboxBackend) -> (String, Phase) {
     let trace = session.target().scheduler().newest_trace().expect("a cycle");
-    (trace.pod_key().name.to_string(), trace.phase)
+    (trace.pod_key().name.to_string(), trace.phases.last())
 }
 
 fn hits(session: &SandboxBackend) -> Vec<u64> {

@@ -26,7 +26,7 @@ fn cycles(session: &SandboxBackend) -> u64 {
 }
 
 fn phase(session: &SandboxBackend) -> Option<Phase> {
-    session.target().scheduler().view().cycle.map(|trace| trace.phase)
+    session.target().scheduler().view().cycle.map(|trace| trace.phases.last())
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn step(session: &mut SandboxBackend, name: &str, step: StepSize) {
 /// Returns the pod, attempt and phase of the newest cycle.
 fn cycle(session: &SandboxBackend) -> (String, u32, Phase) {
     let trace = session.target().scheduler().newest_trace().unwrap();
-    (trace.pod_key().name.to_string(), trace.attempt, trace.phase)
+    (trace.pod_key().name.to_string(), trace.attempt, trace.phases.last())
 }
 
 fn node_name(session: &SandboxBackend, pod: &str) -> String {

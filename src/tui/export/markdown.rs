@@ -1,9 +1,10 @@
 //! Exports the scheduling cycles of a recording as a Markdown report (CommonMark with tables): rejections by
 //! node and plugin, scores, outcomes and messages.
 
-use std::collections::{BTreeMap, VecDeque};
+mod attempts;
+
+use std::collections::BTreeMap;
 use std::io::{self, Write};
-use std::sync::Arc;
 
 use schedscope_analysis::document::{Block, Column, Detail, Document, Paragraph, Table};
 use schedscope_analysis::traces;
@@ -18,10 +19,11 @@ use schedscope_scheduler::framework::{Code, Status};
 use schedscope_scheduler::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PostFilterTrace, ScoreTrace,
 };
-use schedscope_scheduler::view::{ObjectEvent, View};
 
 use super::playback::{Playback, Player, Stops};
 use super::{ExportError, Range, outcome_text};
+use crate::panes::cycle::rows::{CycleRows, PhaseRow, RowResult};
+use attempts::{Asides, Attempt, Attempts};
 
 /// The default of [`MarkdownOptions::nodes_max`].
 pub const DEFAULT_NODES: usize = 20;
@@ -49,10 +51,8 @@ pub(super) fn markdown(
         out,
         start: playback.header().start,
         was_predicted: false,
-        in_progress: None,
-        asides: Asides::new(),
-        cycles: None,
-        seen: 0,
+        shows_dates: true,
+        attempts: Attempts::default(),
         summary: Vec::new(),
         real_bindings: RealBindings::default(),
     };
@@ -63,28 +63,15 @@ pub(super) fn markdown(
     Ok(report.finish()?)
 }
 
-struct InProgressCycle {
-    is_predicted: bool,
-    trace: Arc<CycleTrace>,
-    outcome: CycleOutcome,
-    events: Vec<ObjectEvent>,
-}
-
-/// The marks that wait for the section of their cycle, each with the phase after which it was made.
-type Asides = VecDeque<(Option<Phase>, Block)>;
-
 struct Report<'a> {
     options: &'a MarkdownOptions,
     out: &'a mut dyn Write,
     start: Time,
     /// Whether the last cycle in the report was a prediction.
     was_predicted: bool,
-    in_progress: Option<InProgressCycle>,
-    asides: Asides,
-    /// The number of cycles at the previous stop.
-    cycles: Option<u64>,
-    /// The number of the last cycle seen, before or within the range.
-    seen: u64,
+    /// Whether the clock of the recording agrees with the times in its objects.
+    shows_dates: bool,
+    attempts: Attempts,
     /// The number of each cycle, with its time, its pod and its outcome.
     summary: Vec<(u64, [String; 3])>,
     real_bindings: RealBindings,
@@ -102,12 +89,12 @@ struct RealBindings {
 }
 
 impl RealBindings {
-    fn follow(&mut self, cycle: &InProgressCycle) {
-        let trace = &cycle.trace;
-        if cycle.is_predicted {
-            self.open.insert(trace.pod_key(), (trace.pod_info.uid().clone(), trace.number));
+    fn follow(&mut self, attempt: &Attempt) {
+        let summary = &attempt.summary;
+        if attempt.is_predicted {
+            self.open.insert(summary.pod.clone(), (summary.uid.clone(), summary.number));
         } else {
-            self.open.remove(&trace.pod_key());
+            self.open.remove(&summary.pod);
         }
     }
 
@@ -166,62 +153,41 @@ impl Report<'_> {
 
     fn stop(&mut self, player: &Player<'_>) -> io::Result<()> {
         let scheduler = player.scheduler();
-        let cycles = scheduler.counts().cycles;
-        let previous = self.cycles.replace(cycles);
+        self.shows_dates = !player.debugger().target().inventory().has_unrelated_clock();
+
         // Building a view is expensive, so do it only if there is something new.
-        if previous != Some(cycles) || self.in_progress.is_some() {
-            self.follow_cycle(&scheduler.view(), previous.is_none(), player.debugger().is_mid_cycle())?;
+        if self.attempts.is_behind(scheduler) {
+            self.attempts.follow(&scheduler.view()).for_each(|attempt| self.real_bindings.follow(attempt));
+        }
+        for attempt in self.attempts.take_finished() {
+            self.write_section(attempt)?;
         }
 
+        let mut asides = Asides::new();
         for (pod, node) in self.real_bindings.search(scheduler) {
             let text =
                 format!("{pod} was bound to {node} at {}", human_duration(scheduler.now() - self.start));
-            self.asides
+            asides
                 .push_back((None, Block::Aside { label: "In the cluster", paragraph: Paragraph::new(text) }));
         }
 
-        let trace = self.in_progress.as_ref().map(|cycle| &cycle.trace);
-        let phase = trace.filter(|trace| trace.next.is_some()).map(|trace| trace.phase);
-        for placed in player.marks() {
-            self.asides.push_back((phase, aside(&placed.mark, self.start, phase)));
-        }
-        if self.in_progress.is_some() {
-            return Ok(());
+        let trace = scheduler.newest_trace().filter(|trace| !trace.phases.is_over());
+        let phase = trace.map(|trace| trace.phases.last());
+        asides.extend(player.marks().iter().map(|placed| (phase, aside(&placed.mark, self.start, phase))));
+        if let Some(attempt) = self.attempts.newest() {
+            attempt.asides.append(&mut asides);
         }
 
         let mut out = Document::new(Detail::Full);
-        write_asides(&mut out, &mut self.asides, None);
+        write_asides(&mut out, &mut asides, None);
         self.write(&out)
     }
 
-    fn follow_cycle(&mut self, view: &View, is_first: bool, is_mid_cycle: bool) -> io::Result<()> {
-        let Some(trace) = &view.cycle else { return Ok(()) };
-        let number = trace.number;
-        if self.in_progress.as_ref().is_some_and(|in_progress| in_progress.trace.number != number) {
-            self.end_attempt()?;
-        }
-
-        // Skip cycles that finished before the range, except the one that the range starts with.
-        let begins_before = is_first && view.counts.cycles > number;
-        if number > self.seen && !begins_before {
-            let cycle = in_progress(trace, view);
-            if self.in_progress.is_none() {
-                self.real_bindings.follow(&cycle);
-            }
-            self.in_progress = Some(cycle);
-        }
-
-        let is_final = self.in_progress.as_ref().is_some_and(|in_progress| in_progress.outcome.is_final());
-        if is_final && !is_mid_cycle { self.end_attempt() } else { Ok(()) }
-    }
-
-    fn end_attempt(&mut self) -> io::Result<()> {
-        let Some(InProgressCycle { trace, outcome, events, is_predicted }) = self.in_progress.take() else {
-            return Ok(());
-        };
-        let pod = trace.pod_key().to_string();
-        let result = outcome_text(&outcome, is_predicted);
-        let at = human_duration(trace.started - self.start);
+    fn write_section(&mut self, attempt: Attempt) -> io::Result<()> {
+        let Attempt { summary, is_predicted, trace, events, mut asides, .. } = attempt;
+        let pod = summary.pod.to_string();
+        let result = outcome_text(&summary.outcome, is_predicted);
+        let at = human_duration(summary.started - self.start);
 
         let mut out = Document::new(Detail::Full);
         match (std::mem::replace(&mut self.was_predicted, is_predicted), is_predicted) {
@@ -236,9 +202,15 @@ impl Report<'_> {
             (true, false) => out.paragraph(OPERATING),
             _ => {}
         }
-        out.heading_at(2, format!("Cycle {}: {pod}, {result}", trace.number));
-        write_attempt(&mut out, &trace, &at, &outcome);
-        write_phases(&mut out, &trace, &mut self.asides, self.options.nodes_max);
+        out.heading_at(2, format!("Cycle {}: {pod}, {result}", summary.number));
+        if let Some(trace) = &trace {
+            let date = self.shows_dates.then(|| format!(" ({})", trace.started.to_rfc3339_nanos()));
+            write_attempt(&mut out, trace, &format!("{at}{}", date.unwrap_or_default()));
+        }
+        write_outcome(&mut out, &summary.outcome, trace.as_deref());
+        if let Some(trace) = &trace {
+            write_phases(&mut out, trace, &mut asides, self.options.nodes_max);
+        }
 
         // The Events of a prediction were never written.
         if !is_predicted {
@@ -247,15 +219,16 @@ impl Report<'_> {
                 out.item(1, format!("Event {} {} at {at}: {}", event.type_, event.reason, event.note));
             }
         }
-        write_asides(&mut out, &mut self.asides, None);
+        write_asides(&mut out, &mut asides, None);
 
-        self.seen = trace.number;
-        self.summary.push((trace.number, [at, pod, result]));
+        self.summary.push((summary.number, [at, pod, result]));
         self.write(&out)
     }
 
     fn finish(mut self) -> io::Result<()> {
-        self.end_attempt()?;
+        for attempt in self.attempts.take_all() {
+            self.write_section(attempt)?;
+        }
 
         let mut out = Document::new(Detail::Full);
         out.heading_at(2, format!("Summary: {}", wording::counted(self.summary.len(), "cycle")));
@@ -278,24 +251,30 @@ impl Report<'_> {
     }
 }
 
-fn write_attempt(out: &mut Document, trace: &CycleTrace, at: &str, outcome: &CycleOutcome) {
+fn write_attempt(out: &mut Document, trace: &CycleTrace, at: &str) {
     out.paragraph(format!(
-        "At {at} ({}), attempt {}, priority {}, profile {}; popped from {} after {}.",
-        trace.started.to_rfc3339_nanos(),
+        "At {at}, attempt {}, priority {}, profile {}; popped {}.",
         trace.attempt,
         trace.pod_info.pod.priority(),
         trace.profile,
-        trace.popped_from.as_str(),
-        human_duration(trace.queued_for),
+        traces::popped(trace),
     ));
+}
 
+fn write_outcome(out: &mut Document, outcome: &CycleOutcome, trace: Option<&CycleTrace>) {
     match outcome {
-        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => {
+        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message, .. } => {
             out.paragraph(message)
         }
         CycleOutcome::Skipped { reason } => out.paragraph(reason.to_string()),
-        _ => {
-            if let Some(text) = traces::selection(trace) {
+        CycleOutcome::Abandoned => out.paragraph("The scheduler restarted during this attempt."),
+        CycleOutcome::InProgress
+        | CycleOutcome::Tried { .. }
+        | CycleOutcome::Waiting { .. }
+        | CycleOutcome::Binding { .. }
+        | CycleOutcome::Bound { .. }
+        | CycleOutcome::ResizeFits { .. } => {
+            if let Some(text) = trace.and_then(traces::selection) {
                 out.paragraph(format!("{}.", capitalized(&text)));
             }
         }
@@ -322,33 +301,71 @@ fn write_asides(out: &mut Document, asides: &mut Asides, before: Option<Phase>) 
 }
 
 fn write_phases(out: &mut Document, trace: &CycleTrace, asides: &mut Asides, nodes_max: usize) {
-    if let Some(filter) = &trace.filter {
-        write_asides(out, asides, Some(Phase::Filter));
-        write_filter(out, trace, filter, nodes_max);
-    }
-    if let Some(post_filter) = &trace.post_filter {
-        write_asides(out, asides, Some(Phase::PostFilter));
-        write_post_filter(out, post_filter, nodes_max);
-    }
-    if let Some(score) = &trace.score {
-        write_asides(out, asides, Some(Phase::Score));
-        write_score(out, score, trace.selected_node(), nodes_max);
-    }
-    write_asides(out, asides, Some(Phase::Reserve));
+    let rows = CycleRows::new(trace, traces::DecisionMode::Applied).phases;
+    let (first, last) = rows.split_at(rows.partition_point(|row| row.phase < Phase::Assume));
 
-    for phase in
-        [Phase::PreFilter, Phase::PreScore, Phase::Reserve, Phase::Permit, Phase::PreBind, Phase::Bind]
-    {
-        write_verdicts(out, phase, trace.verdicts(phase));
+    for row in first {
+        write_asides(out, asides, Some(row.phase));
+        match (row.phase, &trace.filter, &trace.post_filter, &trace.score) {
+            (Phase::Filter, Some(filter), ..) => write_filter(out, trace, filter, row, nodes_max),
+            (Phase::PostFilter, _, Some(post_filter), _) => write_post_filter(out, post_filter, nodes_max),
+            (Phase::Score, .., Some(score)) => write_score(out, score, trace.selected_node(), nodes_max),
+            _ if is_unusual(row) => {
+                out.heading(row.phase.as_str());
+                write_result(out, row);
+            }
+            _ => {}
+        }
+    }
+
+    write_asides(out, asides, Some(Phase::Reserve));
+    if last.iter().any(is_unusual) {
+        out.heading("Assume to Bind");
+        last.iter()
+            .filter(|row| is_unusual(row) || row.phase == Phase::WaitOnPermit)
+            .for_each(|row| write_result(out, row));
+    }
+    if let Some(plugins) = trace.unreserve.as_ref().filter(|plugins| !plugins.is_empty()) {
+        out.item(1, format!("Unreserve: {}", plugins.join(", ")));
     }
 }
 
-fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, nodes_max: usize) {
-    out.heading(format!(
-        "Filter: {} of {}",
-        filter.n_feasible(),
-        wording::counted(filter.verdicts.len(), "node")
-    ));
+/// Returns whether a phase has failed, has made the pod wait, or was still running at the end.
+fn is_unusual(row: &PhaseRow) -> bool {
+    match row.result {
+        RowResult::NotReached | RowResult::Next | RowResult::Bypassed => false,
+        RowResult::Interrupted | RowResult::Running => true,
+        RowResult::Ended(code) => {
+            code != Code::Success || row.plugins.iter().any(|it| it.code == Some(Code::Error))
+        }
+    }
+}
+
+/// Adds the result of a phase, and below it those of its plugins that are neither Success nor Skip.
+fn write_result(out: &mut Document, row: &PhaseRow) {
+    if !row.text.is_empty() {
+        out.item(1, format!("{}: {}", row.phase, row.text));
+    }
+    for plugin in &row.plugins {
+        if let Some(code) = plugin.code.filter(|code| !matches!(code, Code::Success | Code::Skip)) {
+            out.item(2, format!("{} returned {code}: {}", plugin.plugin, plugin.note));
+        }
+    }
+}
+
+fn write_filter(
+    out: &mut Document,
+    trace: &CycleTrace,
+    filter: &FilterTrace,
+    row: &PhaseRow,
+    nodes_max: usize,
+) {
+    out.heading(match row.result {
+        RowResult::Ended(Code::Error) => "Filter: Error".to_owned(),
+        _ => {
+            format!("Filter: {} of {}", filter.n_feasible(), wording::counted(filter.verdicts.len(), "node"))
+        }
+    });
     let (skipped, plugins): (Vec<&str>, Vec<&str>) =
         filter.plugins.iter().partition(|plugin| filter.skipped.contains(*plugin));
     write_skipped(out, &skipped);
@@ -358,17 +375,15 @@ fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, no
 
     let rows = filter_rows(trace, filter, nodes_max);
     let selected = rows.iter().position(|row| trace.selected_node().is_some_and(|node| row.nodes == [node]));
-    let is_skipped = traces::extenders_code(trace, filter) == Code::Skip;
-    let skipped_extenders = plugins.iter().position(|plugin| is_skipped && *plugin == EXTENDER_NAME);
+    let extenders_code = traces::extenders_code(filter);
     let cells = |FilterRow { nodes, verdict, by_extender }: &FilterRow<'_>| {
-        let rejecting =
+        let stopped_at =
             rejecting_plugin(verdict).and_then(|plugin| plugins.iter().position(|it| *it == plugin));
-        let sign = |position| match (verdict, rejecting) {
-            (NodeVerdict::Excluded | NodeVerdict::NotEvaluated, _) => "",
-            (_, Some(rejecting)) if position > rejecting => "",
-            (_, Some(rejecting)) if position == rejecting => "✗",
-            _ if Some(position) == skipped_extenders => "",
-            _ => "✓",
+        let sign = |position: usize| match verdict.status() {
+            _ if !verdict.is_evaluated() || stopped_at.is_some_and(|last| position > last) => "",
+            Some(status) if stopped_at == Some(position) => sign_of(status.code()),
+            _ if plugins[position] == EXTENDER_NAME => sign_of(extenders_code),
+            _ => sign_of(Code::Success),
         };
         let extender = by_extender.map(|status| format!("; extender: {}", status.message()));
 
@@ -382,9 +397,23 @@ fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, no
     out.table(Table::new(titles.map(|it| Column::word(*it)), rows.iter().map(cells)).with_selected(selected));
 }
 
+const fn sign_of(code: Code) -> &'static str {
+    match code {
+        Code::Success => "✓",
+        Code::Unschedulable | Code::UnschedulableAndUnresolvable | Code::Pending => "✗",
+        Code::Error | Code::Wait => "!",
+        Code::Skip => "",
+    }
+}
+
 fn write_post_filter(out: &mut Document, trace: &PostFilterTrace, nodes_max: usize) {
     out.heading("PostFilter");
-    write_verdicts(out, Phase::PostFilter, &trace.verdicts);
+    for PluginVerdict { plugin, status, .. } in trace.verdicts.iter().filter(|it| !it.status.is_success()) {
+        out.item(1, format!("PostFilter: {plugin} returned {}", traces::status_text(status)));
+    }
+    if let Some(error) = &trace.eviction_error {
+        out.item(1, format!("An eviction failed: {error}"));
+    }
 
     let Some(evidence) = &trace.evidence else { return };
     out.paragraph(format!("{}.", capitalized(&traces::preemption(evidence))));
@@ -431,6 +460,9 @@ fn write_score(out: &mut Document, score: &ScoreTrace, host: Option<&Str>, nodes
     out.heading(format!("Score: {}", wording::counted(score.nodes.len(), "node")));
     out.table(Table::new(columns, rows).with_selected(shown.iter().position(|at| is_selected(*at))));
 
+    for call in score.extenders.iter().filter(|call| call.failure().is_some()) {
+        out.paragraph(format!("Extender {}. It adds nothing.", traces::describe_extender_call(call)));
+    }
     write_skipped(out, &score.skipped.iter().copied().collect::<Vec<_>>());
 }
 
@@ -438,24 +470,6 @@ fn write_skipped(out: &mut Document, plugins: &[&str]) {
     if !plugins.is_empty() {
         out.paragraph(format!("Skipped: {}.", wording::listed(plugins, usize::MAX)));
     }
-}
-
-/// Adds the results at an extension point that are neither Success nor Skip.
-fn write_verdicts(out: &mut Document, phase: Phase, verdicts: &[PluginVerdict]) {
-    let failures =
-        verdicts.iter().filter(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
-    for PluginVerdict { plugin, status, .. } in failures {
-        out.item(1, format!("{phase}: {plugin} returned {}: {}", status.code().as_str(), status.message()));
-    }
-}
-
-fn in_progress(trace: &Arc<CycleTrace>, view: &View) -> InProgressCycle {
-    let line = view.history.iter().rev().find(|line| line.number == trace.number);
-    let outcome = line.map_or_else(|| trace.outcome.clone(), |line| line.outcome.clone());
-    let pod = trace.pod_key();
-    let events = view.events.iter().filter(|event| event.regarding == pod && event.at >= trace.started);
-    let is_predicted = view.observed_periods.contains_cycle(trace.number);
-    InProgressCycle { is_predicted, trace: Arc::clone(trace), outcome, events: events.cloned().collect() }
 }
 
 /// The nodes that share a row of the Filter table.
@@ -489,6 +503,8 @@ fn verdict_text(verdict: &NodeVerdict) -> String {
         NodeVerdict::Feasible => "fits".to_owned(),
         NodeVerdict::Rejected(status) => status.message(),
         NodeVerdict::Excluded => "excluded by PreFilter".to_owned(),
+        NodeVerdict::Failed(status) => traces::status_text(status),
+        NodeVerdict::OutsidePlacement => "outside the placement".to_owned(),
         NodeVerdict::NotEvaluated => "not evaluated".to_owned(),
     }
 }
@@ -504,5 +520,5 @@ fn capitalized(text: &str) -> String {
 }
 
 fn rejecting_plugin(verdict: &NodeVerdict) -> Option<&str> {
-    if let NodeVerdict::Rejected(status) = verdict { Some(status.plugin()) } else { None }
+    verdict.status().map(Status::plugin)
 }

@@ -202,6 +202,7 @@ fn outcome_text(outcome: &CycleOutcome, is_predicted: bool) -> String {
         }
         CycleOutcome::Unschedulable { nominated_node: None, .. } => "unschedulable".to_owned(),
         CycleOutcome::Error { .. } => "error".to_owned(),
+        CycleOutcome::Abandoned => "abandoned".to_owned(),
         CycleOutcome::Skipped { .. } => "skipped".to_owned(),
     }
 }

@@ -15,6 +15,7 @@ use schedscope_session::SessionPreset;
 use super::answer::{names_in, normalize};
 use super::evidence_row::EvidenceRow;
 use super::file::{Lesson, Question};
+use super::guess;
 use super::play::{PlayError, Played, PlayedQuestion, play};
 use super::progress::{CourseProgress, Done, ProgressStore};
 use super::script::object_name;
@@ -77,6 +78,8 @@ pub enum LessonBlock {
     Hint(String),
     /// How the question was answered, and the correct answer.
     Result(Response, String),
+    /// What the run shows about the nodes or pods of an incorrect answer.
+    AboutGuess(String),
     /// The reason for the correct answer.
     Because(String),
     /// The lesson result: the number of questions answered correctly, and the number of
@@ -290,10 +293,20 @@ impl Course {
     fn answer_step(&self) -> CourseStep {
         let Some(question) = self.question() else { return CourseStep::default() };
         let Some(played) = self.played_question() else { return CourseStep::default() };
-        let pod = question.answer.as_ref().and_then(|it| it.call().argument("POD")).map(object_name);
+        let pod = self.pod();
         let look = question.look.clone().or_else(|| self.lesson()?.look.clone());
         let evidence = question.evidence.clone();
         CourseStep { preset: Some(self.preset(played.answered_at)), look, evidence, pod, notice: None }
+    }
+
+    /// Returns the pod of the answered question, if the session is at the position of its evidence.
+    pub(crate) fn pod_at(&self, position: usize) -> Option<NamespacedName> {
+        self.played_question().filter(|played| self.is_revealed() && played.answered_at == position)?;
+        self.pod()
+    }
+
+    fn pod(&self) -> Option<NamespacedName> {
+        self.question()?.answer.as_ref()?.call().argument("POD").map(object_name)
     }
 
     /// Submits an answer: the text of a choice, or any text if the question has no choices. Whether it is correct or
@@ -451,6 +464,12 @@ impl Course {
         };
 
         blocks.push(LessonBlock::Result(response.clone(), played.answer.to_string()));
+        if let Response::Incorrect(guess) = response
+            && let Some((expression, state)) = question.answer.as_ref().zip(played.state.as_ref())
+        {
+            let facts = guess::facts(guess, &played.answer, expression.call(), state);
+            blocks.extend((!facts.is_empty()).then(|| LessonBlock::AboutGuess(facts.join(" "))));
+        }
         if !question.because.is_empty() {
             blocks.push(LessonBlock::Because(question.because.clone()));
         }

@@ -107,6 +107,8 @@ pub struct Question {
     pub choices: Vec<String>,
     /// The steps that run before the question is posed.
     pub script_steps: Vec<ScriptStep>,
+    /// The steps that the question asks the learner to take. They run after it is posed.
+    pub learner_steps: Vec<ScriptStep>,
     /// How far the simulation runs before the answer is evaluated.
     pub until: Until,
     /// The hints, in the order in which they are shown.
@@ -160,6 +162,8 @@ struct RawQuestion {
     choices: Vec<Text>,
     #[serde(default, rename = "do")]
     script_steps: Vec<Text>,
+    #[serde(default, rename = "then")]
+    learner_steps: Vec<Text>,
     until: Option<Text>,
     #[serde(default)]
     hints: Vec<String>,
@@ -223,6 +227,15 @@ impl Reader<'_> {
         Some(look.into_inner())
     }
 
+    fn script_steps(&mut self, texts: &[Text], field: &str) -> Vec<ScriptStep> {
+        let source = format!("{}: {field}", self.file);
+        let step = |text: &Text| {
+            let step = ScriptStep::parse(text.get_ref(), &source);
+            step.map_err(|reason| self.error(text.span().start, field, reason)).ok()
+        };
+        texts.iter().filter_map(step).collect()
+    }
+
     fn question(&mut self, number: usize, document: RawQuestion) -> Option<Question> {
         let field = |name: &str| format!("question {number}, {name}");
         let ask = self.non_empty(&document.ask, &field("ask"));
@@ -244,14 +257,8 @@ impl Reader<'_> {
             }),
         };
 
-        let mut script_steps = Vec::new();
-        for text in &document.script_steps {
-            let source = format!("{}: {}", self.file, field("do"));
-            match ScriptStep::parse(text.get_ref(), &source) {
-                Ok(script_step) => script_steps.push(script_step),
-                Err(reason) => self.error(text.span().start, field("do"), reason),
-            }
-        }
+        let script_steps = self.script_steps(&document.script_steps, &field("do"));
+        let learner_steps = self.script_steps(&document.learner_steps, &field("then"));
 
         let mut choices: Vec<String> = Vec::new();
         for choice in &document.choices {
@@ -286,6 +293,7 @@ impl Reader<'_> {
             expect,
             choices,
             script_steps,
+            learner_steps,
             until,
             hints: document.hints.iter().map(|hint| reflow(hint)).collect(),
             because: reflow(&document.because),

@@ -175,7 +175,7 @@ functions! {
     };
     "evaluated" ("POD") "the number of nodes that Filter evaluated in the pod's last attempt" => |state, args| {
         let verdicts = &filter(last_attempt(state, args)?)?.verdicts;
-        count(verdicts.iter().filter(|v| matches!(v, NodeVerdict::Feasible | NodeVerdict::Rejected(_))).count())
+        count(verdicts.iter().filter(|v| v.is_evaluated()).count())
     };
     "rejected" ("POD", "PLUGIN") "the number of nodes that the plugin rejected in the pod's last attempt" => |state, args| {
         let plugin = argument(args, 1)?;
@@ -420,10 +420,12 @@ fn rejection<'a>(state: &'a LessonState, args: &[String]) -> Result<Option<&'a S
     let node = argument(args, 1)?;
     let position = trace.snapshot.position(node).ok_or_else(|| EvalError::NodeNotFound(node.to_owned()))?;
     match filter(trace)?.verdicts.get(position) {
-        Some(NodeVerdict::Rejected(status)) => Ok(Some(status)),
+        Some(NodeVerdict::Rejected(status) | NodeVerdict::Failed(status)) => Ok(Some(status)),
         Some(NodeVerdict::Feasible) => Ok(None),
         Some(NodeVerdict::Excluded) => Err(EvalError::NodeExcluded(node.to_owned())),
-        Some(NodeVerdict::NotEvaluated) | None => Err(EvalError::NodeNotEvaluated(node.to_owned())),
+        Some(NodeVerdict::OutsidePlacement | NodeVerdict::NotEvaluated) | None => {
+            Err(EvalError::NodeNotEvaluated(node.to_owned()))
+        }
     }
 }
 

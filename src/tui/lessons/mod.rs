@@ -16,6 +16,7 @@ mod evidence_row;
 pub mod expression;
 pub mod file;
 pub mod functions;
+mod guess;
 pub(crate) mod instruction;
 mod internals;
 pub mod play;

@@ -106,6 +106,8 @@ pub struct PlayedQuestion {
     pub(crate) digests: [u64; 2],
     /// The correct answer.
     pub answer: Answer,
+    /// The state from which the answer was computed. `None` for a literal answer.
+    pub(super) state: Option<LessonState>,
 }
 
 fn build_sandbox(setup: &Setup, registry: &Registry) -> Result<Sandbox, SetupError> {
@@ -248,7 +250,8 @@ impl Run {
                     return Err(RunError::PhaseNotReached(*phase));
                 }
                 self.apply(Operation::StepPhase)?;
-                if self.sandbox.scheduler().newest_trace().is_some_and(|trace| trace.phase == *phase) {
+                if self.sandbox.scheduler().newest_trace().is_some_and(|trace| trace.phases.last() == *phase)
+                {
                     break;
                 }
             },
@@ -335,16 +338,21 @@ impl Run {
         let posed_at = self.ops.len();
         let posed = self.sandbox.scheduler().digest();
 
+        for script_step in &question.learner_steps {
+            self.script_step(script_step).map_err(|reason| error("then", &reason))?;
+        }
         self.run_until(&question.until).map_err(|reason| error("until", &reason))?;
-        let answer = match &question.answer {
-            Some(expression) => {
-                expression.evaluate(&self.state()).map_err(|reason| error("answer", &reason))?
+
+        let state = question.answer.as_ref().map(|_| self.state());
+        let answer = match question.answer.as_ref().zip(state.as_ref()) {
+            Some((expression, state)) => {
+                expression.evaluate(state).map_err(|reason| error("answer", &reason))?
             }
             None => Answer::Name(question.expect.clone()),
         };
 
         let digests = [posed, self.sandbox.scheduler().digest()];
-        Ok(PlayedQuestion { posed_at, answered_at: self.ops.len(), digests, answer })
+        Ok(PlayedQuestion { posed_at, answered_at: self.ops.len(), digests, answer, state })
     }
 }
 

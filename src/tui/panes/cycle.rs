@@ -1,13 +1,14 @@
 //! The cycle pane: the result so far of the current or last scheduling cycle, and a tree of its extension points and
 //! plugins. In a pane that is too low for the tree to give an overview, the pipeline names the phases in one line.
 //!
-//! It shows only what the trace contains: a phase that has not run has no verdict, and the next phase is
-//! marked. If the cycle is part of a pod group's cycle, the group is shown above it.
+//! It draws the [`rows`] of an attempt. If the cycle is part of a pod group's cycle, the group is shown above it.
 
 mod group;
+mod meanwhile;
 pub(super) mod pipeline;
+mod plugin_rows;
 mod preemption;
-mod tally;
+pub mod rows;
 
 use std::sync::Arc;
 
@@ -16,19 +17,13 @@ use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span, Text};
 use ratatui::widgets::StatefulWidget;
-use schedscope_analysis::wording;
 use tui_tree_widget::{Tree, TreeItem, TreeState};
 
-use schedscope_analysis::causes::reason_name;
-use schedscope_analysis::traces;
-use schedscope_api::time::human_duration;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::framework::Code;
-use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::preemption::Candidate;
-use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::pod_group_trace::GroupTrace;
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, ExtenderTrace, FilterTrace, Phase, ScoreTrace};
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, Phase};
 use schedscope_session::RunState;
 
 use super::find::Find;
@@ -41,7 +36,7 @@ use crate::theme::Role;
 use crate::widgets::short_names::{shorten, shorten_within};
 use crate::widgets::table::selection;
 use crate::widgets::{frame, text};
-use tally::Tally;
+use rows::{Count, CycleRows, PhaseRow, PluginRow, RowResult};
 
 const PHASE_WIDTH: usize = 13;
 /// Width of the plugin name column, if space allows.
@@ -90,6 +85,8 @@ enum RowId {
     Skipped(Phase),
     /// The preemption candidates that have no row of their own.
     MoreCandidates,
+    /// The failure of an eviction.
+    EvictionError,
     /// The rollback after a failure of an assumed pod.
     Unreserve,
     /// The start of the binding cycle.
@@ -100,6 +97,12 @@ enum RowId {
     Member(usize, NamespacedName),
     Search,
     GroupVictim(NamespacedName),
+}
+
+/// A trace with its rows, which are computed once.
+struct Tally {
+    trace: Arc<CycleTrace>,
+    rows: CycleRows,
 }
 
 /// The cycle pane.
@@ -196,7 +199,7 @@ impl CyclePane {
     /// Builds the tree. Only the plugin rows of the `labeled` phases get their text.
     fn items(&self, tally: &Tally, labeled: &[Phase], cx: &Cx<'_>) -> Vec<Item> {
         let width = usize::from(self.area.width);
-        let current = (!self.has_pipeline).then(|| pipeline::current(&tally.trace, cx));
+        let current = (!self.has_pipeline).then(|| pipeline::current(&tally.trace));
         TreeDrawer {
             trace: &tally.trace,
             tally,
@@ -220,6 +223,7 @@ impl CyclePane {
             | RowId::Placement(_)
             | RowId::Search
             | RowId::Skipped(_)
+            | RowId::EvictionError
             | RowId::Unreserve
             | RowId::BindingCycle
             | RowId::MoreCandidates => None,
@@ -285,14 +289,15 @@ impl Pane for CyclePane {
             // While the session runs, each verdict would move the panes below.
             let n_verdict = match self.tally.get() {
                 Some(tally) if cx.view.run_state == RunState::Paused => {
-                    text::wrap(&tally.verdict, usize::from(width.saturating_sub(2))).len()
+                    text::wrap(&tally.rows.verdict, usize::from(width.saturating_sub(2))).len()
                 }
                 _ => 0,
             };
 
             let n_group = u16::from(group_of(trace, cx).is_some() || is_split_from_group(trace, cx));
+            let n_meanwhile = text::length(meanwhile::lines(trace, cx).len());
             // The pipeline is the first line.
-            Content::AtLeast(1 + text::length(n_verdict).clamp(2, MAX_VERDICT_LINES) + n_group)
+            Content::AtLeast(1 + text::length(n_verdict).clamp(2, MAX_VERDICT_LINES) + n_group + n_meanwhile)
         } else if cx.view.scheduler.has_just_restarted {
             Content::Empty("no cycle since the restart")
         } else if cx.view.scheduler.counts.cycles > 0 {
@@ -376,7 +381,7 @@ impl Pane for CyclePane {
         let tally = self.tally.update(&(), cx.job_request(Freshness::Any), |_| {
             let trace = Arc::clone(trace);
             let decision = predicted::cycle_decision(trace.number, cx);
-            move || Tally::new(trace, decision)
+            move || Tally { rows: CycleRows::new(&trace, decision), trace }
         });
         let Some(tally) = tally.as_deref() else { return };
         let trace = &tally.trace;
@@ -398,17 +403,22 @@ impl Pane for CyclePane {
             cx.put(buf, x + 1, y, width - 2, note, Role::Muted);
         }
 
+        for (line, role) in meanwhile::lines(trace, cx).into_iter().take(rest.height.into()) {
+            let Rect { x, y, width, .. } = take_line(&mut rest);
+            cx.put(buf, x + 1, y, width - 2, &line, role);
+        }
+
         self.area = Rect { x: rest.x + 1, width: rest.width - 2, ..rest };
         if rest.is_empty() {
             return;
         }
 
         self.unfold_new_placement(trace, cx);
-        let position = Some((trace.number, trace.phase, rest.height));
+        let current = pipeline::current(trace);
+        let position = Some((trace.number, current, rest.height));
         let has_moved = std::mem::replace(&mut self.last_drawn, position) != position;
         // The last phases of a bound pod say nothing about why it is on its node.
-        let main =
-            if matches!(trace.outcome, CycleOutcome::Bound { .. }) { Phase::Select } else { trace.phase };
+        let main = if matches!(trace.outcome, CycleOutcome::Bound { .. }) { Phase::Select } else { current };
         if has_moved {
             self.fold_to_fit(main, tally, cx);
         }
@@ -442,7 +452,7 @@ impl Pane for CyclePane {
             StatefulWidget::render(tree.clone(), offscreen, &mut Buffer::empty(offscreen), &mut self.tree);
             let has_next = !trace.outcome.is_final() || trace.unreserve.is_some();
             if !self.has_pipeline {
-                show_phase(&mut self.tree, &items, trace.phase, false, usize::from(rest.height));
+                show_phase(&mut self.tree, &items, current, false, usize::from(rest.height));
             }
             show_phase(&mut self.tree, &items, main, has_next, usize::from(rest.height));
         }
@@ -481,7 +491,9 @@ impl Pane for CyclePane {
             Subject::Phase(phase) => vec![RowId::Phase(*phase)],
             Subject::Plugin { plugin, phase } => {
                 let mut path = vec![RowId::Phase(*phase)];
-                if folded_plugins(trace, *phase).contains(&&**plugin) && !self.find.is_on() {
+                if folded_plugins(*phase, &plugin_rows::of_phase(trace, *phase)).contains(&&**plugin)
+                    && !self.find.is_on()
+                {
                     path.push(RowId::Skipped(*phase));
                 }
                 path.push(RowId::Plugin(*phase, plugin.clone()));
@@ -491,7 +503,7 @@ impl Pane for CyclePane {
         };
 
         let is_reached = match path.first() {
-            Some(RowId::Phase(phase)) => *phase <= trace.phase,
+            Some(RowId::Phase(phase)) => *phase <= pipeline::current(trace),
             _ => false,
         };
         if !is_reached {
@@ -568,19 +580,20 @@ fn render_verdict(area: &mut Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>)
         role => role,
     };
 
-    let next = match traces::next_phase(trace) {
+    let next = match trace.phases.next() {
         Some(phase) => format!("{} next: {phase}", cx.glyphs.next),
         None => String::new(),
     };
 
     let available = area.width.saturating_sub(2);
     let next_width = text::length(text::width(&next));
-    if !next.is_empty() && usize::from(next_width) + text::width(&tally.verdict) < usize::from(available) {
+    if !next.is_empty() && usize::from(next_width) + text::width(&tally.rows.verdict) < usize::from(available)
+    {
         let x = area.right() - 1 - next_width;
         cx.put(buf, x, area.y, next_width, &next, Role::Accent);
     }
 
-    let verdict = Line::from(text::span(&tally.verdict, cx.theme.style(role)));
+    let verdict = Line::from(text::span(&tally.rows.verdict, cx.theme.style(role)));
     for line in text::wrap_line(&verdict, usize::from(available), usize::from(area.height)) {
         let Rect { x, y, .. } = take_line(area);
         text::put_line(buf, x + 1, y, available, &line, cx.glyphs);
@@ -640,15 +653,15 @@ impl TreeDrawer<'_> {
 
     fn items(&self) -> Vec<Item> {
         let group = group_of(self.trace, self.cx).and_then(|group| group::group_row(self, group));
-        let phases = pipeline::phases(self.trace);
+        let rows = &self.tally.rows.phases;
+        let phases: Vec<Phase> = rows.iter().map(|row| row.phase).collect();
         let binding_start = pipeline::binding_start(&phases).filter(|_| !self.find.is_on());
 
-        let phases = phases.into_iter().flat_map(|phase| {
-            let divider = (Some(phase) == binding_start).then(|| self.binding_cycle());
-            let rollback = (phase == self.trace.phase).then(|| self.unreserve()).flatten();
-            divider.into_iter().chain(self.phase(phase)).chain(rollback)
+        let phases = rows.iter().flat_map(|row| {
+            let divider = (Some(row.phase) == binding_start).then(|| self.binding_cycle());
+            divider.into_iter().chain(self.phase(row))
         });
-        group.into_iter().chain(phases).collect()
+        group.into_iter().chain(phases).chain(self.unreserve()).collect()
     }
 
     fn binding_cycle(&self) -> Item {
@@ -675,28 +688,31 @@ impl TreeDrawer<'_> {
         Some(TreeItem::new_leaf(RowId::Unreserve, self.line(spans, 0)))
     }
 
-    fn phase(&self, phase: Phase) -> Option<Item> {
-        let children = self.with_skipped_folded(phase, self.children(phase));
+    fn phase(&self, row: &PhaseRow) -> Option<Item> {
+        let phase = row.phase;
+        let children = self.with_skipped_folded(row, self.children(row));
         let is_found = self.find.matches([phase.as_str()]);
         if self.find.is_on() && !is_found && children.is_empty() {
             return None;
         }
 
-        let is_done = phase <= self.trace.phase;
-        let is_next = traces::next_phase(self.trace) == Some(phase);
-        let name_style = self.style(match (is_next, is_done) {
-            (true, _) => Role::Accent,
-            (false, true) => Role::Strong,
-            (false, false) => Role::Muted,
-        });
+        let name_role = match row.result {
+            RowResult::Next => Role::Accent,
+            RowResult::Running | RowResult::Ended(_) => Role::Strong,
+            RowResult::NotReached | RowResult::Bypassed | RowResult::Interrupted => Role::Muted,
+        };
         let name = if self.current == Some(phase) { format!("[{phase}]") } else { phase.to_string() };
-        let mut spans = self.find.spans(&name, name_style, self.cx);
+        let mut spans = self.find.spans(&name, self.style(name_role), self.cx);
 
-        let summary = if is_done { self.summary(phase) } else { None };
-        let next = || is_next.then(|| (format!("{} next", self.cx.glyphs.next), Role::Accent));
-        if let Some((text, role)) = summary.or_else(next) {
+        let is_reevaluation = predicted::reevaluation_name(self.cx.view, self.trace.number).is_some();
+        let summary = match row.result {
+            RowResult::Next => format!("{} next", self.cx.glyphs.next),
+            _ if phase == Phase::Pop && is_reevaluation => String::from("not observable"),
+            _ => row.text.clone(),
+        };
+        if !summary.is_empty() {
             spans.push(Span::raw(" ".repeat(PHASE_WIDTH.saturating_sub(name.len()).max(1))));
-            spans.push(text::span(text, self.style(role)));
+            spans.push(text::span(summary, self.style(row.role())));
         }
 
         let mut line = self.line(spans, 0);
@@ -736,138 +752,20 @@ impl TreeDrawer<'_> {
         Line::from(out)
     }
 
-    fn summary(&self, phase: Phase) -> Option<(String, Role)> {
-        let trace = self.trace;
-        match phase {
-            Phase::Pop if predicted::reevaluation_name(self.cx.view, trace.number).is_some() => {
-                Some((String::from("not observable"), Role::Muted))
-            }
-            Phase::Pop => {
-                let after = human_duration(trace.queued_for);
-                Some((format!("from {} after {after}", trace.popped_from.as_str()), Role::Muted))
-            }
-            Phase::PreFilter => {
-                let n = trace.nodes().len();
-                let narrowed =
-                    trace.pre_filter.iter().flatten().filter_map(|verdict| verdict.node_names.as_ref());
-                Some(match narrowed.map(std::collections::BTreeSet::len).min() {
-                    Some(n_remaining) => {
-                        (format!("{n_remaining} of {} to check", wording::counted(n, "node")), Role::Text)
-                    }
-                    None => (wording::counted(n, "node"), Role::Muted),
-                })
-            }
-            Phase::Filter => {
-                let filter = trace.filter.as_ref()?;
-                let n_feasible = self.tally.n_feasible;
-                let verb = if n_feasible == 1 { "fits" } else { "fit" };
-                let role = if n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
-                Some((format!("{n_feasible} of {} {verb}", filter.verdicts.len()), role))
-            }
-            Phase::PostFilter => {
-                let post_filter = trace.post_filter.as_ref()?;
-                let decision = predicted::cycle_decision(trace.number, self.cx);
-                Some(match &post_filter.nominated_node {
-                    Some(node) if decision == traces::DecisionMode::Predicted => {
-                        (format!("would be nominated to {node}"), Role::StatusSuccess)
-                    }
-                    Some(node) => (format!("nominated to {node}"), Role::StatusSuccess),
-                    None if trace.is_resize() => match trace.victims().count() {
-                        0 => (String::from("no victims"), Role::StatusUnschedulable),
-                        n => (wording::counted(n, "victim"), Role::StatusSuccess),
-                    },
-                    None => (String::from("no node nominated"), Role::StatusUnschedulable),
-                })
-            }
-            Phase::PreScore | Phase::Score if trace.score.is_none() && trace.selection.is_some() => {
-                Some((String::from("not needed"), Role::Muted))
-            }
-            Phase::PreScore => None,
-            Phase::Score => {
-                let score = trace.score.as_ref()?;
-                let n_extenders = score.extenders.len();
-                let mut plugins =
-                    wording::counted(score.scores.plugins.len().saturating_sub(n_extenders), "plugin");
-                let n_called = score.extenders.iter().filter(|call| !call.is_omitted()).count();
-                if n_called > 0 {
-                    plugins = format!("{plugins}, {}", wording::counted(n_called, "extender"));
-                }
-                Some((format!("{}, {plugins}", wording::counted(score.nodes.len(), "node")), Role::Text))
-            }
-            // The verdict has the reason, as long as it is about the selection.
-            Phase::Select => match trace.outcome {
-                CycleOutcome::InProgress | CycleOutcome::Bound { .. } => {
-                    Some((trace.selected_node()?.to_string(), Role::Winner))
-                }
-                _ => Some((traces::selection(trace)?, Role::Winner)),
-            },
-            Phase::Assume => {
-                let node = trace.selected_node()?;
-                Some((format!("on {node}"), Role::Text))
-            }
-            Phase::Reserve => summarize_verdicts(trace.reserve.as_deref()?),
-            Phase::Permit => summarize_verdicts(trace.permit.as_deref()?),
-            Phase::WaitOnPermit => match &trace.outcome {
-                CycleOutcome::Waiting { .. } => Some((String::from("waiting"), Role::StatusWait)),
-                _ => Some((String::from("allowed"), Role::StatusSuccess)),
-            },
-            Phase::PreBind => match (trace.pre_bind.as_deref()?, skipped_by_pre_flight(trace).count()) {
-                ([], n_skipped) if n_skipped > 0 => {
-                    let plugins = wording::counted(n_skipped, "plugin");
-                    Some((format!("PreBindPreFlight skipped {plugins}"), Role::Muted))
-                }
-                (verdicts, _) => summarize_verdicts(verdicts),
-            },
-            Phase::Bind => match &trace.outcome {
-                CycleOutcome::Bound { .. } => {
-                    let text =
-                        log::outcome_text(&trace.outcome, predicted::cycle_decision(trace.number, self.cx));
-                    Some((text, Role::StatusSuccess))
-                }
-                CycleOutcome::Binding { .. } => {
-                    let text = match predicted::cycle_decision(trace.number, self.cx) {
-                        traces::DecisionMode::Applied => "waiting for the response",
-                        traces::DecisionMode::Predicted => "not sent",
-                    };
-                    Some((String::from(text), Role::StatusWait))
-                }
-                _ => summarize_verdicts(trace.bind.as_deref()?),
-            },
-            Phase::PostBind => match trace.post_bind.as_deref()? {
-                [] => Some((String::from("no plugins"), Role::Muted)),
-                plugins => Some((plugins.join(", "), Role::Muted)),
-            },
-        }
-    }
+    fn children(&self, row: &PhaseRow) -> Vec<Item> {
+        let digits =
+            |row: &PluginRow| if let Some(Count::Nodes(n)) = row.count { n.to_string().len() } else { 0 };
+        let n_digits = row.plugins.iter().map(digits).max().unwrap_or_default();
 
-    fn children(&self, phase: Phase) -> Vec<Item> {
-        let trace = self.trace;
-        match phase {
-            Phase::Filter => trace.filter.as_ref().map(|filter| self.filters(filter)).unwrap_or_default(),
-            Phase::PostFilter => preemption::post_filter_rows(self),
-            Phase::Score => trace.score.as_ref().map(|score| self.scores(score)).unwrap_or_default(),
-            // The Bind plugin has no verdict until its call returns.
-            Phase::Bind if matches!(trace.outcome, CycleOutcome::Binding { .. }) => Vec::new(),
-            Phase::PreBind if !trace.verdicts(phase).is_empty() => {
-                let skip = |plugin| self.plugin(phase, plugin, Code::Skip, "", "skipped by PreBindPreFlight");
-                self.verdicts(phase)
-                    .into_iter()
-                    .chain(skipped_by_pre_flight(trace).filter_map(skip))
-                    .collect()
-            }
-            Phase::PreFilter
-            | Phase::PreScore
-            | Phase::Reserve
-            | Phase::Permit
-            | Phase::PreBind
-            | Phase::Bind => self.verdicts(phase),
-            Phase::Pop | Phase::Select | Phase::Assume | Phase::WaitOnPermit | Phase::PostBind => Vec::new(),
-        }
+        let plugins =
+            row.plugins.iter().filter_map(|plugin| self.plugin(row.phase, plugin, n_digits)).collect();
+        if row.phase == Phase::PostFilter { preemption::post_filter_rows(self, plugins) } else { plugins }
     }
 
     /// Folds skipped plugins into one row. Most plugins skip most pods and would crowd out the rest.
-    fn with_skipped_folded(&self, phase: Phase, rows: Vec<Item>) -> Vec<Item> {
-        let skipped = folded_plugins(self.trace, phase);
+    fn with_skipped_folded(&self, row: &PhaseRow, rows: Vec<Item>) -> Vec<Item> {
+        let phase = row.phase;
+        let skipped = folded_plugins(phase, &row.plugins);
         if skipped.is_empty() || self.find.is_on() {
             return rows;
         }
@@ -891,7 +789,8 @@ impl TreeDrawer<'_> {
     }
 
     /// Builds a plugin row: status symbol, name, count and reason.
-    fn plugin(&self, phase: Phase, plugin: &str, code: Code, count: &str, note: &str) -> Option<Item> {
+    fn plugin(&self, phase: Phase, row: &PluginRow, n_digits: usize) -> Option<Item> {
+        let (plugin, note) = (row.plugin, row.note.as_str());
         let name_width = self.name_width();
         if !self.find.matches([plugin, phase.as_str(), note]) {
             return None;
@@ -902,13 +801,20 @@ impl TreeDrawer<'_> {
             return Some(TreeItem::new_leaf(id, Text::default()));
         }
 
+        let count = &match row.count {
+            Some(Count::Nodes(n)) => format!("{n:>n_digits$} {}", if n == 1 { "node " } else { "nodes" }),
+            Some(Count::Weight(weight)) => format!("{:>4}", format!("{}{weight}", self.cx.glyphs.times)),
+            None => String::new(),
+        };
+        // A blocked call has the sign of a wait.
+        let code = row.code.unwrap_or(Code::Wait);
         let is_skipped = matches!(code, Code::Skip);
         let name_style = self.style(if is_skipped { Role::Muted } else { Role::Text });
         // A long name may exceed its column if the row has room for that.
         let room = self.width.saturating_sub(8 + text::width(count) + text::width(note)).max(name_width);
         let name = names::plugin(plugin, room);
 
-        let is_rejection = phase == Phase::Filter && !is_skipped && code != Code::Success;
+        let is_rejection = matches!(row.count, Some(Count::Nodes(_)));
         let status_style =
             if is_rejection { self.style(Sign::of_plugin(plugin).role()) } else { self.cx.theme.code(code) };
 
@@ -936,108 +842,11 @@ impl TreeDrawer<'_> {
         let line = self.line(spans, 1);
         Some(TreeItem::new_leaf(id, line))
     }
-
-    fn verdicts(&self, phase: Phase) -> Vec<Item> {
-        self.trace
-            .verdicts(phase)
-            .iter()
-            .filter(|verdict| phase != Phase::PostFilter || !is_idle_post_filter(self.trace, verdict))
-            .filter_map(|verdict| {
-                let code = verdict.status.code();
-                let note = match (&verdict.node_names, code) {
-                    (Some(names), _) => format!("only {}", wording::counted(names.len(), "node")),
-                    (None, Code::Skip) => String::from("skip"),
-                    (None, _) => verdict.status.message(),
-                };
-                self.plugin(phase, verdict.plugin, code, "", &note)
-            })
-            .collect()
-    }
-
-    fn filters(&self, filter: &FilterTrace) -> Vec<Item> {
-        let rejections = &self.tally.rejections;
-        let count_width = rejections.iter().map(|it| it.n.to_string().len()).max().unwrap_or(1);
-
-        filter
-            .plugins
-            .iter()
-            .filter_map(|plugin| {
-                if filter.skipped.contains(plugin) {
-                    return self.plugin(Phase::Filter, plugin, Code::Skip, "", "skip");
-                }
-                if *plugin == EXTENDER_NAME && filter.extenders.iter().all(ExtenderTrace::is_omitted) {
-                    return self.plugin(Phase::Filter, plugin, Code::Skip, "", "not called");
-                }
-                if !filter.reaches(plugin) {
-                    return self.plugin(Phase::Filter, plugin, Code::Skip, "", "not reached");
-                }
-                let Some(rejected) = rejections.iter().find(|it| it.plugin == *plugin) else {
-                    return self.plugin(Phase::Filter, plugin, Code::Success, "", "");
-                };
-                let nodes = if rejected.n == 1 { "node " } else { "nodes" };
-                let count = format!("{:>count_width$} {nodes}", rejected.n);
-                self.plugin(
-                    Phase::Filter,
-                    plugin,
-                    rejected.mildest_code,
-                    &count,
-                    &reason_name(plugin, &rejected.reason),
-                )
-            })
-            .collect()
-    }
-
-    fn scores(&self, score: &ScoreTrace) -> Vec<Item> {
-        let skipped = score.skipped.iter().copied();
-        let rows = score.scores.plugins.iter().zip(&self.tally.spreads).filter_map(|(scores, note)| {
-            let times = format!("{}{}", self.cx.glyphs.times, scores.weight);
-            let count = format!("{times:>4}");
-            if score.extender(scores.plugin).is_some_and(ExtenderTrace::is_omitted) {
-                return self.plugin(Phase::Score, scores.plugin, Code::Skip, &count, "not called");
-            }
-            self.plugin(Phase::Score, scores.plugin, Code::Success, &count, note)
-        });
-        let skips = skipped.filter_map(|plugin| self.plugin(Phase::Score, plugin, Code::Skip, "", "skip"));
-        rows.chain(skips).collect()
-    }
-}
-
-/// Returns whether a plugin could do nothing in PostFilter because it does not apply to the pod, like
-/// DynamicResources for a pod without claims.
-fn is_idle_post_filter(trace: &CycleTrace, verdict: &PluginVerdict) -> bool {
-    let skips = |other: &PluginVerdict| other.plugin == verdict.plugin && other.status.is_skip();
-    verdict.status.is_rejected() && trace.verdicts(Phase::PreFilter).iter().any(skips)
-}
-
-fn skipped_by_pre_flight(trace: &CycleTrace) -> impl Iterator<Item = &'static str> {
-    let verdicts = trace.pre_bind_pre_flight.iter().flatten();
-    verdicts.filter(|verdict| verdict.status.is_skip()).map(|verdict| verdict.plugin)
-}
-
-/// Summarizes a phase by its first verdict that is neither Success nor Skip, if any.
-fn summarize_verdicts(verdicts: &[PluginVerdict]) -> Option<(String, Role)> {
-    let failure = verdicts.iter().find(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
-    Some(match failure {
-        None if verdicts.is_empty() => (String::from("no plugins"), Role::Muted),
-        None => (String::from("done"), Role::Text),
-        Some(verdict) if verdict.status.is_wait() => {
-            (format!("{} returned Wait", verdict.plugin), Role::StatusWait)
-        }
-        Some(verdict) => (format!("{} failed", verdict.plugin), Role::StatusError),
-    })
 }
 
 /// Returns the skipped plugins of a phase, or nothing if there are too few to fold.
-fn folded_plugins(trace: &CycleTrace, phase: Phase) -> Vec<&'static str> {
-    let skipped: Vec<&str> = match (phase, &trace.pre_filter, &trace.filter) {
-        (Phase::PreFilter, Some(verdicts), _) => {
-            verdicts.iter().filter(|verdict| verdict.status.is_skip()).map(|verdict| verdict.plugin).collect()
-        }
-        (Phase::Filter, _, Some(filter)) => {
-            filter.plugins.iter().copied().filter(|plugin| filter.skipped.contains(plugin)).collect()
-        }
-        (Phase::Score, ..) => trace.score.iter().flat_map(|score| &score.skipped).copied().collect(),
-        _ => Vec::new(),
-    };
-    if skipped.len() < FOLD_THRESHOLD { Vec::new() } else { skipped }
+fn folded_plugins(phase: Phase, rows: &[PluginRow]) -> Vec<&'static str> {
+    let skipped: Vec<&str> = rows.iter().filter(|row| row.has_skipped()).map(|row| row.plugin).collect();
+    let can_fold = matches!(phase, Phase::PreFilter | Phase::Filter | Phase::Score);
+    if can_fold && skipped.len() >= FOLD_THRESHOLD { skipped } else { Vec::new() }
 }

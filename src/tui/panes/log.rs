@@ -1,6 +1,7 @@
 //! The log pane: Kubernetes Events, queue moves and the program's own log lines in chronological order.
 //!
-//! Timestamps are in session time. A program log line gets the session time at which the console received it.
+//! The lines about the cluster come from the view, so they are those of its branch up to its position. Timestamps are
+//! in session time. A program log line gets the session time at which the console received it.
 //! Warning Events and the selected entry are wrapped; the others are truncated to one line.
 
 use ratatui::buffer::Buffer;
@@ -11,6 +12,7 @@ use schedscope_analysis::traces::DecisionMode;
 use schedscope_api::objects::Labels;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_recording::SavedPane;
+use schedscope_sandbox::controllers::ControllerEvent;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{CycleSummary, ObjectEvent, QueueMoveRecord};
 
@@ -36,6 +38,8 @@ enum Kind {
     Attempt,
     Move,
     Event,
+    SchedulerError,
+    Controller,
     Program,
 }
 
@@ -65,7 +69,7 @@ impl Mode {
             Self::Events => matches!(kind, Kind::Event),
             Self::Moves => matches!(kind, Kind::Move),
             Self::Attempts => matches!(kind, Kind::Attempt),
-            Self::Program => matches!(kind, Kind::Program),
+            Self::Program => matches!(kind, Kind::SchedulerError | Kind::Controller | Kind::Program),
         }
     }
 
@@ -81,6 +85,8 @@ enum Source<'v> {
     Attempt(&'v CycleSummary),
     Move(&'v QueueMoveRecord),
     Event(&'v ObjectEvent),
+    SchedulerError(&'v str),
+    Controller(&'v ControllerEvent),
     Program(&'v LogLine),
 }
 
@@ -90,7 +96,7 @@ impl<'v> Source<'v> {
             Self::Attempt(line) => Some(&line.pod),
             Self::Move(line) => Some(&line.pod),
             Self::Event(event) => Some(&event.regarding),
-            Self::Program(_) => None,
+            Self::SchedulerError(_) | Self::Controller(_) | Self::Program(_) => None,
         }
     }
 
@@ -99,12 +105,11 @@ impl<'v> Source<'v> {
             Self::Attempt(line) => Some(Subject::Attempt(line.number)),
             Self::Move(line) => Some(Subject::Pod(line.pod.clone())),
             Self::Event(event) => Some(Subject::Event(Box::new(event.clone()))),
-            Self::Program(_) => None,
+            Self::SchedulerError(_) | Self::Controller(_) | Self::Program(_) => None,
         }
     }
 
-    /// Returns the cell of the TYPE column, and the words of the message.
-    fn parts(self, cx: &Cx<'_>) -> ((&'static str, Role), Vec<(String, Role)>) {
+    fn parts(self, cx: &Cx<'_>) -> Parts {
         let name = |pod: &NamespacedName| (pod.to_string(), Role::Name);
         match self {
             Self::Attempt(line) => {
@@ -123,21 +128,28 @@ impl<'v> Source<'v> {
                 let note = (predicted::note(event, cx), Role::Text);
                 (("event", role), vec![(event.reason.to_owned(), role), name(&event.regarding), note])
             }
-            Self::Program(line) => {
-                let (level, role) = match line.level {
-                    LogLevel::Trace => ("trace", Role::LogTrace),
-                    LogLevel::Debug => ("debug", Role::LogDebug),
-                    LogLevel::Info => ("info", Role::LogInfo),
-                    LogLevel::Warn => ("warn", Role::LogWarn),
-                    LogLevel::Error => ("error", Role::LogError),
-                };
-                (
-                    (level, role),
-                    vec![(line.text.to_string(), role), (format!(" {}", line.target), Role::Muted)],
-                )
+            Self::SchedulerError(error) => log_line_parts(LogLevel::Warn, error.to_owned(), "scheduler"),
+            Self::Controller(event) => {
+                let level = if event.is_warning { LogLevel::Warn } else { LogLevel::Info };
+                log_line_parts(level, event.to_string(), "sandbox")
             }
+            Self::Program(line) => log_line_parts(line.level, line.text.clone(), &line.target),
         }
     }
+}
+
+/// The cell of the TYPE column, and the words of the message.
+type Parts = ((&'static str, Role), Vec<(String, Role)>);
+
+fn log_line_parts(level: LogLevel, text: String, target: &str) -> Parts {
+    let (level, role) = match level {
+        LogLevel::Trace => ("trace", Role::LogTrace),
+        LogLevel::Debug => ("debug", Role::LogDebug),
+        LogLevel::Info => ("info", Role::LogInfo),
+        LogLevel::Warn => ("warn", Role::LogWarn),
+        LogLevel::Error => ("error", Role::LogError),
+    };
+    ((level, role), vec![(text, role), (format!(" {target}"), Role::Muted)])
 }
 
 /// The time and kind of a line, and its ordinal among those with the same.
@@ -178,6 +190,8 @@ impl Item for Entry<'_> {
                 Source::Attempt(line) => find.is_in(&outcome_text(&line.outcome, DecisionMode::Applied)),
                 Source::Move(line) => find.is_in(&line.text),
                 Source::Event(event) => find.is_in(event.reason) || find.is_in(&event.note),
+                Source::SchedulerError(error) => find.is_in(error) || find.is_in("scheduler"),
+                Source::Controller(event) => find.is_in(&event.to_string()) || find.is_in("sandbox"),
                 Source::Program(line) => find.is_in(&line.text) || find.is_in(&line.target),
             }
     }
@@ -223,7 +237,14 @@ impl LogPane {
         add(Kind::Attempt, &mut view.history.iter().map(|line| (line.started, Source::Attempt(line))));
         add(Kind::Move, &mut view.moves.iter().map(|line| (line.at, Source::Move(line))));
         add(Kind::Event, &mut view.events.iter().map(|event| (event.at, Source::Event(event))));
-        add(Kind::Program, &mut cx.log.lines.iter().map(|line| (line.seen, Source::Program(line))));
+        add(
+            Kind::SchedulerError,
+            &mut view.errors.iter().map(|(at, error)| (*at, Source::SchedulerError(error))),
+        );
+        let of_controllers = cx.view.controller_log.events().iter();
+        add(Kind::Controller, &mut of_controllers.map(|event| (event.at, Source::Controller(event))));
+        let of_program = cx.log.lines.iter().filter(|line| line.seen <= view.now);
+        add(Kind::Program, &mut of_program.map(|line| (line.seen, Source::Program(line))));
 
         // Each list is already sorted, so this is a merge. At equal times, causes sort before their effects.
         entries.sort_by_key(|entry| (entry.key.0, entry.key.1));
@@ -272,7 +293,10 @@ impl Pane for LogPane {
     fn content(&self, _width: u16, cx: &Cx<'_>) -> Content {
         let view = &cx.view.scheduler;
         let is_empty = view.history.is_empty() && view.moves.is_empty() && view.events.is_empty();
-        if is_empty && cx.log.lines.is_empty() { Content::Empty("empty") } else { Content::Fill }
+        let has_log_lines = !(view.errors.is_empty()
+            && cx.view.controller_log.events().is_empty()
+            && cx.log.lines.is_empty());
+        if is_empty && !has_log_lines { Content::Empty("empty") } else { Content::Fill }
     }
 
     fn contexts(&self) -> &'static [Context] {
@@ -369,8 +393,9 @@ pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: DecisionMode) -> St
             format!("nominated to {node}: {message}")
         }
         CycleOutcome::Unschedulable { message, nominated_node: None } => format!("unschedulable: {message}"),
-        CycleOutcome::Error { message } if is_predicted => format!("would fail: {message}"),
-        CycleOutcome::Error { message } => format!("error: {message}"),
+        CycleOutcome::Error { message, .. } if is_predicted => format!("would fail: {message}"),
+        CycleOutcome::Error { message, .. } => format!("error: {message}"),
+        CycleOutcome::Abandoned => String::from("abandoned: the scheduler restarted"),
         CycleOutcome::Skipped { reason } => format!("skipped: {reason}"),
     }
 }
@@ -381,7 +406,11 @@ pub(super) const fn outcome_role(outcome: &CycleOutcome) -> Role {
         CycleOutcome::Unschedulable { .. } => Role::StatusUnschedulable,
         CycleOutcome::Error { .. } => Role::StatusError,
         CycleOutcome::Waiting { .. } => Role::StatusWait,
-        _ => Role::Text,
+        CycleOutcome::Abandoned => Role::Warning,
+        CycleOutcome::InProgress
+        | CycleOutcome::Tried { .. }
+        | CycleOutcome::Binding { .. }
+        | CycleOutcome::Skipped { .. } => Role::Text,
     }
 }
 

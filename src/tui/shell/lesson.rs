@@ -37,7 +37,7 @@ const PLAIN_WIDTH: usize = 100;
 const COVER: &str = "  [?] The rows that show the answer are covered.";
 
 pub(super) struct LessonPanel {
-    course: Course,
+    pub(super) course: Course,
     is_focused: bool,
     /// The index of the selected menu item.
     selected: usize,
@@ -260,7 +260,7 @@ impl LessonPanel {
                 LessonBlock::Hint(_) => index == last,
                 LessonBlock::Result(..) => self.is_focused || index == last,
                 LessonBlock::Done(..) => self.is_focused,
-                LessonBlock::Because(_) => true,
+                LessonBlock::AboutGuess(_) | LessonBlock::Because(_) => true,
             };
             is_kept.then_some(block)
         });

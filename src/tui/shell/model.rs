@@ -273,7 +273,7 @@ impl Model {
 /// Returns whether a session that is not running has moved to another cycle or phase.
 pub(super) fn is_step(old: &SessionView, new: &SessionView) -> bool {
     let position = |view: &SessionView| {
-        view.scheduler.cycle.as_ref().map(|trace| (trace.number, trace.phase, trace.uid().clone()))
+        view.scheduler.cycle.as_ref().map(|trace| (trace.number, trace.phases.last(), trace.uid().clone()))
     };
     new.run_state == RunState::Paused && position(old) != position(new)
 }

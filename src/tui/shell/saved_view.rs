@@ -64,7 +64,7 @@ pub(super) fn restore(saved: &SavedView, model: &Model) -> Workspace {
     workspace.preview.subject = subject(&saved.topic);
     workspace.pod = workspace.preview.subject.as_ref().and_then(|topic| topic.pod_in(&model.view));
     match &selected {
-        Some(subject) => workspace.select(subject.clone()),
+        Some(subject) => workspace.select(subject.clone(), model),
         None => workspace.following = Following::Cycle,
     }
 

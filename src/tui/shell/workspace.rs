@@ -13,6 +13,7 @@ use super::following::Following;
 use super::heights::HeldHeights;
 use super::history::{Direction, JumpHistory, Location};
 use super::model::Model;
+use super::own_cycle::OwnCycle;
 use super::preview::Preview;
 use crate::action::Context;
 use crate::console_view::ConsoleView;
@@ -43,6 +44,8 @@ pub(super) struct Workspace {
     last_focus: [PaneId; ConsoleView::ALL.len()],
     jumps: JumpHistory,
     heights: HeldHeights,
+    /// Set from the selection of a pod until the next step or the selection of another pod.
+    own_cycle: Option<OwnCycle>,
 }
 
 impl Workspace {
@@ -60,6 +63,7 @@ impl Workspace {
             last_focus: ConsoleView::ALL.map(|view| view.panes()[0]),
             jumps: JumpHistory::default(),
             heights: HeldHeights::default(),
+            own_cycle: None,
         };
 
         if pending::is_first_screen(&model.view) {
@@ -86,8 +90,19 @@ impl Workspace {
     ) -> T {
         let subject = self.subject_of(id, model);
         let has_cursor = id == self.focused() && self.stepped_pod(model).is_none();
-        let cx = Cx { pod: self.pod.as_ref(), ..model.pane_cx(subject.as_ref(), &self.visible, has_cursor) };
+        let view = OwnCycle::view_for(self.own_cycle.as_ref(), id, &model.view);
+        let cx =
+            Cx { view, pod: self.pod.as_ref(), ..model.pane_cx(subject.as_ref(), &self.visible, has_cursor) };
         f(self.panes[id.index()].as_mut(), &cx)
+    }
+
+    fn view_for<'a>(&'a self, id: PaneId, model: &'a Model) -> &'a SessionView {
+        OwnCycle::view_for(self.own_cycle.as_ref(), id, &model.view)
+    }
+
+    fn cx_for<'a>(&'a self, id: PaneId, model: &'a Model) -> Cx<'a> {
+        let cx = model.pane_cx(self.selected.as_ref(), &self.visible, id == self.focused());
+        Cx { view: self.view_for(id, model), ..cx }
     }
 
     /// Returns the subject that a pane shows as selected.
@@ -100,7 +115,7 @@ impl Workspace {
 
     /// Returns the cycle that a pane shows instead of the selection.
     fn followed_cycle(&self, id: PaneId, model: &Model) -> Option<Subject> {
-        let trace = model.view.scheduler.cycle.as_ref()?;
+        let trace = self.view_for(id, model).scheduler.cycle.as_ref()?;
         let follows = self.following.is_cycle() && !self.arrangement.is_overview();
         (id == PaneId::Details && follows).then(|| Subject::Attempt(trace.number))
     }
@@ -141,32 +156,47 @@ impl Workspace {
     }
 
     fn selection_of_row(&self, model: &Model) -> Option<Subject> {
-        self.panes[self.focused().index()].selected(&model.pane_cx(
-            self.selected.as_ref(),
-            &self.visible,
-            true,
-        ))
+        self.panes[self.focused().index()].selected(&self.cx_for(self.focused(), model))
     }
 
     /// Adopts the focused pane's selection as the console's selection.
     pub(super) fn follow_selection(&mut self, model: &Model) {
+        self.own_cycle = self.own_cycle.take().and_then(|own| own.in_view(&model.view));
         if let Some(subject) = self.selection_of_focused_pane(model) {
             self.following.on_selection(&subject);
+            if !matches!(self.focused(), PaneId::Cycle | PaneId::Matrix) {
+                self.follow_pod(&subject, model);
+            }
             self.selected = Some(subject);
         } else if matches!(self.focused(), PaneId::Pending | PaneId::Resources) {
             // A command must not apply to an earlier selection, which these screens do not show.
             self.selected = None;
         } else if self.followed_cycle(self.focused(), model).is_some() {
             // Commands apply to what the focused pane shows.
-            self.selected = model.view.scheduler.cycle.as_ref().map(|trace| Subject::Pod(trace.pod_key()));
+            let cycle = self.view_for(PaneId::Details, model).scheduler.cycle.as_ref();
+            self.selected = cycle.map(|trace| Subject::Pod(trace.pod_key()));
         }
-        let cycle = model.view.scheduler.cycle.as_deref();
+        let view = OwnCycle::view_for(self.own_cycle.as_ref(), PaneId::Cycle, &model.view);
+        let cycle = view.scheduler.cycle.as_deref();
         self.preview.update(self.selected.as_ref(), &self.following, &self.arrangement, cycle);
         self.pod = self.pod_of_focused_pane(model);
     }
 
+    /// Shows the cycle of a pod that the user has selected, if it has one beside the latest.
+    fn follow_pod(&mut self, subject: &Subject, model: &Model) {
+        let Subject::Pod(pod) = subject else { return };
+        self.own_cycle.take_if(|own| own.pod() != pod);
+        if self.own_cycle.is_none() && matches!(self.following, Following::Choice) {
+            self.show_own_cycle(pod, model);
+        }
+    }
+
+    pub(super) fn show_own_cycle(&mut self, pod: &NamespacedName, model: &Model) {
+        self.own_cycle = OwnCycle::of(pod, &model.view);
+    }
+
     fn pod_of_focused_pane(&self, model: &Model) -> Option<NamespacedName> {
-        let view = &model.view;
+        let view = self.view_for(self.focused(), model);
         let target = self.target(model);
         let of_target = target.and_then(|subject| subject.pod_in(view));
         match (self.focused(), target) {
@@ -196,6 +226,7 @@ impl Workspace {
     /// the pod that has just failed, or else to the next pod.
     pub(super) fn follow_step(&mut self, old: &SessionView, model: &Model) {
         self.following.on_step(self.selected.as_ref());
+        self.own_cycle = None;
         let view = &model.view.scheduler;
         let Some(trace) = &view.cycle else { return };
 
@@ -218,9 +249,10 @@ impl Workspace {
     }
 
     /// Selects a subject, which the details then show.
-    pub(super) fn select(&mut self, subject: Subject) {
-        self.selected = Some(subject);
+    pub(super) fn select(&mut self, subject: Subject, model: &Model) {
         self.following = Following::Choice;
+        self.follow_pod(&subject, model);
+        self.selected = Some(subject);
     }
 
     /// Returns the selection, unless it is left over from another pane or row: the focused pane has none if its
@@ -233,7 +265,7 @@ impl Workspace {
     /// Returns the target, with what decides the commands that apply to it.
     pub(super) fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         Selection {
-            view: &model.view,
+            view: self.view_for(self.focused(), model),
             subject: self.target(model),
             pod: self.pod.as_ref(),
             pane: self.focused(),
@@ -387,6 +419,7 @@ impl Workspace {
     pub(super) fn open_details(&mut self, subject: Subject, model: &Model) {
         self.n_details_opened += 1;
         self.following = Following::Choice;
+        self.follow_pod(&subject, model);
         self.reveal(PaneId::Details, &subject, model);
         if self.focused() != PaneId::Details || self.selected.as_ref() != Some(&subject) {
             self.jumps.record(self.location());
@@ -409,7 +442,7 @@ impl Workspace {
             return;
         };
 
-        let (id, subject) = match (hit.value(Field::Node).map(Str::from), trace.phase) {
+        let (id, subject) = match (hit.value(Field::Node).map(Str::from), trace.phases.last()) {
             (Some(node), Phase::Filter) => {
                 (PaneId::Matrix, Subject::Cell { node, plugin, kind: CellKind::Filter })
             }
@@ -438,8 +471,7 @@ impl Workspace {
         let view = &model.view;
         let is_paused = view.run_state == RunState::Paused;
         let of_pane = |id: PaneId, width| {
-            let cx = model.pane_cx(self.selected.as_ref(), &self.visible, id == self.focused());
-            let content = self.panes[id.index()].content(width, &cx);
+            let content = self.panes[id.index()].content(width, &self.cx_for(id, model));
             if is_paused { content } else { self.heights.hold(id, content, model.now) }
         };
 
@@ -464,8 +496,13 @@ impl Workspace {
     ) -> (Vec<String>, bool) {
         let mut buf = Buffer::empty(area);
         let subject = self.subject_of(id, model);
-        let cx =
-            Cx { jobs: None, pod: self.pod.as_ref(), ..model.pane_cx(subject.as_ref(), &self.visible, true) };
+        let view = OwnCycle::view_for(self.own_cycle.as_ref(), id, &model.view);
+        let cx = Cx {
+            view,
+            jobs: None,
+            pod: self.pod.as_ref(),
+            ..model.pane_cx(subject.as_ref(), &self.visible, true)
+        };
         let pane = &mut self.panes[id.index()];
         pane.set_filter(filter);
         pane.render(area, &mut buf, &cx);

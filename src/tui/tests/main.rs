@@ -23,6 +23,7 @@ mod map;
 mod matrix;
 mod navigation;
 mod overlays;
+mod own_cycle;
 mod panes;
 mod pending;
 mod pick_node;

@@ -9,7 +9,7 @@ use std::time::SystemTime;
 use proptest::prelude::*;
 
 use schedscope_api::{NamespacedName, Str};
-use schedscope_scheduler::trace::{CycleOutcome, Phase};
+use schedscope_scheduler::trace::{AfterFailure, CycleOutcome, Phase};
 use schedscope_scheduler::view::View;
 use schedscope_tui::action::Action::{self, *};
 use schedscope_tui::log_lines::{LogLevel, LogLine};
@@ -640,7 +640,7 @@ fn every_status_code_is_distinguishable_without_color() {
 fn failed_and_skipped_cycles_are_described() {
     let outcomes = [
         (
-            CycleOutcome::Error { message: String::from("binding rejected") },
+            CycleOutcome::Error { message: String::from("binding rejected"), then: AfterFailure::Requeued },
             "failed, will be retried: binding rejected",
         ),
         (CycleOutcome::Skipped { reason: String::from("the pod is going") }, "skipped: the pod is going"),
@@ -648,7 +648,7 @@ fn failed_and_skipped_cycles_are_described() {
     for (outcome, description) in outcomes {
         let mut trace = fixture::trace(Stage::Selected);
         trace.outcome = outcome;
-        trace.next = None;
+        trace.phases.finish();
         let view = View { cycle: Some(Arc::new(trace)), ..scheduler(Stage::Selected) };
         assert!(Screen::new(CyclePane::new(), view, 80, 21).text().contains(description));
     }

@@ -13,7 +13,7 @@ fn start() -> Story {
 fn each_phase_takes_one_key_and_shows_its_outcome() {
     let mut story = start();
     story.press("s").sees(&["[Pop]", "shop/search-3", "popped from activeQ"]);
-    story.press("s").sees(&["[PreFilter]", "all 12 nodes will be evaluated"]);
+    story.press("s").sees(&["[PreFilter]", "PreFilter excludes none of 12 nodes"]);
     story.press("s").sees(&["[Filter]", "7 of 12 nodes fit", "untolerated taint"]);
     story.press("s").sees(&["[PreScore]"]);
     story.press("s").sees(&["[Score]", "c-2 leads", "TOTAL"]);

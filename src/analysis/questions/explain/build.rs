@@ -205,7 +205,7 @@ fn headline(pod: &Pod, status: PodStatus, evaluation: &PodEvaluation) -> String 
             Some(current) if current == node => format!("it would be placed on {node} again now"),
             _ => format!("it would be placed on {node} now"),
         },
-        CycleOutcome::Error { message } | CycleOutcome::Unschedulable { message, .. } => message.clone(),
+        CycleOutcome::Error { message, .. } | CycleOutcome::Unschedulable { message, .. } => message.clone(),
         _ => cycle_status_line(&evaluation.trace, DecisionMode::Applied),
     };
 
@@ -279,7 +279,7 @@ fn queue(view: &View, location: &PodLocation<'_>) -> Option<QueueReport> {
 fn attempt(evaluation: &PodEvaluation) -> AttemptReport {
     let (outcome, message) = match &evaluation.trace.outcome {
         CycleOutcome::Unschedulable { message, .. } => (AttemptOutcome::Unschedulable, message.clone()),
-        CycleOutcome::Error { message } => (AttemptOutcome::Error, message.clone()),
+        CycleOutcome::Error { message, .. } => (AttemptOutcome::Error, message.clone()),
         CycleOutcome::Skipped { reason } => (AttemptOutcome::Error, reason.clone()),
         _ => (AttemptOutcome::Fits, String::new()),
     };
@@ -377,7 +377,7 @@ fn nodes(evaluation: &PodEvaluation) -> Vec<NodeReport> {
         let verdict = trace.filter.as_ref().and_then(|filter| filter.verdicts.get(i));
         let (verdict, refused_by) = match verdict {
             Some(NodeVerdict::Feasible) => (FilterVerdict::Feasible, None),
-            Some(NodeVerdict::Rejected(status)) => {
+            Some(NodeVerdict::Rejected(status) | NodeVerdict::Failed(status)) => {
                 let first = node.rejections.iter().find(|rejection| rejection.plugin == status.plugin());
                 let is_for_nominated = first.is_some_and(|first| first.is_for_nominated);
                 (
@@ -389,7 +389,9 @@ fn nodes(evaluation: &PodEvaluation) -> Vec<NodeReport> {
             None if trace.filter.is_none() && by_pre_filter.is_some() => {
                 (FilterVerdict::Rejected, by_pre_filter.clone())
             }
-            Some(NodeVerdict::NotEvaluated) | None => (FilterVerdict::NotEvaluated, None),
+            Some(NodeVerdict::OutsidePlacement | NodeVerdict::NotEvaluated) | None => {
+                (FilterVerdict::NotEvaluated, None)
+            }
         };
         NodeReport {
             node: node.node.to_string(),

@@ -168,6 +168,8 @@ pub enum AttemptOutcome {
 pub enum ChosenBy {
     /// No other node is feasible.
     OnlyFeasible,
+    /// The profile has no Score plugins, so the search ended at the first feasible node.
+    FirstFeasible,
     /// It is the nominated node of the pod.
     Nominated,
     /// Opportunistic batching proposed it.

@@ -54,6 +54,7 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
         node: chosen.host.to_string(),
         by: match chosen.reason {
             SelectionReason::OnlyFeasible => ChosenBy::OnlyFeasible,
+            SelectionReason::FirstFeasible => ChosenBy::FirstFeasible,
             SelectionReason::Nominated => ChosenBy::Nominated,
             SelectionReason::BatchHint => ChosenBy::BatchHint,
             SelectionReason::HighestTotal => ChosenBy::HighestTotal,

@@ -40,7 +40,15 @@ pub(super) fn explain_decision(
     let key = trace.pod_key();
     let mut explanation = explain_with_trace(before, &key, node, Some(trace))?;
 
-    let when = format!("in cycle {} at {}", trace.number, trace.started.to_rfc3339());
+    // Next to the dates of a dump, a simulated one could put a binding before the pod's creation.
+    let in_cycle = |number: u64, at: Time| {
+        if sandbox.inventory().has_unrelated_clock() {
+            format!("in cycle {number}")
+        } else {
+            format!("in cycle {number} at {}", at.to_rfc3339())
+        }
+    };
+    let when = in_cycle(trace.number, trace.started);
     let selected = trace.selected_node();
     // The trace of a binding cycle ends early if a snapshot or another binding follows it at once.
     let is_bound = selected.is_some() && selected == bound_to;
@@ -57,7 +65,7 @@ pub(super) fn explain_decision(
                 format!("Pod {key} was rejected {when}: {}", as_clause(cause)),
             )
         }
-        (CycleOutcome::Error { message }, _) => (
+        (CycleOutcome::Error { message, .. }, _) => (
             DecisionOutcome::Error,
             PodStatus::Error,
             format!("Scheduling pod {key} failed {when}: {message}"),
@@ -68,8 +76,7 @@ pub(super) fn explain_decision(
         }
         (_, Some(node)) if is_bound => {
             // A cycle that is stepped, or waits at Permit, binds long after its start.
-            let at = bound_at.unwrap_or(trace.started).to_rfc3339();
-            let when = format!("in cycle {} at {at}", trace.number);
+            let when = in_cycle(trace.number, bound_at.unwrap_or(trace.started));
             (DecisionOutcome::Bound, PodStatus::Placed, format!("Pod {key} was bound to {node} {when}"))
         }
         (_, Some(node)) => {
@@ -96,9 +103,9 @@ pub(super) fn explain_decision(
     if let Some(earlier) = preemption
         && let Some(victims) = victims(earlier)
     {
-        let number = earlier.number;
-        let time = earlier.started.to_rfc3339();
-        summary.remarks.push(format!("It was nominated in cycle {number} at {time}: {victims}."));
+        summary
+            .remarks
+            .push(format!("It was nominated {}: {victims}.", in_cycle(earlier.number, earlier.started)));
     }
     if let Some(real) = trace.real_node() {
         summary.remarks.push(format!("That cycle scheduled it again on a fork. Its real node is {real}."));

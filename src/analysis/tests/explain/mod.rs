@@ -313,8 +313,8 @@ fn missing_scores_explain_why() {
 #[test]
 fn verdict_is_updated_after_each_phase() {
     let verdict = |stage| traces::cycle_status_line(&trace(stage), DecisionMode::Applied);
-    assert_eq!(verdict(Stage::Popped), "popped from activeQ after 400ms; 12 nodes to evaluate");
-    assert_eq!(verdict(Stage::PreFiltered), "all 12 nodes will be evaluated");
+    assert_eq!(verdict(Stage::Popped), "popped from activeQ; 12 nodes in the snapshot");
+    assert_eq!(verdict(Stage::PreFiltered), "PreFilter excludes none of 12 nodes");
     assert_eq!(verdict(Stage::Filtered), "3 of 12 nodes fit");
     assert_eq!(verdict(Stage::Scored), "b-1 leads with 419, 11 ahead of c-2");
     assert_eq!(verdict(Stage::Selected), "b-1 wins by 11 points over c-2");

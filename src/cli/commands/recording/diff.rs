@@ -205,6 +205,7 @@ fn score_diff_text(own: &NodeScoreSummary, other: &NodeScoreSummary) -> String {
 const fn selection_text(selection: SelectionReason) -> &'static str {
     match selection {
         SelectionReason::OnlyFeasible => "the only feasible node",
+        SelectionReason::FirstFeasible => "the first feasible node",
         SelectionReason::Nominated => "the nominated node",
         SelectionReason::BatchHint => "reused the ranking of the previous cycle",
         SelectionReason::HighestTotal => "the highest total score",

@@ -7,7 +7,7 @@ use schedscope_scheduler::trace::Phase;
 
 /// Steps until a phase has run, and returns the rows of the entry with this key.
 fn rows_after(rig: &mut Rig, phase: Phase, key: &str) -> Vec<String> {
-    while rig.view().cycle.is_none_or(|trace| trace.phase < phase) {
+    while rig.view().cycle.is_none_or(|trace| trace.phases.last() < phase) {
         assert!(rig.sandbox().step_phase(), "the cycle ends before {phase}");
     }
     let trace = rig.view().cycle.expect("a cycle");

@@ -103,7 +103,10 @@ fn extender_error_fails_the_cycle_unless_ignorable() {
         } else {
             let message =
                 "failed filter with extender at URL http://alpha.example.com/ext/filter, code 500".to_owned();
-            assert_eq!(outcome, CycleOutcome::Error { message });
+            assert_eq!(
+                outcome,
+                CycleOutcome::Error { message, then: schedscope_scheduler::trace::AfterFailure::Requeued }
+            );
         }
     }
 }
@@ -135,7 +138,7 @@ fn stepping_waits_for_the_response_of_each_extender() {
     }
     let trace = scheduler.view().cycle.unwrap();
     assert_eq!(trace.filter.as_ref().unwrap().n_feasible(), 1);
-    assert_eq!(trace.next, Some(schedscope_scheduler::trace::Phase::Select));
+    assert_eq!(trace.phases.next(), Some(schedscope_scheduler::trace::Phase::Select));
 }
 
 #[test]

@@ -177,7 +177,14 @@ fn waiting_plugin_is_polled_when_a_watched_kind_changes() {
     assert_eq!(calls, [2, 2, 2]);
     assert_eq!(scheduler.view().binding.len(), 3, "p1 is being bound, the others still wait");
     assert_eq!(
-        scheduler.trace_of(&NamespacedName::new("default", "p1")).unwrap().next.unwrap().as_str(),
+        scheduler
+            .trace_of(&NamespacedName::new("default", "p1"))
+            .unwrap()
+            .phases
+            .running()
+            .unwrap()
+            .0
+            .as_str(),
         "Bind"
     );
 }

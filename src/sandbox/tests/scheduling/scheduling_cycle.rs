@@ -97,7 +97,7 @@ fn stepping_pauses_after_every_phase() {
     let mut sandbox = sandbox(&(node("a", "4") + &node("b", "4") + &pod("web", "1", "", "")));
     let mut phases = Vec::new();
     while sandbox.step_phase() {
-        phases.push(sandbox.scheduler().view().cycle.unwrap().phase);
+        phases.push(sandbox.scheduler().view().cycle.unwrap().phases.last());
     }
     use Phase::{
         Assume, Bind, Filter, Permit, Pop, PostBind, PreBind, PreFilter, PreScore, Reserve, Score, Select,
@@ -107,7 +107,7 @@ fn stepping_pauses_after_every_phase() {
     assert_eq!(phases, expected);
     let trace = sandbox.scheduler().view().cycle.unwrap();
     assert!(matches!(&trace.outcome, CycleOutcome::Bound { .. }));
-    assert_eq!(trace.next, None);
+    assert!(trace.phases.is_over());
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn nothing_has_changed_before_assume() {
         sandbox.step_phase();
     }
     let view = sandbox.scheduler().view();
-    assert_eq!(view.cycle.unwrap().next, Some(Phase::Assume));
+    assert_eq!(view.cycle.unwrap().phases.next(), Some(Phase::Assume));
     assert!(view.nodes.iter().all(|node| node.pods().is_empty()));
     sandbox.step_phase();
     assert_eq!(sandbox.scheduler().view().counts.assigned, 1, "Assume counts the pod on its node");

@@ -26,15 +26,15 @@ saved_struct!(SlowCall { returns_at, status });
 #[derive(Clone, Debug, Default)]
 struct SlowCalls(BTreeMap<&'static str, SlowCall>);
 
-impl RulePlugin {
-    fn slow_call(&self, state: &CycleState) -> Option<SlowCall> {
-        state.read::<SlowCalls>()?.0.get(self.name).cloned()
+impl SlowCalls {
+    fn read(state: &CycleState, rule: &str) -> Option<SlowCall> {
+        state.read::<Self>()?.0.get(rule).cloned()
     }
 
-    fn store_slow_call(&self, state: &mut CycleState, call: SlowCall) {
-        let mut calls = state.read::<SlowCalls>().cloned().unwrap_or_default();
-        calls.0.insert(self.name, call);
-        state.write(self.name, calls);
+    fn write(state: &mut CycleState, rule: &'static str, call: SlowCall) {
+        let mut calls = state.read::<Self>().cloned().unwrap_or_default();
+        calls.0.insert(rule, call);
+        state.write(rule, calls);
     }
 }
 
@@ -68,7 +68,7 @@ impl PreBindPlugin for RulePlugin {
             return PreBindProgress::Done(Status::error(reason));
         }
 
-        let call = self.slow_call(state).unwrap_or_else(|| {
+        let call = SlowCalls::read(state, self.name).unwrap_or_else(|| {
             let response = self.call_in_binding_cycle(handle, pod, node_name);
             let returns_at = handle.now.saturating_add(response.duration.unwrap_or_default());
             SlowCall { returns_at, status: response.status }
@@ -78,7 +78,7 @@ impl PreBindPlugin for RulePlugin {
         }
 
         let wake_at = Some(call.returns_at);
-        self.store_slow_call(state, call);
+        SlowCalls::write(state, self.name, call);
         PreBindProgress::Pending { wake_at }
     }
 }
@@ -92,7 +92,7 @@ impl SavePlugin for RulePlugin {
         _: &Str,
         writer: &mut StateWriter,
     ) -> Value {
-        self.slow_call(state).map_or(Value::Null, |call| call.save(writer))
+        SlowCalls::read(state, self.name).map_or(Value::Null, |call| call.save(writer))
     }
 
     fn restore(
@@ -102,7 +102,7 @@ impl SavePlugin for RulePlugin {
         saved: &Value,
         reader: &StateReader<'_>,
     ) -> Result<(), RestoreError> {
-        self.store_slow_call(state, SlowCall::restore(saved, reader)?);
+        SlowCalls::write(state, self.name, SlowCall::restore(saved, reader)?);
         Ok(())
     }
 }

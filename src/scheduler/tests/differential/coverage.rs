@@ -74,8 +74,13 @@ impl Coverage {
 
     fn add_filter(&mut self, filter: &FilterTrace) {
         let rejections = filter.verdicts.iter().filter_map(|verdict| match verdict {
-            NodeVerdict::Rejected(status) => Some((status.is_error(), status.plugin())),
-            NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
+            NodeVerdict::Rejected(status) | NodeVerdict::Failed(status) => {
+                Some((status.is_error(), status.plugin()))
+            }
+            NodeVerdict::Feasible
+            | NodeVerdict::Excluded
+            | NodeVerdict::OutsidePlacement
+            | NodeVerdict::NotEvaluated => None,
         });
         for (is_error, plugin) in rejections.collect::<BTreeSet<_>>() {
             self.0.insert(format!("{} {plugin}", if is_error { "error from" } else { "rejected by" }));

@@ -295,7 +295,7 @@ impl Builder {
                 return of_cycle;
             }
 
-            let of_phase = format!("{of_cycle}-{}", trace.phase.as_str().to_lowercase());
+            let of_phase = format!("{of_cycle}-{}", trace.phases.last().as_str().to_lowercase());
             if self.ids.insert(of_phase.clone()) {
                 return of_phase;
             }

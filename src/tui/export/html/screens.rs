@@ -64,7 +64,8 @@ impl Screens {
 
     /// Announces the cycle that the next screens show.
     pub(super) fn set_cycle(&mut self, trace: Option<&CycleTrace>) {
-        let n_stages = |trace: &CycleTrace| STAGES.iter().filter(|phase| **phase <= trace.phase).count();
+        let n_stages =
+            |trace: &CycleTrace| STAGES.iter().filter(|phase| **phase <= trace.phases.last()).count();
         let stage = trace.map(|trace| (trace.number, trace.pod_key(), n_stages(trace)));
         if self.stage != stage {
             self.stage = stage;

@@ -4,8 +4,10 @@ use std::ops::Range;
 
 use ratatui::text::{Line, Span};
 
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, Phase};
+use schedscope_scheduler::framework::Code;
+use schedscope_scheduler::trace::{Bypass, CycleTrace, Phase, PhaseResult};
 
+use super::rows::RowResult;
 use crate::panes::Cx;
 use crate::theme::Role;
 use crate::widgets::text;
@@ -17,26 +19,22 @@ const BINDING_CYCLE: &str = " binding cycle: ";
 
 /// Returns the phases that a cycle goes through, as far as known.
 pub(super) fn phases(trace: &CycleTrace) -> Vec<Phase> {
-    let has_failed = trace.post_filter.is_some()
-        || trace.next == Some(Phase::PostFilter)
-        || trace.filter.as_ref().is_some_and(|filter| filter.n_feasible() == 0);
-    let is_cut_short = trace.next.is_none() && !matches!(trace.outcome, CycleOutcome::Bound { .. });
+    let phases = &trace.phases;
+    let is_expected = |phase: Phase| match phase {
+        _ if phases.is_over() || phases.failed().is_some() && phases.last() < Phase::Assume => false,
+        Phase::PostFilter | Phase::WaitOnPermit => false,
+        _ => {
+            !trace.is_resize()
+                || matches!(phase, Phase::PreFilter | Phase::Filter | Phase::Select | Phase::Bind)
+        }
+    };
 
-    Phase::ALL
-        .into_iter()
-        .filter(|phase| match phase {
-            Phase::Pop | Phase::PreFilter | Phase::Filter => true,
-            Phase::PostFilter => has_failed,
-            _ if trace.is_resize() => !has_failed && matches!(phase, Phase::Select | Phase::Bind),
-            Phase::WaitOnPermit => {
-                trace.phase == Phase::WaitOnPermit
-                    || trace.next == Some(Phase::WaitOnPermit)
-                    || trace.permit.iter().flatten().any(|verdict| verdict.status.is_wait())
-            }
-            _ => !has_failed || *phase == trace.phase,
-        })
-        .filter(|phase| !is_cut_short || *phase <= trace.phase)
-        .collect()
+    let is_shown = |phase: &Phase| match phases.get(*phase) {
+        PhaseResult::NotReached => phases.next() == Some(*phase) || is_expected(*phase),
+        PhaseResult::Bypassed(why) => *why != Bypass::NotApplicable,
+        PhaseResult::Running(_) | PhaseResult::Ended(_) => true,
+    };
+    Phase::ALL.into_iter().filter(is_shown).collect()
 }
 
 /// Returns the first of these phases that belongs to the binding cycle, which follows Permit.
@@ -44,11 +42,10 @@ pub(super) fn binding_start(phases: &[Phase]) -> Option<Phase> {
     phases.windows(2).find(|pair| pair[0] == Phase::Permit).map(|pair| pair[1])
 }
 
-/// Returns the phase in which the pod's binding cycle waits for the API server, or else the last one that ran.
-pub(in crate::panes) fn current(trace: &CycleTrace, cx: &Cx<'_>) -> Phase {
-    let mut bindings = cx.view.scheduler.binding.iter();
-    let waiting = bindings.find(|row| !row.waits.is_empty() && row.pod.uid() == trace.uid());
-    waiting.map_or(trace.phase, |row| row.phase)
+/// Returns the phase that is running or at which the attempt was interrupted, or else the last one that ran.
+pub(in crate::panes) fn current(trace: &CycleTrace) -> Phase {
+    let running = trace.phases.running().map(|(phase, _)| phase);
+    running.into_iter().chain(trace.phases.failed()).fold(trace.phases.last(), Phase::max)
 }
 
 /// Returns the pipeline of a cycle, or the usual one before the first cycle, in at most `width` columns.
@@ -63,7 +60,7 @@ pub(in crate::panes) fn line(
 ) -> Line<'static> {
     let usual = Phase::ALL.into_iter().filter(|it| !matches!(it, Phase::PostFilter | Phase::WaitOnPermit));
     let usual: Vec<Phase> = usual.collect();
-    let current = entered.or_else(|| Some(current(trace?, cx)));
+    let current = entered.or(trace.map(current));
     let arrow = format!(" {} ", cx.glyphs.more_right);
     // The form depends only on the width, so that it does not change from one step to the next.
     let separator = if width_of(&usual, &arrow) + BRACKETS <= width { arrow.as_str() } else { " " };
@@ -71,18 +68,25 @@ pub(in crate::panes) fn line(
     let at = shown.iter().position(|phase| Some(*phase) == current).unwrap_or_default();
     let Range { start, end } = window(&shown, at, separator, width);
 
-    let is_unscored = trace.is_some_and(|trace| trace.selection.is_some() && trace.score.is_none());
-    let is_skipped = |phase| is_unscored && matches!(phase, Phase::PreScore | Phase::Score);
     let muted = cx.theme.style(Role::Muted);
     let ellipsis = |is_cut: bool| is_cut.then(|| vec![Span::styled(cx.glyphs.ellipsis, muted)]);
-    let name = |phase: &Phase| match current {
-        Some(current) if *phase == current => {
-            Span::styled(format!("[{phase}]"), cx.theme.style(Role::Accent))
-        }
-        Some(current) if *phase < current && !is_skipped(*phase) => {
-            Span::styled(phase.as_str(), cx.theme.style(Role::Text))
-        }
-        _ => Span::styled(phase.as_str(), muted),
+    let name = |phase: &Phase| {
+        let result = trace.map_or(RowResult::NotReached, |trace| RowResult::of(trace, *phase));
+        let is_current = Some(*phase) == current;
+        let role = match result {
+            RowResult::Ended(Code::Success)
+            | RowResult::Next
+            | RowResult::NotReached
+            | RowResult::Bypassed
+                if is_current =>
+            {
+                Role::Accent
+            }
+            RowResult::Ended(Code::Success) if Some(*phase) < current => Role::Text,
+            RowResult::Ended(Code::Success) | RowResult::Next => Role::Muted,
+            other => other.role().unwrap_or(Role::Text),
+        };
+        Span::styled(if is_current { format!("[{phase}]") } else { phase.to_string() }, cx.theme.style(role))
     };
 
     let binding_start = binding_start(&shown[start..end]);

@@ -17,9 +17,8 @@ use crate::widgets::text;
 /// Maximum number of candidate rows, in addition to the selected candidate.
 const N_CANDIDATES: usize = 30;
 
-pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
+pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>, plugins: Vec<Item>) -> Vec<Item> {
     let Some(post_filter) = &drawer.trace.post_filter else { return Vec::new() };
-    let plugins = drawer.verdicts(Phase::PostFilter);
     let Some(evidence) = &post_filter.evidence else { return plugins };
 
     // The selected candidate comes first, so that its victims are visible in a short pane.
@@ -48,6 +47,11 @@ pub(super) fn post_filter_rows(drawer: &TreeDrawer<'_>) -> Vec<Item> {
     }
 
     items.extend(plugins);
+    if let Some(error) = &post_filter.eviction_error {
+        let message = format!("{} an eviction failed: {error}", drawer.cx.glyphs.error);
+        let line = drawer.line(vec![text::span(message, drawer.style(Role::StatusError))], 1);
+        items.insert(0, TreeItem::new_leaf(RowId::EvictionError, line));
+    }
     items
 }
 

@@ -7,10 +7,11 @@ use schedscope_api::Str;
 use schedscope_api::time::human_duration;
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::framework::runtime::PluginVerdict;
-use schedscope_scheduler::trace::{CycleTrace, Phase};
+use schedscope_scheduler::trace::{CycleTrace, Phase, PhaseResult, WaitsFor};
 
 use super::page::Page;
 use super::{blocked_pods, cycle_state, devices, preemption};
+use crate::panes::cycle::rows::RowResult;
 use crate::panes::sign::Sign;
 use crate::panes::{CellKind, Cx, predicted};
 use crate::theme::{Role, code_role};
@@ -166,6 +167,8 @@ fn rejected_nodes(page: &mut Page, trace: &CycleTrace, plugin: &str) {
     let groups = summary.groups_of(plugin);
     if !filter.reaches(plugin) {
         page.text("Not reached: earlier plugins rejected every node.", Role::Text);
+    } else if let Some((_, error)) = filter.error().filter(|(_, error)| error.plugin() == plugin) {
+        page.text(traces::status_text(error), Role::StatusError);
     } else if groups.is_empty() {
         page.text("Rejected no nodes.", Role::Text);
     }
@@ -231,8 +234,21 @@ fn scores(page: &mut Page, trace: &CycleTrace, plugin: &str) {
 pub(super) fn phase(page: &mut Page, phase: Phase, cx: &Cx<'_>) {
     match &cx.view.scheduler.cycle {
         None => page.text(NO_ATTEMPT, Role::Muted),
-        Some(trace) if phase > trace.phase => page.text("This cycle has not reached this phase.", Role::Text),
-        Some(trace) => phase_outcome(page, trace, phase, cx),
+        Some(trace) => {
+            // The results below describe a success, and a rejection at Filter or PostFilter.
+            let result = trace.phases.get(phase);
+            let is_described = matches!(result, PhaseResult::Ended(status)
+                if status.is_success() || status.is_rejected() && matches!(phase, Phase::Filter | Phase::PostFilter));
+            if !is_described {
+                page.text(
+                    traces::why_not_run(trace, phase),
+                    RowResult::of(trace, phase).role().unwrap_or(Role::Text),
+                );
+            }
+            if matches!(result, PhaseResult::Ended(_) | PhaseResult::Running(_)) {
+                phase_outcome(page, trace, phase, cx);
+            }
+        }
     }
     page.heading(format!("about {phase}"));
     page.text(phase_description(phase), Role::Muted);
@@ -243,7 +259,7 @@ fn phase_outcome(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>)
         Phase::Pop => {
             page.item("pod", trace.pod_key().to_string());
             page.item("from", trace.popped_from.as_str());
-            page.item("after", human_duration(trace.queued_for));
+            page.item("queued for", human_duration(trace.queued_for));
             page.item("attempt", trace.attempt.to_string());
             page.item("nodes", trace.nodes().len().to_string());
         }
@@ -263,7 +279,9 @@ fn phase_outcome(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>)
         _ => {}
     }
 
-    if !trace.verdicts(phase).is_empty() {
+    if !trace.verdicts(phase).is_empty()
+        && trace.phases.get(phase) != &PhaseResult::Running(WaitsFor::Evictions)
+    {
         page.heading("results");
         results(page, trace, phase, cx);
     }
@@ -311,12 +329,7 @@ fn results(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>) {
         return;
     }
     for verdict in trace.verdicts(phase) {
-        let code = verdict.status.code();
-        let label = match verdict.status.message() {
-            message if message.is_empty() => code.to_string(),
-            message => format!("{code}: {message}"),
-        };
-        page.item_in(verdict.plugin, label, code_role(code));
+        page.item_in(verdict.plugin, traces::status_text(&verdict.status), code_role(verdict.status.code()));
     }
 }
 

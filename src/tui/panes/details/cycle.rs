@@ -8,6 +8,7 @@ use schedscope_scheduler::view::View;
 
 use super::page::Page;
 use super::{attempt, cycle_state, input, pod, preemption};
+use crate::panes::cycle::pipeline;
 use crate::panes::log::{outcome_role, outcome_text};
 use crate::panes::{Cx, PaneId, names, predicted};
 use crate::theme::Role;
@@ -56,8 +57,9 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
     attempt::rejections(page, trace, cx);
 
     if !trace.outcome.is_final() {
-        page.heading(trace.phase.as_str());
-        page.text(attempt::phase_description(trace.phase), Role::Muted);
+        let phase = pipeline::current(trace);
+        page.heading(phase.as_str());
+        page.text(attempt::phase_description(phase), Role::Muted);
     }
 
     page.heading("pod");

@@ -6,7 +6,7 @@ use schedscope_debugger::calls::{
 };
 use schedscope_scheduler::framework::call_observer::Method;
 use schedscope_scheduler::framework::{Code, Status};
-use schedscope_scheduler::trace::Phase;
+use schedscope_scheduler::trace::{NodeVerdict, Phase, Shortcut};
 use schedscope_session::RunState;
 
 use super::panel::{Body, Panel, PanelRow, is_predicted, labeled, span, table};
@@ -43,9 +43,10 @@ impl Panel for CallsPanel {
         let body = match (call_log(cx), self.n_before) {
             (Some(log), Some(n_before)) => match CurrentCall::at(n_before, cx) {
                 Some(current) => calls(current, &key, width, cx),
-                None => {
-                    summarized(format!("no more calls up to {}: {key} runs the next phase", log.trace.phase))
-                }
+                None => summarized(format!(
+                    "no more calls up to {}: {key} runs the next phase",
+                    log.trace.phases.last()
+                )),
             },
             (Some(log), None) => overview(log, &key, cx),
             (None, _) if cx.view.run_state != RunState::Paused && cx.view.live.is_none() => {
@@ -61,7 +62,7 @@ impl Panel for CallsPanel {
 
     fn folded_rows(&self, width: usize, cx: &Cx<'_>) -> Vec<PanelRow> {
         let log = if self.n_before.is_none() { call_log(cx) } else { None };
-        let phase = log.and_then(|log| log.phases.get(&pipeline::current(&log.trace, cx)));
+        let phase = log.and_then(|log| log.phases.get(&pipeline::current(&log.trace)));
         let calls = phase.into_iter().flat_map(|phase| &phase.calls);
         table(&COLUMNS, calls.map(|call| cells(call, false, width, cx)), width, cx).1
     }
@@ -76,7 +77,7 @@ impl Panel for CallsPanel {
 }
 
 fn overview(log: &CallLog, key: &str, cx: &Cx<'_>) -> Body {
-    let current = Some(pipeline::current(&log.trace, cx)).filter(|phase| *phase != Phase::Pop);
+    let current = Some(pipeline::current(&log.trace)).filter(|phase| *phase != Phase::Pop);
 
     let mut rows = Vec::new();
     for (phase, calls) in &log.phases {
@@ -143,15 +144,14 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
     {
         let n_called = calls.listed_nodes.len() + calls.omitted_nodes.len();
         let n_saved = filter.verdicts.len().saturating_sub(n_called);
-        let why = match &filter.nominated_node {
-            Some(node) if filter.node_hint.as_ref() == Some(node) => {
-                format!("the hint {node} passed")
-            }
-            Some(node) => format!("the nominated node {node} passed"),
+        let why = match &filter.shortcut {
+            Some(Shortcut::Hint(node)) => format!("the hint {node} passed"),
+            Some(Shortcut::Nominated(node)) => format!("the nominated node {node} passed"),
+            None if filter.error().is_some() => "the search ended with an error".to_owned(),
             None if trace.verdicts(Phase::PreFilter).iter().any(|it| it.node_names.is_some()) => {
                 "PreFilterResult restricts the search".to_owned()
             }
-            None if trace.cycle_state.pod_group_cycle.is_some() => {
+            None if filter.verdicts.contains(&NodeVerdict::OutsidePlacement) => {
                 "the placement restricts the search".to_owned()
             }
             None => "the search ended before them".to_owned(),
@@ -161,7 +161,7 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
         }
 
         if filter.node_hint.is_some() {
-            lines.push("the previous pod's node is full, so its ranking gives a hint".to_owned());
+            lines.push("same signature as the last pod: its ranking gives a hint".to_owned());
         } else if filter
             .search
             .is_some_and(|it| it.n_feasible == filter.n_to_find && n_called > it.n_processed)

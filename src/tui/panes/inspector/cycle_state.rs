@@ -128,9 +128,9 @@ impl Panel for CycleStatePanel {
         let counts = counts.unwrap_or_default();
         let of_plugins = entries.iter().map(|it| cells(it, &counts, has_copy, cx));
         let (heading, mut lines) = table(columns, of_plugins.chain([initial_cells(has_copy, cx)]), width, cx);
-        let initial = lines.pop().map(|line| line.changed(trace.phase == Phase::Pop));
+        let initial = lines.pop().map(|line| line.changed(trace.phases.last() == Phase::Pop));
 
-        let last_phase = log.and_then(|log| log.phases.get(&trace.phase));
+        let last_phase = log.and_then(|log| log.phases.get(&trace.phases.last()));
         let mut rows = Vec::new();
         for (entry, line) in entries.iter().zip(lines) {
             let (is_written, is_read) = match current {
@@ -169,8 +169,8 @@ fn summary(trace: &CycleTrace, entries: &[Entry], current: Option<CurrentCall<'_
             format!("a copy for {node}: {n_copied} copied, {} shared", n_keys - n_copied)
         }
         Some(call) => format!("{keys} after this {}", call.method),
-        None if trace.next.is_none() => format!("discarded when the cycle ended, with {keys}"),
-        None => format!("{keys} after {}", trace.phase),
+        None if trace.phases.is_over() => format!("discarded when the cycle ended, with {keys}"),
+        None => format!("{keys} after {}", trace.phases.last()),
     }
 }
 
@@ -274,8 +274,8 @@ fn skips(trace: &CycleTrace, current: Option<CurrentCall<'_>>, width: usize, cx:
             return None;
         }
 
-        let is_changed =
-            current.map_or(trace.phase == phase, |it| it.call.method == method && is_skip(&it.call.result));
+        let is_changed = current
+            .map_or(trace.phases.last() == phase, |it| it.call.method == method && is_skip(&it.call.result));
         let names = names::plugins(&plugins, width.saturating_sub(label.len()));
         let spans = vec![span(label, Role::Label, cx), span(names, Role::Muted, cx)];
         Some(PanelRow::new(spans).changed(is_changed))

@@ -7,7 +7,7 @@ use schedscope_api::Str;
 use schedscope_scheduler::framework::Snapshot;
 use schedscope_scheduler::internals::Zone;
 use schedscope_scheduler::sampling::{NodeSampling, SamplingRule};
-use schedscope_scheduler::trace::{NodeVerdict, Phase, SearchExtent};
+use schedscope_scheduler::trace::{Phase, SearchExtent, Shortcut};
 
 use super::panel::{Body, Panel, PanelRow, labeled, span};
 use crate::panes::Cx;
@@ -47,7 +47,7 @@ impl Panel for OrderPanel {
         rows.push(PanelRow::new(match filter {
             Some(filter) if is_narrowed => {
                 let nodes = snapshot.list().iter().zip(&filter.verdicts);
-                let searched = nodes.filter(|(_, verdict)| !matches!(verdict, NodeVerdict::Excluded));
+                let searched = nodes.filter(|(_, verdict)| verdict.is_candidate());
                 let names = searched.map(|(node, _)| node.name());
                 labeled("only", fitting(names, sampling.n_nodes, available, cx), cx)
             }
@@ -55,14 +55,18 @@ impl Panel for OrderPanel {
         }));
 
         rows.extend(calculation(sampling, cx).into_iter().map(PanelRow::new));
-        let has_just_run = view.cycle.as_ref().is_some_and(|trace| trace.phase == Phase::Filter);
-        let result = search.into_iter().flat_map(|search| result(search, start, snapshot.num_nodes(), cx));
+        let has_just_run = view.cycle.as_ref().is_some_and(|trace| trace.phases.last() == Phase::Filter);
+        let has_error = filter.is_some_and(|filter| filter.error().is_some());
+        let result =
+            search.into_iter().flat_map(|search| result(search, has_error, start, snapshot.num_nodes(), cx));
         rows.extend(result.map(|line| PanelRow::new(line).changed(has_just_run)));
         let workers = "kube-scheduler: in parallel, 16 by default; schedscope: 1";
         rows.push(PanelRow::new(labeled("workers", workers, cx)));
 
-        let summary = match filter.and_then(|filter| filter.nominated_node.as_ref()) {
-            Some(node) => format!("no search: {node} was evaluated first and passed"),
+        let summary = match filter.and_then(|filter| filter.shortcut.as_ref()) {
+            Some(Shortcut::Nominated(node) | Shortcut::Hint(node)) => {
+                format!("no search: {node} was evaluated first and passed")
+            }
             None => format!(
                 "start at index {start}, find {} of {}",
                 sampling.n_to_find(),
@@ -152,12 +156,20 @@ fn calculation(sampling: NodeSampling, cx: &Cx<'_>) -> Vec<Line<'static>> {
 }
 
 /// Returns where a search stopped, and where the next one starts.
-fn result(search: SearchExtent, start: usize, n_nodes: usize, cx: &Cx<'_>) -> [Line<'static>; 2] {
+fn result(
+    search: SearchExtent,
+    has_error: bool,
+    start: usize,
+    n_nodes: usize,
+    cx: &Cx<'_>,
+) -> [Line<'static>; 2] {
     let SearchExtent { sampling, n_feasible, n_processed } = search;
     let n_rejected = n_processed - n_feasible;
-    let n_left = sampling.n_nodes.saturating_sub(n_processed);
-    let searched =
-        format!("{n_feasible} feasible + {n_rejected} rejected = {n_processed}; {n_left} not evaluated");
+    let n_left = sampling.n_nodes.saturating_sub(n_processed + usize::from(has_error));
+    let error = if has_error { "1 Error; " } else { "" };
+    let searched = format!(
+        "{n_feasible} feasible + {n_rejected} rejected = {n_processed}; {error}{n_left} not evaluated"
+    );
     let next = (start + n_processed) % n_nodes.max(1);
     [
         labeled("searched", searched, cx),

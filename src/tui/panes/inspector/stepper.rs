@@ -81,9 +81,9 @@ impl CallStepper {
             Self::Entering { phase, n_steps } => {
                 // The last phases of a bound pod have nothing to step into.
                 let is_bound =
-                    matches!(log.trace.outcome, CycleOutcome::Bound { .. }) && log.trace.next.is_none();
+                    matches!(log.trace.outcome, CycleOutcome::Bound { .. }) && log.trace.phases.is_over();
                 let phase = phase
-                    .unwrap_or_else(|| if is_bound { Phase::Pop } else { pipeline::current(&log.trace, cx) });
+                    .unwrap_or_else(|| if is_bound { Phase::Pop } else { pipeline::current(&log.trace) });
                 let n_earlier: usize = log.phases.range(..phase).map(|(_, it)| it.calls.len()).sum();
                 Some(stops.partition_point(|n_before| *n_before < n_earlier) + n_steps)
             }
@@ -139,7 +139,7 @@ impl CallStepper {
         let Some((n_before, log)) = self.sync(cx).zip(call_log(cx)) else { return Outcome::Changed };
         if n_before < n_calls(log) {
             Outcome::Changed
-        } else if log.trace.next.is_some() {
+        } else if !log.trace.phases.is_over() {
             next_phase
         } else {
             let last = stops(log).len().checked_sub(1);

@@ -397,8 +397,13 @@ impl Layer {
             let verdicts = trace.filter.iter().flat_map(|filter| &filter.verdicts).zip(trace.nodes());
             layer.indexes(verdicts.filter(|(other, _)| **other == verdict).map(|(_, node)| node.name()))
         };
-        let [feasible, excluded, skipped] =
-            [NodeVerdict::Feasible, NodeVerdict::Excluded, NodeVerdict::NotEvaluated].map(with_verdict);
+        let [feasible, excluded, outside, skipped] = [
+            NodeVerdict::Feasible,
+            NodeVerdict::Excluded,
+            NodeVerdict::OutsidePlacement,
+            NodeVerdict::NotEvaluated,
+        ]
+        .map(with_verdict);
         let class = Class::new(Sign::Feasible, Some(feasible.len()), "feasible").result("feasible");
         let class = match &trace.score {
             Some(score) => Class { sign: Sign::Score, label: layer.set_scores(score), ..class },
@@ -410,6 +415,11 @@ impl Layer {
         layer.paint_states();
         layer.paint_filter_rejections(trace);
         layer.paint_counted(&excluded, Sign::NotEvaluated, "excluded by PreFilter");
+        layer.paint_counted(&outside, Sign::NotEvaluated, "outside the placement");
+        if let Some((position, error)) = trace.filter.as_ref().and_then(|filter| filter.error()) {
+            let failed = layer.indexes(trace.nodes().get(position).map(|node| node.name()));
+            layer.paint_counted(&failed, Sign::OtherReason, &format!("Error in {}", error.plugin()));
+        }
         layer.paint_counted(&skipped, Sign::NotEvaluated, "not evaluated");
         match trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected()) {
             Some(verdict) => layer.paint_counted(
@@ -417,6 +427,7 @@ impl Layer {
                 Sign::of_plugin(verdict.plugin),
                 &names::rejection(verdict.plugin, &verdict.status),
             ),
+            None if trace.phases.is_over() => layer.paint_counted(&rest, Sign::NotEvaluated, "not evaluated"),
             None => layer.paint_counted(&rest, Sign::NotEvaluated, "not evaluated yet"),
         }
 

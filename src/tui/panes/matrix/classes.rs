@@ -182,12 +182,13 @@ pub(super) fn rank(verdict: &NodeVerdict) -> u8 {
 fn class(verdict: &NodeVerdict) -> Verdict<'_> {
     match verdict {
         NodeVerdict::Feasible => (FEASIBLE, "", &[]),
-        NodeVerdict::Rejected(status) => match status.code() {
-            Code::Unschedulable | Code::Pending => (1, status.plugin(), status.reasons()),
-            Code::UnschedulableAndUnresolvable => (2, status.plugin(), status.reasons()),
-            Code::Success | Code::Error | Code::Wait | Code::Skip => (3, status.plugin(), status.reasons()),
-        },
+        NodeVerdict::Rejected(status) => {
+            let is_unresolvable = status.code() == Code::UnschedulableAndUnresolvable;
+            (if is_unresolvable { 2 } else { 1 }, status.plugin(), status.reasons())
+        }
+        NodeVerdict::Failed(status) => (3, status.plugin(), status.reasons()),
         NodeVerdict::Excluded => (4, "", &[]),
         NodeVerdict::NotEvaluated => (5, "", &[]),
+        NodeVerdict::OutsidePlacement => (6, "", &[]),
     }
 }

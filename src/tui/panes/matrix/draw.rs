@@ -461,32 +461,34 @@ impl Drawer<'_> {
         geometry: &Geometry,
     ) {
         let Some(verdict) = filter.verdicts.get(index) else { return };
-        let rejecter = match verdict {
-            NodeVerdict::Rejected(status) => {
-                filter.plugins.iter().position(|plugin| *plugin == status.plugin())
-            }
-            NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
-        };
-        let was_evaluated = matches!(verdict, NodeVerdict::Feasible | NodeVerdict::Rejected(_));
+        let rejecter =
+            verdict.status().and_then(|status| filter.plugins.iter().position(|it| *it == status.plugin()));
         let sign = match verdict {
             NodeVerdict::Feasible => Sign::Feasible,
             NodeVerdict::Rejected(status) => Sign::of_plugin(status.plugin()),
-            NodeVerdict::Excluded | NodeVerdict::NotEvaluated => Sign::NotEvaluated,
+            NodeVerdict::Failed(_) => Sign::OtherReason,
+            NodeVerdict::Excluded | NodeVerdict::OutsidePlacement | NodeVerdict::NotEvaluated => {
+                Sign::NotEvaluated
+            }
         };
         let (sign, style) = sign.draw(0, self.cx);
 
         for (column, x, width) in &geometry.columns {
-            let code = match (verdict, rejecter) {
-                _ if !was_evaluated => continue,
+            let code = match (verdict.status(), rejecter) {
+                _ if !verdict.is_evaluated() => continue,
                 (_, Some(last)) if *column > last => continue,
-                (NodeVerdict::Rejected(status), Some(last)) if *column == last => status.code(),
+                (Some(status), Some(last)) if *column == last => status.code(),
                 _ => match filter.plugins.get(*column) {
                     Some(plugin) if filter.skipped.contains(plugin) => Code::Skip,
-                    Some(&EXTENDER_NAME) => extenders_code(self.trace, filter),
+                    Some(&EXTENDER_NAME) => extenders_code(filter),
                     _ => Code::Success,
                 },
             };
-            let style = if rejecter == Some(*column) { style } else { self.cx.theme.code(code) };
+            let style = if rejecter == Some(*column) && code != Code::Error {
+                style
+            } else {
+                self.cx.theme.code(code)
+            };
             let symbol = centered(self.cx.glyphs.code(code), *width);
             text::put(buf, *x, line.y, *width, &symbol, style, self.cx.glyphs);
         }

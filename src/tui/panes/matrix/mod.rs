@@ -180,12 +180,9 @@ impl Cache {
             *self.rejected.as_ref()?.1.rows.get(row)?;
         let filter = self.trace.filter.as_ref()?;
 
-        let column = match filter.verdicts.get(index)? {
-            NodeVerdict::Rejected(status) => {
-                filter.plugins.iter().position(|plugin| *plugin == status.plugin())
-            }
-            NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
-        };
+        let status = filter.verdicts.get(index)?.status();
+        let column =
+            status.and_then(|status| filter.plugins.iter().position(|plugin| *plugin == status.plugin()));
         Some((node_name(&self.trace, CellKind::Filter, index), column))
     }
 
@@ -248,7 +245,7 @@ impl Cache {
                 cells.extend(plugins.get(column).map(|plugin| (Rect { x, width, ..line }, cell(plugin))));
             }
             let verdict = self.trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index));
-            if let (CellKind::Filter, Some(NodeVerdict::Rejected(status))) = (kind, verdict) {
+            if let (CellKind::Filter, Some(status)) = (kind, verdict.and_then(NodeVerdict::status)) {
                 cells.push((line, cell(status.plugin())));
             }
         }
@@ -386,10 +383,7 @@ impl MatrixPane {
         let decided = match self.cache.get()?.options.kind {
             CellKind::Filter => {
                 let verdict = trace.filter.as_ref()?.verdicts.get(self.selected_index()?)?;
-                match verdict {
-                    NodeVerdict::Rejected(status) => position(status.plugin()),
-                    NodeVerdict::Feasible | NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
-                }
+                verdict.status().and_then(|status| position(status.plugin()))
             }
             CellKind::Score => {
                 let stats = &self.cache.get()?.stats;
@@ -800,7 +794,7 @@ impl Pane for MatrixPane {
 
         let label = |kind: CellKind, index: usize| match kind {
             CellKind::Filter => Some(match trace.filter.as_ref()?.verdicts.get(index)? {
-                NodeVerdict::Rejected(status) => {
+                NodeVerdict::Rejected(status) | NodeVerdict::Failed(status) => {
                     format!("{} by {}: {}", status.code(), status.plugin(), status.message())
                 }
                 verdict => model::verdict_text(verdict),
@@ -924,7 +918,7 @@ fn empty_message(trace: &CycleTrace, options: &ViewOptions, model: &Model, cx: &
         CellKind::Score if trace.score.is_none() => traces::no_scores(trace),
         CellKind::Filter | CellKind::Score => return Some(String::from("There are no nodes.")),
     };
-    Some(match traces::next_phase(trace) {
+    Some(match trace.phases.next() {
         Some(next) => format!("{why} Press {} for {next}.", cx.key(Action::StepPhase)),
         None => why,
     })

@@ -6,6 +6,7 @@
 use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
+use schedscope_analysis::traces;
 use schedscope_api::Str;
 use schedscope_api::label::ZONE;
 use schedscope_api::objects::Taint;
@@ -112,7 +113,7 @@ impl Model {
         self.rows.retain(|row| {
             let (MatrixRow::Node(index) | MatrixRow::Class { index, .. }) = row;
             let verdict = trace.filter.as_ref().and_then(|filter| filter.verdicts.get(*index));
-            matches!(verdict, Some(NodeVerdict::Rejected(_) | NodeVerdict::Excluded))
+            matches!(verdict, Some(NodeVerdict::Rejected(_) | NodeVerdict::Failed(_) | NodeVerdict::Excluded))
         });
         self
     }
@@ -138,9 +139,7 @@ impl Model {
         match &options.order {
             Order::Visit if options.is_reversed => indexes.reverse(),
             Order::Visit => {}
-            Order::Rejected => {
-                sort(&mut indexes, options, |at| !matches!(verdicts[*at], NodeVerdict::Rejected(_)))
-            }
+            Order::Rejected => sort(&mut indexes, options, |at| verdicts[*at].status().is_none()),
             Order::Name => sort(&mut indexes, options, |at| &**nodes[*at].name()),
             Order::Zone => sort_by_zone(&mut indexes, options.is_reversed, |at| {
                 (zone(Some(&nodes[*at])), &**nodes[*at].name())
@@ -271,7 +270,7 @@ fn result_sort_key<'t>(
     let Some(column) = column else { return (NOT_EVALUATED, Reverse(0), &[]) };
     match verdict {
         NodeVerdict::Feasible => (PASSED, Reverse(0), &[]),
-        NodeVerdict::Rejected(status) => {
+        NodeVerdict::Rejected(status) | NodeVerdict::Failed(status) => {
             let last = filter.plugins.iter().position(|plugin| *plugin == status.plugin());
             match last.map(|last| column.cmp(&last)) {
                 Some(Ordering::Equal) => {
@@ -282,7 +281,9 @@ fn result_sort_key<'t>(
                 Some(Ordering::Less) | None => (PASSED, Reverse(0), &[]),
             }
         }
-        NodeVerdict::Excluded | NodeVerdict::NotEvaluated => (NOT_EVALUATED, Reverse(0), &[]),
+        NodeVerdict::Excluded | NodeVerdict::OutsidePlacement | NodeVerdict::NotEvaluated => {
+            (NOT_EVALUATED, Reverse(0), &[])
+        }
     }
 }
 
@@ -375,6 +376,8 @@ pub(super) fn verdict_text(verdict: &NodeVerdict) -> String {
         NodeVerdict::Feasible => String::from("fits"),
         NodeVerdict::Rejected(status) => names::rejection(status.plugin(), status),
         NodeVerdict::Excluded => String::from("excluded by PreFilter"),
+        NodeVerdict::Failed(status) => traces::status_text(status),
+        NodeVerdict::OutsidePlacement => String::from("outside the placement"),
         NodeVerdict::NotEvaluated => String::from("not evaluated"),
     }
 }

@@ -251,10 +251,7 @@ impl<'t> Filter<'t> {
     }
 
     fn holds(&self, predicate: &Predicate, column: Option<usize>, row: RowData<'_>) -> bool {
-        let status = match row.verdict {
-            Some(NodeVerdict::Rejected(status)) => Some(status),
-            _ => None,
-        };
+        let status = row.verdict.and_then(NodeVerdict::status);
         let reasons = |find: &Find| reasons(status).any(|reason| find.matches([reason]));
 
         match predicate {
@@ -300,7 +297,7 @@ impl<'t> Filter<'t> {
             "unschedulable" => matches!(code, Some(Code::Unschedulable | Code::Pending)),
             "unresolvable" => code == Some(Code::UnschedulableAndUnresolvable),
             "error" => code == Some(Code::Error),
-            "excluded" => row.verdict == Some(&NodeVerdict::Excluded),
+            "excluded" => row.verdict.is_some_and(|verdict| !verdict.is_candidate()),
             "unseen" => row.verdict == Some(&NodeVerdict::NotEvaluated),
             "scored" => row.scored.is_some(),
             "winner" => selection.is_some_and(|selection| selection.host == *row.name),

@@ -136,7 +136,8 @@ fn lesson_shows_its_cluster_beside_the_question() {
 fn every_lesson_opens_with_the_map_or_the_inspector() {
     for lesson in super::course() {
         let screen = Console::open(&lesson.id).screen(120, 36);
-        let pane = if lesson.course == "internals" && lesson.id != "rules" || lesson.id == "sampling" {
+        let is_about_rules = ["rules", "reserve", "permit"].contains(&lesson.id.as_str());
+        let pane = if lesson.course == "internals" && !is_about_rules || lesson.id == "sampling" {
             "inspector"
         } else {
             "nodes"
@@ -195,7 +196,7 @@ fn evidence_is_covered_at_every_size_until_any_answer_is_given() {
         console.command("answer checkout");
         let screen = console.screen(width, height);
         assert!(
-            screen.contains("next pop: default/report-job") && screen.contains("An idle scheduler"),
+            screen.contains("next pop: default/report-job") && screen.contains("Only podBackoffQ"),
             "{screen}"
         );
     }

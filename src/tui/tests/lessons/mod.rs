@@ -249,6 +249,10 @@ fn a_wrong_answer_runs_to_the_evidence_and_gets_the_authors_reason() {
         course.blocks()[1..],
         [
             LessonBlock::Result(Response::Incorrect("small".to_owned()), "large".to_owned()),
+            LessonBlock::AboutGuess(
+                "NodeResourcesFit rejects small: cpu 2 requested, 1 free of 1 (nothing requested). Insufficient cpu."
+                    .to_owned()
+            ),
             LessonBlock::Because("There is room.".to_owned())
         ]
     );
@@ -344,4 +348,50 @@ fn first_lesson_and_the_page_on_internals_name_every_extension_point_in_order() 
         }
         assert!(text.contains("PostFilter") && text.contains("Unreserve") && text.contains("binding cycle"));
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn incorrect_answer_that_names_a_node_or_a_pod_gets_the_evidence_for_it() {
+    let mut n_explained = 0;
+    for lesson in course() {
+        let lessons: Arc<[Lesson]> = Arc::from([lesson.clone()]);
+        let mut course =
+            Course::open(lessons, 0, in_tree_registry(), CourseProgress::default(), None).unwrap();
+        let objects = course.initial().api().objects().clone();
+        let nodes = objects.nodes.iter().map(|(_, node)| node.metadata.name.to_string());
+        let names: Vec<String> =
+            nodes.chain(objects.pods.iter().map(|(key, _)| key.name.to_string())).collect();
+
+        for question in &lesson.questions {
+            let is_wrong = |name: &&String| !question.expect.split(", ").any(|right| right == *name);
+            for name in question.choices.iter().filter(|it| names.contains(it)).filter(is_wrong) {
+                let mut course = course.clone();
+                course.answer(name).unwrap();
+                let blocks = course.blocks();
+                let fact = blocks.iter().find_map(|block| match block {
+                    LessonBlock::AboutGuess(fact) => Some(fact),
+                    _ => None,
+                });
+                assert!(fact.is_some_and(|it| it.contains(name.as_str())), "{}: {name}", lesson.id);
+                n_explained += 1;
+            }
+            course.reveal().unwrap();
+            let _ = course.advance();
+        }
+    }
+    assert!(n_explained > 30, "{n_explained}");
+}
+
+#[test]
+fn node_of_an_incorrect_answer_is_explained_with_its_own_skew() {
+    let spread: Vec<Lesson> = course().into_iter().filter(|lesson| lesson.id == "spread").collect();
+    let mut course =
+        Course::open(spread.into(), 0, in_tree_registry(), CourseProgress::default(), None).unwrap();
+
+    course.answer("node-a1").unwrap();
+
+    // Zone a has 2 pods and zone c none, so one more gives 2 + 1 - 0.
+    let is_fact = |block: &LessonBlock| matches!(block, LessonBlock::AboutGuess(fact) if fact.contains("PodTopologySpread rejects node-a1") && fact.contains("= 3 > maxSkew 1"));
+    assert!(course.blocks().iter().any(is_fact), "{:?}", course.blocks());
 }

@@ -64,7 +64,7 @@ impl ReleaseDecision {
             CycleOutcome::Unschedulable { message, nominated_node: Some(node) } => {
                 Self::preempts(trace, node, message)
             }
-            CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => {
+            CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message, .. } => {
                 Self::Pending(message.clone())
             }
             _ => return None,
