@@ -82,7 +82,13 @@ impl Shown<'_> {
     fn check_failing_phase(&self, found: &mut Violations) {
         // PostFilter follows a failure, and does not cause one.
         let rows = || self.rows.phases.iter().filter(|row| row.phase != Phase::PostFilter);
-        let failing: Vec<Phase> = rows().filter(|row| is_failing(row)).map(|row| row.phase).collect();
+        let mut failing: Vec<Phase> = rows().filter(|row| is_failing(row)).map(|row| row.phase).collect();
+
+        // A member of a pod group that needs preemption is tried on its nominated node as well, and can fail there.
+        let is_tried_on = self.has_trials() && self.row(Phase::PostFilter).is_some();
+        if is_tried_on && failing.len() == 2 && failing[0] <= Phase::Filter && failing[1] >= Phase::Assume {
+            failing.remove(0);
+        }
 
         let is_skipped =
             self.attempt.event.as_ref().is_some_and(|event| event.note.starts_with("skip schedule"));
@@ -91,8 +97,6 @@ impl Shown<'_> {
             found.push((1, format!("failing phases {failing:?} after {:?}", self.attempt.event)));
         }
 
-        // A member of a pod group that needs preemption is tried on its nominated node as well.
-        let is_tried_on = self.has_trials() && self.row(Phase::PostFilter).is_some();
         let is_done = |row: &&PhaseRow| matches!(row.result, RowResult::Ended(_) | RowResult::Running);
         if let Some(first) = failing.first().filter(|_| !is_tried_on)
             && let Some(later) = rows().filter(|row| row.phase > *first).find(is_done)
