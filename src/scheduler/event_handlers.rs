@@ -225,6 +225,7 @@ impl Scheduler {
 
         // The event of its own assignment can still move the pod in the queue.
         if was_pending {
+            self.collect_moves();
             self.record_stage(&old.key(), PodStage::Removed);
         }
     }

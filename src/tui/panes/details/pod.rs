@@ -95,7 +95,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         && cycle.pod_key() == *key
     {
         let verdict = traces::cycle_status_line(cycle, predicted::cycle_decision(cycle.number, cx));
-        page.text(format!("Cycle {}: {verdict}.", cycle.number), Role::Text);
+        page.text(format!("Cycle {}: {}.", cycle.number, verdict.trim_end_matches('.')), Role::Text);
     }
 
     if let Some(message) = last_message(&location, pod, cx) {
