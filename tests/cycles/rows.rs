@@ -128,7 +128,9 @@ impl Shown<'_> {
             found.push((2, format!("Bind says {bind:?} after {:?}", attempt.event)));
         }
 
-        if attempt.has_failed_eviction && !rows.verdict.contains("failed") {
+        // Synchronous evictions have one result, when the last of them has returned.
+        let is_evicting = self.row(Phase::PostFilter).is_some_and(|row| row.result == RowResult::Running);
+        if attempt.has_failed_eviction && !is_evicting && !rows.verdict.contains("failed") {
             found.push((2, format!("an eviction has failed, but: {}", rows.verdict)));
         }
     }
