@@ -57,6 +57,16 @@ impl Attempt {
         self.calls.iter().filter(move |call| call.method == method)
     }
 
+    /// Returns whether a plugin was called in the last Filter pass over any node.
+    pub fn is_in_a_last_pass(&self, plugin: &str) -> bool {
+        let calls: Vec<&CallFact> = self.calls_of(Method::Filter).collect();
+        let begins_pass = |call: &CallFact, node| call.plugin == calls[0].plugin && call.node == node;
+        calls.iter().enumerate().any(|(at, call)| {
+            call.plugin == plugin
+                && !calls[at + 1..].iter().any(|later| begins_pass(later, call.node.clone()))
+        })
+    }
+
     /// Returns the last call of a plugin's method, on a node if one is given.
     pub fn last_call(&self, method: Method, plugin: &str, node: Option<&str>) -> Option<&CallFact> {
         self.calls_of(method)

@@ -2,6 +2,7 @@
 
 use schedscope_analysis::traces::{ResultPhase, plugin_result};
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::config::Gate;
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::framework::call_observer::Method;
 use schedscope_scheduler::framework::extender::{EXTENDER_NAME, ExtenderVerb};
@@ -256,12 +257,13 @@ impl Shown<'_> {
         match code {
             // The row of a plugin that was not called has the sign of Skip.
             Some(Code::Skip) if returned.is_empty() || self.has_trials() => {}
+            Some(Code::Skip) if note.ends_with("in the last pass") && !attempt.is_in_a_last_pass(plugin) => {}
             Some(code) if !returned.contains(code) => {
                 found
                     .push((5, format!("{phase} of {plugin} has {code} ({note}), but returned {returned:?}")));
             }
             Some(Code::Success) if phase == Phase::PostFilter && attempt.has_failed_eviction => {
-                if self.row(phase).is_some_and(|row| !row.text.starts_with("nominated")) {
+                if !self.scheduler.gates().is_enabled(Gate::SchedulerAsyncPreemption) {
                     found.push((
                         4,
                         format!("{plugin} passes, but the eviction that it waited for has failed"),

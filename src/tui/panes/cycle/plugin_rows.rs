@@ -154,7 +154,10 @@ fn filter_rows(trace: &CycleTrace, filter: &FilterTrace) -> Vec<PluginRow> {
             return extender_row(plugin, &filter.extenders, is_ignored);
         }
         if !filter.reaches(plugin) {
-            return PluginRow::new(plugin, Code::Skip, "not reached");
+            // A node with nominated pods is filtered twice, and its verdict is that of the last pass.
+            let note =
+                if trace.nominated.is_empty() { "not reached" } else { "not reached in the last pass" };
+            return PluginRow::new(plugin, Code::Skip, note);
         }
 
         match rejections.iter().find(|it| it.plugin == plugin) {
