@@ -79,7 +79,7 @@ fn a_victim_that_two_preemptions_select_names_both() {
 fn a_pod_that_waits_for_its_victim_is_not_the_preemptor_of_a_later_one() {
     let mut cluster = with_equal_victims();
     for (preemptor, victim) in [("first", "a"), ("second", "b")] {
-        cluster.now += Duration::from_secs(3);
+        cluster.now += Duration::from_secs(12);
         nominate(&mut cluster, preemptor);
         cluster.mark_as_victim(victim);
         cluster.update(victim, |pod| pod["metadata"]["deletionTimestamp"] = "2026-01-01T03:10:40Z".into());
