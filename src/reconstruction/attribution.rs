@@ -224,7 +224,8 @@ impl<'a> Evidence<'a> {
         nominations.retain(|&nomination| self.is_consistent(nomination, victim));
 
         let is_named_by_events = prefer(&mut nominations, |nomination| self.is_named(nomination, victim));
-        prefer(&mut nominations, |nomination| !self.is_waiting(nomination, victim));
+        let earliest = self.earliest_selection(victim);
+        prefer(&mut nominations, |nomination| !self.is_waiting(nomination, victim, earliest));
         // Only a simulation writes both at one time.
         prefer(&mut nominations, |nomination| {
             !is_named_by_events && self.event(nomination).received == eviction.received
@@ -260,17 +261,25 @@ impl<'a> Evidence<'a> {
         self.events.contains(&preempted_event(&self.event(victim).pod, &self.event(nomination).pod))
     }
 
-    /// Returns whether the nominated pod can be ruled out as the preemptor of `victim`: it was nominated only later,
-    /// had lost its nomination, or was still waiting for an earlier victim to terminate.
-    fn is_waiting(&self, nomination: usize, victim: usize) -> bool {
-        let burst_start = self.burst_starts[victim];
-        if nomination >= burst_start {
-            return self.burst_starts[nomination] != burst_start;
+    /// Returns the first entry after which the scheduler can have selected this victim. Its write can be late, and later
+    /// still while the scheduler has a backlog of writes.
+    fn earliest_selection(&self, victim: usize) -> usize {
+        let eviction = self.event(victim);
+        let is_near = |position: &usize| self.event(*position).distance_to(eviction) <= MAX_WRITE_DELAY;
+        let first_near = (0..victim).rev().take_while(is_near).last().unwrap_or(victim);
+        first_near.min(self.burst_starts[victim])
+    }
+
+    /// Returns whether the nominated pod can be ruled out as the preemptor of `victim`: ever since `earliest`, it has
+    /// been without its nomination, or has waited for an earlier victim to terminate.
+    fn is_waiting(&self, nomination: usize, victim: usize, earliest: usize) -> bool {
+        if nomination >= earliest {
+            return false;
         }
 
         let entry = &self.entries[nomination];
         if self
-            .changes_between(nomination, burst_start)
+            .changes_between(nomination, earliest)
             .any(|later| later.reserved_node() != entry.reserved_node())
         {
             return true;
@@ -278,7 +287,7 @@ impl<'a> Evidence<'a> {
 
         // A pod does not preempt again while a victim of lower priority terminates on its nominated node.
         let on_node = self.victims.get(&self.event(victim).pod.spec.node_name).into_iter().flatten();
-        on_node.take_while(|earlier| **earlier < burst_start).any(|&earlier| {
+        on_node.take_while(|earlier| **earlier < earliest).any(|&earlier| {
             self.event(earlier).pod.priority() < entry.event.pod.priority()
                 && !self.changes_between(earlier, victim).any(|later| later.event.is_end())
         })

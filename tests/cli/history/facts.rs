@@ -91,6 +91,35 @@ fn a_pod_that_waits_for_its_victim_is_not_the_preemptor_of_a_later_one() {
 }
 
 #[test]
+fn a_pod_whose_write_can_be_late_remains_a_possible_preemptor() {
+    for delay in [1_500, 9_000].map(Duration::from_millis) {
+        for is_nomination_late in [true, false] {
+            let mut cluster = with_equal_victims();
+            cluster.create("second", 5, 1000);
+            nominate(&mut cluster, "first");
+
+            if is_nomination_late {
+                cluster.preempt("a");
+                cluster.now += Duration::from_secs(20);
+                cluster.mark_as_victim("b");
+                cluster.now += delay;
+                cluster.reject("second", "n0");
+            } else {
+                // Both victims can be of the first preemption.
+                cluster.mark_as_victim("a");
+                cluster.now += delay;
+                cluster.reject("second", "n0");
+                cluster.mark_as_victim("b");
+            }
+            cluster.delete("b");
+
+            let preemptors = &cluster.finish().json("b")["eviction"]["preemptors"];
+            assert_eq!(*preemptors, json!(["shop/first", "shop/second"]), "{delay:?} {is_nomination_late}");
+        }
+    }
+}
+
+#[test]
 fn an_event_counts_only_if_the_changes_of_both_pods_agree() {
     let mut cluster = with_equal_victims();
     cluster.create("bystander", 5, 1000);
