@@ -58,6 +58,35 @@ fn by_default_live_writes_an_audit_file_and_serve_creates_no_file_or_socket() {
 }
 
 #[test]
+fn serve_is_the_default_scheduler_only_of_a_named_cluster_and_first_logs_its_server() {
+    let cluster = Sandbox::start(1024);
+    let kubeconfig: serde_json::Value =
+        serde_saphyr::from_str(&std::fs::read_to_string(cluster.kubeconfig()).unwrap()).unwrap();
+    let server = kubeconfig["clusters"][0]["cluster"]["server"].as_str().unwrap();
+    let serve = |flag: &str| {
+        let mut command = Command::schedscope();
+        command.args(["serve", "--secure-port=0", "--leader-elect=false", "--profiling=false", flag]);
+        command.env("KUBECONFIG", cluster.kubeconfig()).spawn().unwrap()
+    };
+
+    let refused = serve("-v=2");
+    assert_eq!(refused.wait().code(), Some(2));
+    let message = refused.stderr();
+    assert!(message.contains(server) && message.contains("--context or --kubeconfig"), "{message}");
+
+    for flag in [
+        format!("--context={}", kubeconfig["current-context"].as_str().unwrap()),
+        format!("--kubeconfig={}", cluster.kubeconfig().display()),
+        concat!("--config=", env!("CARGO_MANIFEST_DIR"), "/examples/scheduler.yaml").to_owned(),
+        "--observe".to_owned(),
+    ] {
+        let process = serve(&flag);
+        crate::support::wait::wait_for("the start", || process.stderr().contains("\"Starting "));
+        assert!(process.stderr().lines().next().unwrap().contains(server), "{flag}: {}", process.stderr());
+    }
+}
+
+#[test]
 fn the_sandbox_api_refuses_a_request_above_3_mib() {
     let cluster = Sandbox::start(1024);
     let body = " ".repeat((3 << 20) + 1);

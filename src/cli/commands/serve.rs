@@ -19,7 +19,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::{KubernetesVersion, ObjectStore};
 use schedscope_cluster::absence::GiveWay;
 use schedscope_cluster::clock::now;
-use schedscope_cluster::connect::Connection;
+use schedscope_cluster::connect::{self, Connection};
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::ElectionOptions;
 use schedscope_cluster::login::Login;
@@ -28,6 +28,7 @@ use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_cluster::read_only::ReadOnly;
 use schedscope_files::secret_file;
+use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::view::yaml_documents;
 use schedscope_scheduler::config::{FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::RequestOptions;
@@ -95,24 +96,18 @@ pub(super) fn run(
     let lease_name = election.as_ref().map(|(lease, _)| lease.name.clone()).unwrap_or_default();
 
     start_log(&args.log)?;
-    for (flag, reason) in args.without_effect() {
-        tracing::info!(flag, reason, "Flag has no effect");
-    }
     if let Some(path) = &args.write_config_to {
+        log_flags_without_effect(args);
         write_config(path, &provisional).with_context(|| format!("--write-config-to: {}", path.display()))?;
         return Ok(exit_code::OK);
     }
 
     let metric_filter = args.metrics.filter()?;
+    let connection = select_cluster(args, &provisional)?;
+    log_flags_without_effect(args);
+
     let serving = runtime("serve")?;
     let network = runtime("network")?;
-
-    let kubeconfig = PathBuf::from(&provisional.document.client_connection.kubeconfig);
-    let connection = Connection {
-        kubeconfig: Some(kubeconfig).filter(|path| !path.as_os_str().is_empty()),
-        server: args.master.clone(),
-        ..connection::from_environment()
-    };
     let (cluster, client) = network.block_on(Cluster::connect(&connection, &Login::default()))?;
 
     let (version, configuration, inventory, alternatives) = if args.observe {
@@ -227,6 +222,41 @@ pub(super) fn run(
         (_, is_clean) => tracing::error!(panicked = !is_clean, "The session has ended"),
     }
     Ok(exit_code::LEASE_LOST)
+}
+
+/// Returns the connection to the cluster, and logs its server. Sends no request.
+fn select_cluster(args: &ServeArgs, configuration: &SchedulerConfig) -> anyhow::Result<Connection> {
+    let kubeconfig = PathBuf::from(&configuration.document.client_connection.kubeconfig);
+    let connection = Connection {
+        kubeconfig: Some(kubeconfig).filter(|path| !path.as_os_str().is_empty()),
+        context: args.client.context.clone(),
+        server: args.master.clone(),
+        ..connection::from_environment()
+    };
+    let (_, target) = connect::configure(&connection)?;
+
+    // The current context is whichever cluster the user has last worked on, and nearly all of its pods have this profile.
+    let is_named =
+        connection.kubeconfig.is_some() || connection.context.is_some() || connection.server.is_some();
+    let mut profiles = configuration.document.profiles.iter();
+    let serves_default = profiles.any(|it| it.scheduler_name.as_deref() == Some(DEFAULT_SCHEDULER_NAME));
+    if serves_default && !args.observe && target.is_from_kubeconfig && !is_named {
+        bail!(
+            "not started: serve would become {DEFAULT_SCHEDULER_NAME} of the current context {:?} ({}). \
+             Name the cluster with --context or --kubeconfig, or use --observe, which never writes",
+            target.context,
+            target.server
+        );
+    }
+
+    tracing::info!(server = target.server, context = target.context, "Connecting to the API server");
+    Ok(connection)
+}
+
+fn log_flags_without_effect(args: &ServeArgs) {
+    for (flag, reason) in args.without_effect() {
+        tracing::info!(flag, reason, "Flag has no effect");
+    }
 }
 
 fn start_log(args: &LogArgs) -> anyhow::Result<()> {

@@ -168,9 +168,13 @@ impl ServeArgs {
 #[command(next_help_heading = "Client and queue")]
 pub struct ConfigFieldArgs {
     /// Path to the kubeconfig file, unless --config sets clientConnection.kubeconfig; defaults to KUBECONFIG,
-    /// ~/.kube/config, or the service account when running in a pod
+    /// ~/.kube/config, or the service account when running in a pod. Outside a pod, default-scheduler requires
+    /// this flag or --context
     #[arg(long, value_name = "FILE")]
     pub kubeconfig: Option<PathBuf>,
+    /// Name of the kubeconfig context to use
+    #[arg(long, value_name = "NAME")]
+    pub context: Option<String>,
     /// Maximum requests per second to the API server, unless --config is set; defaults to 50
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub kube_api_qps: Option<f32>,
