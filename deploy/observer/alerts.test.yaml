@@ -126,3 +126,19 @@ tests:
             exp_annotations:
               summary: "The observer is not running or cannot be scraped"
               description: "While it is not running, the decisions of the cluster's scheduler are not recorded."
+
+  - name: a scheduler that stands down alerts at once, and until five minutes after it has resumed
+    interval: 1m
+    input_series:
+      - {series: 'schedscope_standing_down{pod="leader"}', values: 0x4 1x1 0x20}
+      - {series: 'schedscope_standing_down{pod="standby"}', values: 0x30}
+    alert_rule_test:
+      - {alertname: SchedscopeStandingDown, eval_time: 4m, exp_alerts: []}
+      - alertname: SchedscopeStandingDown
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "Another scheduler binds the pods of schedscope's profiles, so schedscope has stopped writing"
+              description: "The log of `schedscope serve` names a pod. Its Scheduled Event names the other scheduler. Stop one of the two."
+      - {alertname: SchedscopeStandingDown, eval_time: 12m, exp_alerts: []}

@@ -1,4 +1,5 @@
-# Example Prometheus alerting rules for the observer. This is a rule file, not a Kubernetes object. To test a change:
+# Example Prometheus alerting rules for the observer and the scheduler. This is a rule file, not a Kubernetes object.
+# To test a change:
 #
 #   promtool test rules deploy/observer/alerts.test.yaml
 #
@@ -25,6 +26,16 @@ groups:
         annotations:
           summary: "Pods fit on a node, but are not scheduled"
           description: "Check the cluster's scheduler, its extenders and the admission webhooks for bindings."
+
+  - name: schedscope-scheduler
+    rules:
+      # The scheduler can resume and stand down again between two evaluations.
+      - alert: SchedscopeStandingDown
+        expr: max(max_over_time(schedscope_standing_down[5m])) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Another scheduler binds the pods of schedscope's profiles, so schedscope has stopped writing"
+          description: "The log of `schedscope serve` names a pod. Its Scheduled Event names the other scheduler. Stop one of the two."
 
   - name: schedscope-observer
     rules:

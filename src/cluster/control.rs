@@ -32,7 +32,10 @@ impl Control {
         self.is_armed()
             || matches!(
                 self.leadership,
-                Leadership::Checking | Leadership::Waiting { .. } | Leadership::Vacant
+                Leadership::Checking
+                    | Leadership::Waiting { .. }
+                    | Leadership::Vacant
+                    | Leadership::StandingDown(_)
             )
     }
 }
@@ -58,6 +61,8 @@ pub enum Leadership {
     Leading,
     /// Writing without leader election; the user guarantees that no other instance writes.
     Unguarded,
+    /// Still the leader, but [not writing](crate::stand_down) since this binding by another scheduler.
+    StandingDown(ForeignBinding),
     /// No longer a candidate, because the Lease could not be renewed.
     Lost,
     /// Arming was refused, because another scheduler serves the same pods.

@@ -14,6 +14,7 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Object, Time, Uid};
 use schedscope_reconstruction::Delivery;
 use schedscope_recording::{InputSink, Mark, MarkKind, SavedView, handle_input};
+use schedscope_scheduler::config::plugin_names::is_in_tree;
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse, ExtenderVerb};
@@ -27,11 +28,12 @@ use crate::alternatives::{Alternative, BestMatch};
 use crate::confirmation::{Confirmations, PausedCycle, Proposal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
-use crate::foreign_bindings::{ForeignBinding, ForeignBindings};
+use crate::foreign_bindings::{ForeignBinding, ForeignBindings, RequestTally};
 use crate::heartbeat::Heartbeat;
 use crate::holds::{self, Holds, Protection};
 use crate::informers::{Informers, Report};
 use crate::outage_reporter::OutageReporter;
+use crate::takeover::{Backlog, Takeover};
 use crate::write_gate::WriteDenied;
 
 /// Maximum number of withheld writes retained for the caller.
@@ -52,6 +54,7 @@ pub struct Engine {
     paused_cycle: Option<PausedCycle>,
     holds: Holds,
     foreign_bindings: ForeignBindings,
+    takeover: Takeover,
     /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be stopped.
     finishes_cycle: bool,
     /// Predicted binds that were not sent, by pod UID.
@@ -101,6 +104,7 @@ impl Engine {
             paused_cycle: None,
             holds: Holds::default(),
             foreign_bindings: ForeignBindings::default(),
+            takeover: Takeover::default(),
             finishes_cycle: false,
             predicted_binds: BTreeMap::new(),
             agreement: AgreementTracker::default(),
@@ -237,26 +241,32 @@ impl Engine {
         self.now
     }
 
-    /// Returns the latest binding by another component. Arming forgets it.
-    pub const fn foreign_binding(&self) -> Option<&ForeignBinding> {
-        self.foreign_bindings.latest()
+    /// Returns the recent bindings by other components, oldest first. Arming forgets them.
+    pub fn foreign_bindings(&self) -> &VecDeque<ForeignBinding> {
+        self.foreign_bindings.recent()
     }
 
-    fn has_seen_leader(&self) -> bool {
-        matches!(&self.control.leadership, Leadership::Waiting { holder } if !holder.is_empty())
-            || self.foreign_binding().is_some()
+    /// Returns the tally for the requests of an effect, if it is a Binding.
+    pub fn request_tally(&self, id: EffectId) -> Option<RequestTally> {
+        self.foreign_bindings.tally(id)
     }
 
-    /// Sets the pods that the API server reports as held. Call it before a takeover, at which the watch can be behind.
-    pub fn inherit_holds(&mut self, mut pods: Vec<Arc<Pod>>) {
-        pods.retain(|pod| self.is_ours(pod));
-        self.holds.inherit(pods);
+    /// Sets what earlier leaders have left. Call it just before this scheduler starts to lead.
+    pub fn inherit(&mut self, mut backlog: Backlog, now: Time) {
+        let mut held = std::mem::take(&mut backlog.held);
+        held.retain(|pod| self.is_ours(pod));
+        self.holds.inherit(held);
+
+        let has_seen_holder =
+            matches!(&self.control.leadership, Leadership::Waiting { holder } if !holder.is_empty());
+        let has_predecessor = has_seen_holder || !self.foreign_bindings().is_empty();
+        self.takeover = Takeover::new(backlog, has_predecessor, now);
     }
 
     /// Changes the leadership, which starts or stops writing.
     pub fn set_leadership(&mut self, leadership: Leadership, now: Time) {
         if leadership.allows_writes() && !self.control.is_armed() {
-            self.foreign_bindings.take_over(leadership == Leadership::Leading && self.has_seen_leader(), now);
+            self.foreign_bindings.take_over();
         }
 
         self.control.leadership = leadership;
@@ -515,8 +525,10 @@ impl Engine {
             }
         }
 
-        if let Input::Command(Command::Release(uid)) = &input {
-            self.holds.release_inherited(&self.scheduler, uid);
+        match &input {
+            Input::Command(Command::Release(uid)) => self.holds.release_inherited(&self.scheduler, uid),
+            Input::EffectDone { id, result } => self.foreign_bindings.record_result(*id, result.is_ok()),
+            _ => {}
         }
 
         let changes_plan = matches!(input, Input::Command(Command::SelectNode { .. }));
@@ -727,10 +739,11 @@ impl Engine {
         }
 
         if new.is_assigned() && old.is_some_and(|old| old.uid() == new.uid() && !old.is_assigned()) {
-            // An extender or a plugin can bind an assumed pod, and a list does not show who was the leader at the time.
-            let is_assumed = self.control.is_armed()
-                && self.scheduler.assumed_pod(new).is_some_and(|it| it.spec.node_name == new.spec.node_name);
-            if self.is_ours(new) && !is_assumed && delivery == Delivery::Watch {
+            // A list does not show who was the leader at the time.
+            let is_explained = delivery == Delivery::List
+                || self.takeover.explains_binding(new, now)
+                || self.may_be_bound_by_plugin(new);
+            if self.is_ours(new) && !is_explained {
                 self.foreign_bindings.observe(new, now);
             } else {
                 self.foreign_bindings.forget(new.uid());
@@ -755,6 +768,14 @@ impl Engine {
         }
     }
 
+    /// Returns whether an out-of-tree Bind plugin can have bound a pod, with a client of its own.
+    fn may_be_bound_by_plugin(&self, pod: &Pod) -> bool {
+        let mut binders = self.scheduler.profiles().flat_map(|profile| &profile.plugins.bind);
+        self.control.is_armed()
+            && binders.any(|plugin| !is_in_tree(plugin.name()))
+            && self.scheduler.assumed_pod(pod).is_some_and(|it| it.spec.node_name == pod.spec.node_name)
+    }
+
     /// Completes a predicted bind after the cluster has bound or deleted the pod.
     fn complete_predicted_bind(&mut self, uid: &Uid, result: Result<(), ApiFailure>, now: Time) {
         if let Some(id) = self.predicted_binds.remove(uid) {
@@ -772,9 +793,7 @@ impl Engine {
                 if let Some(event) = self.preempted_event(&effect) {
                     self.handle(Fact::Preempted(event).into());
                 }
-                if let EffectKind::Bind { uid, .. } = &effect.kind {
-                    self.foreign_bindings.record_attempt(uid);
-                }
+                self.foreign_bindings.record_effect(&effect);
                 self.cluster_effects.push_back(effect);
             } else {
                 self.withhold(effect);

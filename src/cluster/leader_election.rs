@@ -18,13 +18,13 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::{sleep, timeout};
 
 use schedscope_api::Time;
-use schedscope_api::objects::Pod;
 
 use crate::clock::{Stopwatch, now};
 use crate::connect::describe_error;
 use crate::heartbeat::Heartbeat;
 use crate::lease::{Election, ElectionOptions, LeaseRecord, LeaseStep, Watchdog};
-use crate::reflector::list_held_pods;
+use crate::reflector::list_backlog;
+use crate::takeover::Backlog;
 use crate::write_gate::WriteGate;
 
 /// Maximum jitter added to the retry period (`JitterFactor`), in percent.
@@ -75,10 +75,7 @@ impl fmt::Display for LeaseName {
 #[derive(Clone, Debug, PartialEq)]
 pub enum ElectionEvent {
     /// This instance became the leader.
-    Leading {
-        /// The pods that earlier leaders have held, as listed after the Lease was acquired.
-        held_pods: Vec<Arc<Pod>>,
-    },
+    Leading(Backlog),
     /// This instance lost leadership and must stop writing.
     Lost {
         /// The reason.
@@ -91,7 +88,7 @@ pub enum ElectionEvent {
     },
     /// The Lease is free, and this instance does not take over because it is paused.
     Vacant,
-    /// The Lease cannot be read or written, or the held pods cannot be listed.
+    /// The Lease cannot be read or written, or the Pending pods cannot be listed.
     Failing {
         /// The error message.
         error: String,
@@ -294,16 +291,16 @@ impl Elector {
     }
 }
 
-/// Reports the leadership as soon as the holds of earlier leaders are known.
+/// Reports the leadership as soon as it is known what earlier leaders have left.
 async fn announce(client: Client, options: ElectionOptions, events: &UnboundedSender<ElectionEvent>) {
     let mut patience = options.renew_deadline;
 
-    let held_pods = loop {
-        let error = match timeout(patience, list_held_pods(&client)).await {
-            Ok(Ok(pods)) => break pods,
+    let backlog = loop {
+        let error = match timeout(patience, list_backlog(&client)).await {
+            Ok(Ok(backlog)) => break backlog,
             // The informer reports this with the missing permission.
             Ok(Err(kube::Error::Api(status))) if status.code == http::StatusCode::FORBIDDEN => {
-                break Vec::new();
+                break Backlog::default();
             }
             Ok(Err(error)) => describe_error(&error),
             Err(_) => {
@@ -319,7 +316,7 @@ async fn announce(client: Client, options: ElectionOptions, events: &UnboundedSe
     };
 
     // The renewal releases the Lease if the receiver has been dropped.
-    let _ = events.send(ElectionEvent::Leading { held_pods });
+    let _ = events.send(ElectionEvent::Leading(backlog));
 }
 
 pub(crate) fn record_of(lease: &Lease) -> LeaseRecord {

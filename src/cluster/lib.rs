@@ -97,6 +97,8 @@ pub mod reload;
 pub mod requests;
 mod rotating_client;
 pub mod scheduler_names;
+pub mod stand_down;
+pub mod takeover;
 mod transform;
 mod transport;
 mod userinfo;

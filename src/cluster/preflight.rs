@@ -18,10 +18,11 @@ use kube::{Api, Client};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
+use schedscope_api::control_plane::OWN_NAME;
 use schedscope_api::{Str, Time};
 
 use crate::connect::describe_error;
-use crate::foreign_bindings::{ForeignBinding, HANDOVER};
+use crate::foreign_bindings::ForeignBinding;
 use crate::leader_election::{LeaseName, record_of};
 use crate::lease::LeaseRecord;
 use crate::list::scheduler_without_election;
@@ -33,6 +34,8 @@ const DEFAULT_LEASE: &str = "kube-scheduler";
 /// Delay before a Lease is read again. With upstream's defaults a holder renews sooner (`retryPeriod` is 2
 /// s).
 const LEASE_RECHECK_DELAY: Duration = Duration::from_secs(3);
+/// The time after the expiry of a Lease in which the last bindings of its holder can be observed.
+const HANDOVER: Duration = Duration::from_secs(3);
 
 /// The holder of a Lease that, by convention, serves a scheduler name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -208,6 +211,8 @@ fn candidates(names: &[Str], own_lease: Option<&LeaseName>) -> Vec<(LeaseName, S
         if &**name == DEFAULT_SCHEDULER {
             leases.insert(0, lease(SYSTEM_NAMESPACE, DEFAULT_LEASE));
         }
+        // The Lease of the manifests in deploy/.
+        leases.extend((&**name == OWN_NAME).then(|| lease(OWN_NAME, OWN_NAME)));
         leases.extend(own_lease.map(|own_lease| lease(&own_lease.namespace, name)));
         for lease in leases {
             if Some(&lease) != own_lease && !all.iter().any(|(existing, _)| *existing == lease) {
@@ -278,6 +283,11 @@ mod tests {
     fn other_scheduler_name_is_served_by_the_holder_of_a_lease_of_that_name() {
         let own_lease = name("team", "lease");
         assert_eq!(texts(&["mine"], Some(&own_lease)), ["kube-system/mine:mine", "team/mine:mine"]);
+    }
+
+    #[test]
+    fn the_profile_of_the_manifests_is_served_by_the_holder_of_their_lease() {
+        assert!(texts(&["schedscope"], None).contains(&"schedscope/schedscope:schedscope".to_owned()));
     }
 
     #[test]

@@ -5,7 +5,6 @@
 //! watch to one namespace, and from an API version that is not served to one that is. Objects are reduced on arrival to the fields that the scheduler reads.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
@@ -19,7 +18,6 @@ use tokio::time::{sleep, timeout};
 
 use schedscope_api::conversion::Conversion;
 use schedscope_api::manifest::read_last_status;
-use schedscope_api::objects::Pod;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Kind, NamespacedName, Object, Str};
 use schedscope_scheduler::hold;
@@ -28,6 +26,7 @@ use crate::connect::describe_error;
 use crate::informers::Report;
 use crate::interner::Interner;
 use crate::list::served_version;
+use crate::takeover::Backlog;
 use crate::transform::{strip_unused_fields, strip_unused_pod_fields};
 use crate::watched_object::WatchedObject;
 
@@ -297,26 +296,27 @@ async fn is_reachable(client: &Client) -> bool {
     }
 }
 
-/// Lists the pods whose condition reports a hold. Unlike a watch, the list has every write that has completed.
-pub(crate) async fn list_held_pods(client: &Client) -> Result<Vec<Arc<Pod>>, kube::Error> {
+/// Lists the Pending pods. Unlike a watch, the list has every write that has completed.
+pub(crate) async fn list_backlog(client: &Client) -> Result<Backlog, kube::Error> {
     let api = Api::<WatchedObject>::all_with(client.clone(), &api_resource(Kind::Pod));
     let mut params = ListParams::default().fields(&format!("spec.nodeName=,{NON_TERMINAL_PODS}")).limit(500);
-    let mut held = Vec::new();
+    let mut backlog = Backlog::default();
 
     loop {
         let page = api.list(&params).await?;
+        backlog.version = page.metadata.resource_version.and_then(|version| version.parse().ok());
         for object in page.items {
             // The informer reports a pod that cannot be decoded.
-            if let Ok(Object::Pod(pod)) = decode(Kind::Pod, Kind::Pod.api_version(), object)
-                && hold::reported(&pod).is_some()
-            {
-                held.push(pod);
+            let Ok(Object::Pod(pod)) = decode(Kind::Pod, Kind::Pod.api_version(), object) else { continue };
+            backlog.pending.insert(pod.uid().clone());
+            if hold::reported(&pod).is_some() {
+                backlog.held.push(pod);
             }
         }
 
         match page.metadata.continue_ {
             Some(token) if !token.is_empty() => params = params.continue_token(&token),
-            _ => return Ok(held),
+            _ => return Ok(backlog),
         }
     }
 }

@@ -29,6 +29,7 @@ use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 use schedscope_scheduler::input::Input;
 
 use crate::connect::describe_error;
+use crate::foreign_bindings::RequestTally;
 use crate::metrics::families::Metric;
 use crate::metrics::registry::Registry;
 use crate::requests;
@@ -127,6 +128,8 @@ pub struct Writer {
     metrics: Option<(Arc<Registry>, String)>,
     /// The gates and behaviors of the scheduler, which determine the requests that are retried.
     gates: FeatureGates,
+    /// Set in the clone that executes a Binding.
+    tally: Option<RequestTally>,
 }
 
 /// A client whose `Debug` output is opaque, because it holds credentials.
@@ -172,6 +175,11 @@ impl RequestError {
     /// Returns whether the error is an internal error, service unavailable or a refused connection.
     fn is_transient(&self) -> bool {
         matches!(self.code, 500 | 503) || self.connection == ConnectionFailure::Refused
+    }
+
+    /// Returns whether the request has certainly changed nothing.
+    fn is_rejection(&self) -> bool {
+        matches!(self.code, NOT_SENT | 400..500) || self.connection == ConnectionFailure::Refused
     }
 
     /// Returns the `code` label, as in client-go's metrics.
@@ -231,6 +239,7 @@ impl Writer {
             events: Arc::new(Mutex::new(EventRecorder::new(host))),
             metrics: None,
             gates: FeatureGates::default(),
+            tally: None,
         }
     }
 
@@ -239,6 +248,12 @@ impl Writer {
     pub const fn with_gates(mut self, gates: FeatureGates) -> Self {
         self.gates = gates;
         self
+    }
+
+    /// Counts the requests in `tally`, if there is one.
+    #[must_use]
+    pub fn with_tally(self, tally: Option<RequestTally>) -> Self {
+        Self { tally, ..self }
     }
 
     /// Enables request metrics, labeled with the host of `server`.
@@ -431,9 +446,13 @@ impl Writer {
 
             // The transport checks again, but would first wait for a connection.
             pass.check()?;
+            self.tally.iter().for_each(RequestTally::record_sent);
             // Boxed, so that a waiting write takes little memory.
             let result = Box::pin(self.send_once(pass, request)).await;
             drop(permit);
+            if result.as_ref().is_err_and(RequestError::is_rejection) {
+                self.tally.iter().for_each(RequestTally::record_rejected);
+            }
 
             match result.as_ref().err().and_then(|error| error.retry_delay(request.method)) {
                 Some(delay) if n_retries < MAX_RETRIES => {

@@ -19,7 +19,7 @@ impl Scheduler {
 
     /// Enables metrics with the meter of `other`, if it has one.
     pub(super) fn inherit_meter(&mut self, other: &Self) {
-        if let Some(meter) = other.shared.metering().meter() {
+        if let Some(meter) = other.meter() {
             self.measure(&meter);
         }
     }
@@ -33,6 +33,11 @@ impl Scheduler {
                 framework.metering = Metering::default();
             }
         }
+    }
+
+    /// Returns the meter, if metrics are enabled.
+    pub fn meter(&self) -> Option<Arc<dyn Meter>> {
+        self.shared.metering().meter()
     }
 
     /// Returns whether metrics are enabled.

@@ -159,6 +159,11 @@ impl Scheduler {
         self.cache.assumed_pods().map(|info| &info.pod).find(|assumed| assumed.uid() == pod.uid())
     }
 
+    /// Returns whether a pod is in a queue after at least one attempt.
+    pub fn has_attempted(&self, uid: &Uid) -> bool {
+        self.queue.get(uid).is_some_and(|(info, _)| info.attempts > 0)
+    }
+
     /// Returns the assumed pods, by node. This visits every pod.
     pub fn assumed_pods(&self) -> impl Iterator<Item = &Arc<Pod>> {
         let pods = self.cache.nodes().flat_map(|node| node.pods()).map(|info| &info.pod);

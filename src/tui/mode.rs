@@ -114,6 +114,9 @@ pub(crate) fn why_disarmed(live: &LiveView) -> Option<String> {
         Leadership::Disarmed(DisarmReason::Command) => return None,
         Leadership::Disarmed(reason) => format!("Disarmed, because {reason}. :arm to resume"),
         Leadership::Lost => "Disarmed, because the Lease was lost. :arm to resume".to_owned(),
+        Leadership::StandingDown(binding) => {
+            format!("Standing down, because {binding}. Writing resumes when pods wait")
+        }
         Leadership::Refused { .. } => {
             "Not armed, because another scheduler serves these pods. :arm shows it".to_owned()
         }
@@ -126,6 +129,7 @@ fn write_access(live: &LiveView, is_displayed: bool) -> ModeLabel {
         Leadership::Leading | Leadership::Unguarded => ("ARMED", Role::Armed),
         Leadership::Checking => ("arming", Role::Warning),
         Leadership::Waiting { .. } => ("standby", Role::Warning),
+        Leadership::StandingDown(_) => ("standing down", Role::Warning),
         Leadership::Vacant => ("standby, Lease free", Role::Warning),
         Leadership::None | Leadership::Disarmed(_) | Leadership::Lost | Leadership::Refused { .. } => {
             ("observes only", Role::StatusBarValue)

@@ -68,5 +68,7 @@ fn soak_serve_passes_the_scheduling_specs_of_kubernetes() {
     let passed = report[0]["SpecReports"].as_array().unwrap().iter().filter(is_passed).count();
     assert!(selected > 0, "no spec was selected");
     assert_eq!(passed as u64, selected, "some specs skipped themselves");
+    let log = std::fs::read_to_string(logs.join("serve.log")).unwrap();
+    assert!(!log.contains(super::rivals::STANDING_DOWN), "the specs were taken for another scheduler");
     std::fs::remove_dir_all(logs).unwrap();
 }

@@ -46,6 +46,7 @@ mod proxy;
 mod rate;
 mod rbac;
 mod reconstruction;
+mod rivals;
 mod safety;
 mod same_answer;
 mod serve;

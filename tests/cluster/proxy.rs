@@ -34,6 +34,8 @@ pub enum Fault {
     Broken,
     /// The server processes the request, but the connection breaks before the response.
     ResponseLost,
+    /// The server processes the request, but the client receives a 500, as if a commit had timed out.
+    ErrorAfterCommit,
     /// The request is forwarded only after [`Proxy::release`].
     Held,
     /// Each frame of the response is delayed by this duration.
@@ -54,10 +56,18 @@ pub struct Exchange {
     pub method: String,
     /// The path and the query.
     pub path: String,
+    pub body: String,
     /// The status code, or 0 if there was no response.
     pub status: u16,
     /// When the request reached the proxy, before any delay.
     pub received: Instant,
+}
+
+impl Exchange {
+    /// Returns whether the request deletes a pod, or marks it for that.
+    pub fn is_eviction(&self) -> bool {
+        self.method == "DELETE" || self.body.contains("PreemptionByScheduler")
+    }
 }
 
 struct Rule {
@@ -125,7 +135,11 @@ impl Proxy {
     /// Waits until a request is held by [`Fault::Held`].
     #[track_caller]
     pub fn wait_until_held(&self) {
-        wait_for("a request is held", || !self.state.lock().unwrap().held.is_empty());
+        wait_for("a request is held", || self.n_held() > 0);
+    }
+
+    pub fn n_held(&self) -> usize {
+        self.state.lock().unwrap().held.len()
     }
 
     /// Forwards the requests that are held.
@@ -161,6 +175,14 @@ impl Proxy {
             .filter(|exchange| exchange.method != "GET")
             .cloned()
             .collect()
+    }
+
+    /// Returns the writes that have arrived after `start`, other than those of an election and the reviews.
+    pub fn scheduling_writes_since(&self, start: Instant) -> Vec<Exchange> {
+        let mut writes = self.writes();
+        writes
+            .retain(|it| start < it.received && !it.path.contains("/leases") && !it.path.contains("reviews"));
+        writes
     }
 
     /// Returns the recorded requests that use `method` and contain `part` in their path and query.
@@ -235,8 +257,11 @@ async fn handle_request(
             rule.fault.clone()
         })
     };
+    let (request, body) = request.into_parts();
+    let body = body.collect().await.map_err(|_| Break)?.to_bytes();
     let message = |status: u16| {
-        let exchange = Exchange { method: method.clone(), path: path.clone(), status, received };
+        let body = String::from_utf8_lossy(&body).into_owned();
+        let exchange = Exchange { method: method.clone(), path: path.clone(), body, status, received };
         state.lock().unwrap().exchanges.push(exchange);
     };
     match fault {
@@ -299,11 +324,10 @@ async fn handle_request(
     }
     let mut passed = Request::builder().method(&*method).uri(&path);
     for name in ["content-type", "accept"] {
-        if let Some(value) = request.headers().get(name) {
+        if let Some(value) = request.headers.get(name) {
             passed = passed.header(name, value);
         }
     }
-    let body = request.into_body().collect().await.map_err(|_| Break)?.to_bytes();
     let passed = passed.body(kube::client::Body::from(body.to_vec())).unwrap();
     let Ok(response) = client.send(passed).await else {
         message(0);
@@ -312,6 +336,14 @@ async fn handle_request(
     if matches!(fault, Some(Fault::ResponseLost)) {
         message(0);
         return Err(Break);
+    }
+    if matches!(fault, Some(Fault::ErrorAfterCommit)) {
+        message(500);
+        return Ok(Response::builder()
+            .status(500)
+            .header("Retry-After", 0)
+            .body(full("timeout".into()))
+            .unwrap());
     }
     let (parts, body) = response.into_parts();
     message(parts.status.as_u16());
@@ -354,4 +386,10 @@ pub fn binding_to(pod: &str, node: &str) -> Value {
         "apiVersion": "v1", "kind": "Binding", "metadata": {"namespace": "default", "name": pod},
         "target": {"kind": "Node", "name": node},
     })
+}
+
+/// Binds a pod as another component would.
+pub fn bind(cluster: &ControlPlane, pod: &str, node: &str) {
+    let path = format!("/api/v1/namespaces/default{}", binding(pod));
+    cluster.send("POST", &path, "application/json", &binding_to(pod, node)).unwrap();
 }

@@ -9,6 +9,8 @@ use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
+use schedscope_api::Time;
+use schedscope_cluster::absence::GiveWay;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::control::{DisarmReason, Leadership};
 use schedscope_cluster::engine::Engine;
@@ -17,6 +19,7 @@ use schedscope_cluster::leader_election::{ElectionEvent, Elector, LeaseName};
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
 use schedscope_cluster::preflight::{OwnLease, PreflightCheck, Rival, run_preflight};
+use schedscope_cluster::stand_down::{RESUME_AFTER, RIVAL_BINDINGS, StandDown};
 
 use super::effects::{EffectExecutor, armed, profile_names};
 use super::headless::HeadlessEvent;
@@ -74,6 +77,8 @@ pub(super) struct Arming {
     /// The binding by another scheduler that disarmed the session. It is kept as evidence of a rival, because this
     /// session held the Lease at the time.
     rival: Option<ForeignBinding>,
+    /// Set while the leadership is [`Leadership::StandingDown`].
+    stand_down: Option<StandDown>,
     /// Set in a headless session.
     monitor: Option<UnboundedSender<HeadlessEvent>>,
     check_sender: UnboundedSender<ArmingEvent>,
@@ -100,6 +105,7 @@ impl Arming {
             is_paused: Arc::default(),
             has_shown_leader: false,
             rival: None,
+            stand_down: None,
             monitor,
             check_sender,
             checks,
@@ -118,7 +124,7 @@ impl Arming {
         let client = self.client.clone();
         let sender = self.check_sender.clone();
         let rival = self.rival.clone();
-        let binding = engine.foreign_binding().filter(|_| rival.is_none()).cloned();
+        let binding = engine.foreign_bindings().back().filter(|_| rival.is_none()).cloned();
 
         self.runtime.spawn(async move {
             let mut check = run_preflight(&client, &names, lease.as_ref(), binding).await;
@@ -130,7 +136,7 @@ impl Arming {
 
     /// Arms the session, which starts writing as soon as no other instance does.
     pub fn arm(
-        &self,
+        &mut self,
         engine: &mut Engine,
         effects: &mut EffectExecutor,
         is_forced: bool,
@@ -151,7 +157,7 @@ impl Arming {
         engine: &mut Engine,
         effects: &mut EffectExecutor,
     ) -> Reply {
-        let was_leading = engine.control().leadership == Leadership::Leading;
+        let was_leading = engine.control().leadership == Leadership::Leading || self.stand_down.is_some();
 
         self.n_disarms += 1;
         let held = if let DisarmReason::OtherScheduler(binding) = &reason {
@@ -166,6 +172,50 @@ impl Arming {
         self.candidacy = None;
 
         Reply::Disarmed { reason, held, released: if was_leading { self.lease() } else { None } }
+    }
+
+    /// Stops writing if another scheduler binds the same pods. `live` disarms at its first binding. `serve` has no
+    /// operator to arm it again, so it requires more evidence and only stands down.
+    pub fn yield_to_rival(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
+        let bindings = engine.foreign_bindings();
+        let Some(latest) = bindings.back() else { return Reply::Done };
+        // While its renewal is late, the session may just not know of the new leader yet.
+        if !engine.control().is_armed() || effects.gate.check().is_err() {
+            return Reply::Done;
+        }
+
+        match effects.log.settings().absence.give_way {
+            GiveWay::Disarm => self.disarm(DisarmReason::OtherScheduler(latest.clone()), engine, effects),
+            GiveWay::Resume if bindings.len() < RIVAL_BINDINGS => Reply::Done,
+            GiveWay::Resume => {
+                tracing::error!(
+                    target: "live",
+                    bindings = bindings.len(),
+                    resumeAfter = ?RESUME_AFTER,
+                    "Standing down, because two schedulers would overcommit nodes and evict twice for one pod. \
+                     Stop one of them. Writing resumes when a pod waits and no other component binds"
+                );
+                self.enter(Leadership::StandingDown(latest.clone()), engine, effects);
+                self.stand_down = Some(StandDown::start(engine, now()));
+                Reply::Done
+            }
+        }
+    }
+
+    /// Continues writing if the session stands down for a rival that has stopped.
+    pub fn resume_without_rival(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
+        let abandoned = self.stand_down.as_mut().and_then(|it| it.abandoned_pod(engine, now()));
+        let Some(pod) = abandoned else { return Reply::Done };
+
+        tracing::info!(target: "live", %pod, "Resuming, because a pod waits and no other scheduler binds");
+        let leadership = if self.election.is_some() { Leadership::Leading } else { Leadership::Unguarded };
+        self.enter(leadership, engine, effects);
+        armed(engine)
+    }
+
+    /// Returns when [`Self::resume_without_rival`] next has work to do, if the session stands down.
+    pub fn next_rival_check(&self) -> Option<Time> {
+        self.stand_down.as_ref().map(StandDown::next_check)
     }
 
     /// Responds once a disarmed session has released its Lease, or has given up on that.
@@ -263,8 +313,8 @@ impl Arming {
         effects: &mut EffectExecutor,
     ) -> Reply {
         match event {
-            ElectionEvent::Leading { held_pods } => {
-                engine.inherit_holds(held_pods);
+            ElectionEvent::Leading(backlog) => {
+                engine.inherit(backlog, now());
                 self.enter(Leadership::Leading, engine, effects);
                 armed(engine)
             }
@@ -290,7 +340,11 @@ impl Arming {
         }
     }
 
-    fn enter(&self, leadership: Leadership, engine: &mut Engine, effects: &mut EffectExecutor) {
+    fn enter(&mut self, leadership: Leadership, engine: &mut Engine, effects: &mut EffectExecutor) {
+        if let Some(stand_down) = self.stand_down.take() {
+            stand_down.end(engine);
+        }
+
         effects.set_leadership(engine, leadership.clone());
         if let Some(monitor) = &self.monitor {
             // The receiver is gone only while the process exits.

@@ -389,8 +389,9 @@ impl LiveBackend {
     }
 
     fn arm(&mut self, is_forced: bool) -> Result<Reply, CommandError> {
-        let arming = self.arming.as_ref().map_err(|reason| *reason)?;
-        self.check_view_is_complete()?;
+        let completeness = self.check_view_is_complete();
+        let arming = self.arming.as_mut().map_err(|reason| *reason)?;
+        completeness?;
         arming.arm(&mut self.engine, &mut self.effects, is_forced)?;
         Ok(Reply::Done)
     }
@@ -588,25 +589,21 @@ impl LiveBackend {
 
         let before = self.stepping.begin_move(&mut self.engine);
         self.engine.report(kind, report, now());
-        self.yield_to_other_scheduler();
+        self.yield_to_rival();
         if let Some(headless) = &mut self.headless {
             headless.send_comparisons(&self.engine);
         }
         self.notices.reply(&self.stepping.check_breakpoints(&mut self.engine, before));
     }
 
-    /// Disarms `live` once another scheduler has bound one of its pods. `serve` has no operator to arm it again.
-    fn yield_to_other_scheduler(&mut self) {
-        let can_yield = self.effects.log.settings().absence.give_way == GiveWay::Disarm;
-        // While its renewal is late, the session may just not know of the new leader yet.
-        if can_yield
-            && self.engine.control().is_armed()
-            && let Some(binding) = self.engine.foreign_binding()
-            && !self.awaits_renewal()
-        {
-            let reply = self.disarm(DisarmReason::OtherScheduler(binding.clone()));
-            self.notices.reply(&reply);
+    fn yield_to_rival(&mut self) {
+        if let Ok(arming) = &mut self.arming {
+            self.notices.reply(&arming.yield_to_rival(&mut self.engine, &mut self.effects));
         }
+    }
+
+    fn next_rival_check(&self) -> Option<Time> {
+        self.arming.as_ref().ok()?.next_rival_check()
     }
 
     /// Marks what is derived from the informers' cache as outdated.
@@ -627,7 +624,8 @@ impl LiveBackend {
 
     fn can_run(&self) -> bool {
         // A headless scheduler on standby has no use for predictions.
-        let is_needed = self.engine.control().is_armed() || self.is_observing();
+        let is_needed =
+            self.engine.control().is_armed() || self.is_observing() || self.next_rival_check().is_some();
         is_needed && self.engine.can_run() && !self.effects.is_saturated() && !self.awaits_renewal()
     }
 
@@ -799,6 +797,7 @@ impl Backend for LiveBackend {
                     self.notices.push(NoticeLevel::Info, report.to_string());
                 }
                 self.engine.input(result, now());
+                self.yield_to_rival();
                 CHANGED
             }
             LiveEvent::Arming(event) => {
@@ -875,6 +874,10 @@ impl Backend for LiveBackend {
             self.engine.analyze_disagreements(now());
             refresh = CHANGED;
         }
+        if let Ok(arming) = &mut self.arming {
+            self.notices.reply(&arming.resume_without_rival(&mut self.engine, &mut self.effects));
+        }
+        self.yield_to_rival();
         if self.can_run() {
             self.notices.reply(&self.stepping.run(&mut self.engine));
             refresh = CHANGED;
@@ -924,6 +927,7 @@ impl Backend for LiveBackend {
         let timers = self.engine.next_timeout().into_iter().chain(self.engine.next_analysis_at());
         let review = if self.is_observing() { self.review.due_in() } else { None };
         timers
+            .chain(self.next_rival_check())
             .map(|at| at.saturating_since(now()))
             .chain(review)
             .chain(self.has_viewers().then_some(TICK))

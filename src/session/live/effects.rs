@@ -160,7 +160,7 @@ impl EffectExecutor {
             },
             _ => EffectContext::default(),
         };
-        let writer = self.writer.clone()?;
+        let writer = self.writer.clone()?.with_tally(engine.request_tally(effect.id));
         // The ticket is held until the write has completed.
         let mut ticket = self.write_order.enqueue(&effect.kind);
         Some(self.runtime.spawn(async move {
@@ -185,6 +185,7 @@ impl EffectExecutor {
         } else if engine.control().is_armed() {
             let reason = match &leadership {
                 Leadership::Disarmed(reason) => reason.to_string(),
+                Leadership::StandingDown(binding) => binding.to_string(),
                 _ => "the lease is lost".to_owned(),
             };
             tracing::warn!(target: "live", "Writes are disabled: {reason}");

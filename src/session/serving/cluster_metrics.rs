@@ -15,6 +15,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_cluster::agreement::Agreement;
 use schedscope_cluster::clock::now;
+use schedscope_cluster::control::Leadership;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::metrics::exposition::render;
@@ -59,6 +60,11 @@ const DIAGNOSIS_AGE: Family = gauge(
 const PARTIAL: Family =
     gauge("schedscope_view_partial", &[], "1 while a kind is forbidden or has not been listed yet.");
 const STALE: Family = gauge("schedscope_view_stale", &[], "1 while the watch of a kind is failing.");
+const STANDING_DOWN: Family = gauge(
+    "schedscope_standing_down",
+    &[],
+    "1 while the scheduler writes nothing, because another one has bound pods of its profiles.",
+);
 const DECISIONS: Family = Family {
     name: "schedscope_decisions_total",
     kind: Kind::Counter,
@@ -73,6 +79,7 @@ pub(super) struct ClusterSample {
     at: Time,
     is_partial: bool,
     is_stale: bool,
+    is_standing_down: bool,
     decisions: [(Agreement, u64); Agreement::ALL.len()],
     /// The cluster without predictions. `None` if this instance does not report Pending pods.
     cluster: Option<(Scheduler, Inventory)>,
@@ -81,12 +88,16 @@ pub(super) struct ClusterSample {
 impl ClusterSample {
     pub fn new(engine: &Engine, is_observer: bool) -> Self {
         let informers = engine.informers();
+        let is_standing_down = matches!(engine.control().leadership, Leadership::StandingDown(_));
+
         // Of several schedulers, only the leader reports pods, so that they are not counted twice.
-        let reports_pods = informers.has_started() && (is_observer || engine.control().is_armed());
+        let is_leader = engine.control().is_armed() || is_standing_down;
+        let reports_pods = informers.has_started() && (is_observer || is_leader);
         Self {
             at: now(),
             is_partial: informers.iter().any(|(_, it)| it.coverage() != Coverage::Listed),
             is_stale: informers.iter().any(|(_, it)| matches!(it.state, InformerState::Lagging { .. })),
+            is_standing_down,
             decisions: Agreement::ALL.map(|agreement| (agreement, engine.agreement().count(agreement))),
             cluster: reports_pods.then(|| (engine.verifier().clone(), informers.inventory())),
         }
@@ -121,6 +132,7 @@ impl ClusterMetrics {
         }
         write(&mut text, filter, &PARTIAL, [(vec![], f64::from(sample.is_partial))], sum);
         write(&mut text, filter, &STALE, [(vec![], f64::from(sample.is_stale))], sum);
+        write(&mut text, filter, &STANDING_DOWN, [(vec![], f64::from(sample.is_standing_down))], sum);
 
         if filter.is_disabled(&PENDING) && filter.is_disabled(&OLDEST) {
             return text;

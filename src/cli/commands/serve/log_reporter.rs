@@ -14,19 +14,24 @@ use crate::cli::live_session::headless::{Ending, Reporter};
 pub(super) struct LogReporter<'a> {
     endpoints: &'a Endpoints,
     lease: String,
+    is_standing_down: bool,
     /// The last logged warning that the watched cluster state is incomplete.
     warning: Option<String>,
 }
 
 impl<'a> LogReporter<'a> {
     pub const fn new(endpoints: &'a Endpoints, lease: String) -> Self {
-        Self { endpoints, lease, warning: None }
+        Self { endpoints, lease, is_standing_down: false, warning: None }
     }
 
     fn report_leadership(&mut self, leadership: Leadership) -> anyhow::Result<()> {
+        let is_standing_down = matches!(leadership, Leadership::StandingDown(_));
+        let was_standing_down = std::mem::replace(&mut self.is_standing_down, is_standing_down);
+
         let lock = self.lease.as_str();
         match leadership {
-            Leadership::Leading => {
+            // The Lease is kept while the scheduler stands down.
+            Leadership::Leading if !was_standing_down => {
                 self.endpoints.set_leader_gauge(lock, true);
                 tracing::info!(lock, "Successfully acquired lease");
             }

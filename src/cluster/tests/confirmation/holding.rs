@@ -4,6 +4,7 @@ use schedscope_scheduler::config::Release;
 use schedscope_scheduler::hold;
 
 use super::*;
+use crate::takeover::Backlog;
 
 fn ask_to_evict(mut cluster: Cluster) -> Cluster {
     cluster.fill();
@@ -95,7 +96,8 @@ fn an_inherited_hold_protects_its_victim_before_the_watch_delivers_its_pod() {
     // The watch never delivers this one.
     let mut deleted = inherited.clone();
     deleted["metadata"]["uid"] = "deleted".into();
-    cluster.engine.inherit_holds(serde_json::from_value(json!([inherited, deleted])).unwrap());
+    let held_pods = serde_json::from_value(json!([inherited, deleted])).unwrap();
+    cluster.engine.inherit(Backlog { held: held_pods, ..Backlog::default() }, cluster.now);
     arm_again(&mut cluster);
 
     cluster.pod("replica", "3", json!({"priority": 9}));

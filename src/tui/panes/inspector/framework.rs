@@ -158,7 +158,7 @@ fn startup(live: Option<&LiveView>, cx: &Cx<'_>) -> Line<'static> {
         Leadership::Leading => "leader",
         Leadership::Unguarded => "no election",
         Leadership::Vacant => "not taking over while paused",
-        Leadership::Refused { .. } => "another scheduler runs",
+        Leadership::Refused { .. } | Leadership::StandingDown(_) => "another scheduler runs",
     };
 
     let handlers = if live.has_started { "handlers synced" } else { "handlers wait" };
