@@ -58,7 +58,7 @@ fn check_plan(
     }
 }
 
-/// A cycle during which the scheduler was paused, so that its snapshot can have any age.
+/// A cycle during which the scheduler was paused or ran to a stop. Its snapshot can have any age.
 #[derive(Debug)]
 pub(crate) struct PausedCycle {
     number: u64,

@@ -25,7 +25,7 @@ use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 use crate::agreement::{AgreementTracker, Decision};
 use crate::alternatives::{Alternative, BestMatch};
-use crate::confirmation::{Confirmations, PausedCycle, Proposal, Resolution};
+use crate::confirmation::{Confirmations, Proposal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::foreign_bindings::{ForeignBinding, ForeignBindings, RequestTally};
@@ -33,6 +33,7 @@ use crate::heartbeat::Heartbeat;
 use crate::holds::{self, Holds, Protection};
 use crate::informers::{Informers, Report};
 use crate::outage_reporter::OutageReporter;
+use crate::supervision::{Pace, StopConditions, Supervision};
 use crate::takeover::{Backlog, Takeover};
 use crate::write_gate::WriteDenied;
 
@@ -51,7 +52,7 @@ pub struct Engine {
     informers: Informers,
     control: Control,
     confirmations: Confirmations,
-    paused_cycle: Option<PausedCycle>,
+    supervision: Supervision,
     holds: Holds,
     foreign_bindings: ForeignBindings,
     takeover: Takeover,
@@ -68,8 +69,6 @@ pub struct Engine {
     capture: Option<Box<dyn InputSink>>,
     /// Set from the initial lists on, if inputs are captured.
     outages: Option<OutageReporter>,
-    /// The collected watch events, if collection is enabled.
-    events: Option<Vec<WatchEvent>>,
     now: Time,
     /// Number of effects withheld in observe mode.
     n_withheld: u64,
@@ -101,7 +100,7 @@ impl Engine {
             informers: Informers::new(kinds),
             control: Control::default(),
             confirmations: Confirmations::default(),
-            paused_cycle: None,
+            supervision: Supervision::default(),
             holds: Holds::default(),
             foreign_bindings: ForeignBindings::default(),
             takeover: Takeover::default(),
@@ -112,7 +111,6 @@ impl Engine {
             cluster_effects: VecDeque::new(),
             capture: None,
             outages: None,
-            events: None,
             now: Time::ZERO,
             n_withheld: 0,
             withheld: None,
@@ -192,18 +190,27 @@ impl Engine {
         &self.control
     }
 
-    /// Pauses or resumes scheduling.
-    pub fn set_paused(&mut self, is_paused: bool) {
-        self.track_paused_cycle();
-        self.control.is_paused = is_paused;
+    /// Returns how far the scheduler runs without another command.
+    pub const fn pace(&self) -> Pace {
+        self.supervision.pace()
     }
 
-    /// Must run before a cycle can start, or a paused one can continue.
-    fn track_paused_cycle(&mut self) {
-        self.paused_cycle.take_if(|cycle| !cycle.is_in_progress(&self.scheduler));
-        if self.control.is_paused && self.paused_cycle.is_none() {
-            self.paused_cycle = Some(PausedCycle::of(&self.scheduler));
-        }
+    /// Pauses or resumes scheduling.
+    pub fn set_pace(&mut self, pace: Pace) {
+        self.control.is_paused = pace == Pace::Paused;
+        self.supervision.set_pace(pace, &self.scheduler);
+    }
+
+    /// Sets the conditions at which the scheduler pauses.
+    #[must_use]
+    pub fn with_stop_conditions(mut self, conditions: impl StopConditions + 'static) -> Self {
+        self.supervision.set_conditions(Box::new(conditions));
+        self
+    }
+
+    /// Returns whether writes wait because the scheduler is at a breakpoint.
+    pub fn has_deferred_writes(&self) -> bool {
+        self.supervision.defers_writes && self.control.is_armed() && !self.cluster_effects.is_empty()
     }
 
     /// Returns the number of effects withheld in observe mode.
@@ -267,6 +274,7 @@ impl Engine {
     pub fn set_leadership(&mut self, leadership: Leadership, now: Time) {
         if leadership.allows_writes() && !self.control.is_armed() {
             self.foreign_bindings.take_over();
+            self.supervision.defers_writes = false;
         }
 
         self.control.leadership = leadership;
@@ -340,7 +348,7 @@ impl Engine {
 
     /// Ends the open proposal, if there is one, because the operator has left. The paused cycle opens no other.
     pub fn abandon_proposal(&mut self, operator: &str, now: Time) {
-        if let Some(cycle) = &mut self.paused_cycle {
+        if let Some(cycle) = &mut self.supervision.cycle {
             cycle.is_abandoned = true;
         }
 
@@ -366,9 +374,13 @@ impl Engine {
         self.now = self.now.max(now);
         self.execute(holds::unreported(&self.scheduler).collect());
 
-        let proposal = self.proposal().filter(|proposal| proposal.plan.n_evictions() > 0)?;
-        let pod = proposal.plan.pods.first().map(|(pod, _)| pod.clone());
-        self.abandon_proposal(operator, now);
+        let eviction = self.proposal().filter(|proposal| proposal.plan.n_evictions() > 0);
+        let pod = eviction.and_then(|proposal| proposal.plan.pods.first()).map(|(pod, _)| pod.clone());
+        if pod.is_some() {
+            self.abandon_proposal(operator, now);
+        }
+
+        self.supervision.defers_writes = false;
         pod
     }
 
@@ -384,11 +396,17 @@ impl Engine {
             let message = "the scheduling cycle was aborted by the operator".to_owned();
             self.input(Input::Command(Command::Abort { message }), now);
         }
-        was_open && !is_open(&self.scheduler)
+
+        let has_ended = was_open && !is_open(&self.scheduler);
+        self.supervision.defers_writes &= !has_ended;
+        has_ended
     }
 
     /// Periodically writes the conditions of held pods again if that has failed. Call it while writes can be sent.
     pub fn retry_holds(&mut self, now: Time) {
+        if self.has_deferred_writes() {
+            return;
+        }
         for command in self.holds.retry(&self.scheduler, now) {
             self.input(Input::Command(command), now);
         }
@@ -404,6 +422,7 @@ impl Engine {
     fn resolve(&mut self, resolution: Resolution, now: Time) {
         let Some((plan, withheld)) = self.confirmations.close() else { return };
         self.now = self.now.max(now);
+        self.supervision.defers_writes &= !matches!(resolution, Resolution::Accepted | Resolution::Declined);
 
         self.settle(plan, withheld, resolution);
         self.proceed();
@@ -433,12 +452,12 @@ impl Engine {
     fn carry_out(&mut self, plan: &Plan, withheld: Input) {
         if plan.is_partial {
             self.finishes_cycle = true;
-            return self.handle(withheld);
+            return self.advance(withheld);
         }
 
-        self.paused_cycle = None;
+        self.supervision.cycle = None;
         if !matches!(withheld, Input::Command(_)) {
-            self.handle(withheld);
+            self.advance(withheld);
         }
         if self.scheduler.is_in_cycle() || self.scheduler.has_stepped_binding_cycle() {
             self.handle(Input::Command(Command::ScheduleOne));
@@ -470,11 +489,6 @@ impl Engine {
         for input in self.informers.handle(kind, report, now) {
             // One report can have all objects of a large cluster.
             self.heartbeat.beat();
-            if let Some(events) = &mut self.events
-                && let Some(event) = event_of(&input)
-            {
-                events.push(event);
-            }
             self.observe(&input, delivery, now);
             self.analyzer.record(&input, delivery, &self.verifier, now);
             self.verifier.handle(now, input.clone());
@@ -526,7 +540,10 @@ impl Engine {
         }
 
         match &input {
-            Input::Command(Command::Release(uid)) => self.holds.release_inherited(&self.scheduler, uid),
+            Input::Command(Command::Release(uid)) => {
+                self.supervision.defers_writes = false;
+                self.holds.release_inherited(&self.scheduler, uid);
+            }
             Input::EffectDone { id, result } => self.foreign_bindings.record_result(*id, result.is_ok()),
             _ => {}
         }
@@ -546,18 +563,20 @@ impl Engine {
         self.proceed();
     }
 
-    /// Passes an input to the scheduler, unless it commits to a plan that requires confirmation or no longer holds.
+    /// Passes an input to the scheduler, unless it commits to a plan that requires confirmation, no longer holds or hits
+    /// a breakpoint.
     fn admit(&mut self, input: Input) {
-        let is_supervised = self.control.is_confirming || self.paused_cycle.is_some();
+        let is_supervised = self.control.is_confirming || self.supervision.cycle.is_some();
         let is_guarded = self.holds.may_protect() && Plan::may_evict(&self.scheduler);
-        if !self.control.is_armed() || !(is_supervised || is_guarded) {
+        if !self.control.is_armed() || !(is_supervised || is_guarded || self.supervision.has_conditions()) {
             return self.handle(input);
         }
 
         // A plan is visible only one phase ahead.
         let is_finishing = matches!(input, Input::Command(Command::ScheduleOne));
         let next = if is_finishing { Input::Command(Command::NextPhase) } else { input.clone() };
-        if (is_supervised || Plan::may_evict_next(&self.scheduler))
+        let is_response = !matches!(next, Input::Command(_));
+        if (is_supervised || is_response || Plan::may_write_next(&self.scheduler))
             && let Some(plan) = Plan::preview(&self.scheduler, &next)
         {
             return self.admit_plan(plan, next, is_finishing);
@@ -578,21 +597,50 @@ impl Engine {
         }
 
         let evicts = plan.n_evictions() > 0;
-        if self.control.is_confirming {
+        let has_stopped = self.stop_before_writes(&plan, &step);
+        // The operator's next step repeats a command, but a response can only wait in a proposal.
+        if self.control.is_confirming || has_stopped && !matches!(step, Input::Command(_)) {
             return self.confirmations.propose(plan, step, &self.scheduler, self.now);
         }
 
-        if let Some(cycle) = &mut self.paused_cycle {
+        if let Some(cycle) = &mut self.supervision.cycle {
+            if has_stopped && !evicts {
+                return;
+            }
             if let Err(reason) = cycle.check(&plan, &step, &self.scheduler, &self.informers) {
                 return self.settle(Arc::new(plan), step, Resolution::Outdated(reason));
             }
-            if evicts && !cycle.is_abandoned {
+            if evicts && (has_stopped || !cycle.is_abandoned) {
                 return self.confirmations.propose(plan, step, &self.scheduler, self.now);
             }
         }
 
-        // Evictions cannot be checked again once some of them have started.
-        if is_finishing || evicts { self.carry_out(&plan, step) } else { self.handle(step) }
+        // Evictions cannot be checked again once some of them have started. A breakpoint can be at any later phase.
+        let may_stop_later = self.supervision.has_conditions() && Plan::has_next_phase(&self.scheduler);
+        if evicts || is_finishing && !may_stop_later {
+            self.carry_out(&plan, step);
+        } else {
+            self.finishes_cycle |= is_finishing;
+            self.advance(step);
+        }
+    }
+
+    /// Pauses if `step` would hit a breakpoint and start the writes of a plan. Returns whether it has.
+    fn stop_before_writes(&mut self, plan: &Plan, step: &Input) -> bool {
+        if self.supervision.has_conditions()
+            && let Some(ahead) = plan.after_first_write(&self.scheduler, step)
+            && let Some(stop) = self.supervision.check_ahead(&self.scheduler, &ahead)
+        {
+            self.stop(&stop);
+            return true;
+        }
+        false
+    }
+
+    fn stop(&mut self, description: &str) {
+        self.set_pace(Pace::Paused);
+        self.finishes_cycle = false;
+        self.mark(MarkKind::Marker, description, None);
     }
 
     /// Dispatches the effects. If the current cycle is to run to its end, advances it until it ends, blocks or requires
@@ -600,25 +648,17 @@ impl Engine {
     fn proceed(&mut self) {
         loop {
             self.dispatch_effects();
-            if self.finishes_cycle && self.has_unplanned_binding_cycle() {
-                self.handle(Input::Command(Command::ScheduleOne));
-                self.dispatch_effects();
-            }
 
-            self.finishes_cycle &= self.scheduler.is_in_cycle() && self.proposal().is_none();
-            if !self.finishes_cycle || !self.scheduler.can_schedule() {
+            let is_in_cycle = self.scheduler.is_in_cycle();
+            let is_open = is_in_cycle || self.scheduler.has_stepped_binding_cycle();
+            self.finishes_cycle &= is_open && self.proposal().is_none();
+            if !self.finishes_cycle || is_in_cycle && !self.scheduler.can_schedule() {
                 return;
             }
+
             self.heartbeat.beat();
             self.admit(Input::Command(Command::ScheduleOne));
         }
-    }
-
-    /// Returns whether all that remains of the cycle is a binding cycle with nothing to confirm, as for a resize.
-    fn has_unplanned_binding_cycle(&self) -> bool {
-        !self.scheduler.is_in_cycle()
-            && self.scheduler.has_stepped_binding_cycle()
-            && Plan::preview(&self.scheduler, &Input::Command(Command::NextPhase)).is_none()
     }
 
     /// Sets what the configuration approximates or omits. The informers add what they know about the cluster.
@@ -636,8 +676,34 @@ impl Engine {
     }
 
     fn handle(&mut self, input: Input) {
+        let is_step = matches!(&input, Input::Command(command) if command.is_step());
+        self.handle_supervised(input, is_step);
+    }
+
+    /// Handles the step or the response with which a plan continues.
+    fn advance(&mut self, step: Input) {
+        self.handle_supervised(step, true);
+    }
+
+    /// Passes an input to the scheduler, and pauses if the operator has asked for that. No input takes another path.
+    fn handle_supervised(&mut self, input: Input, is_step: bool) {
+        let is_watched = self.supervision.begin(&self.scheduler, is_step);
+        let event = if is_watched { event_of(&input) } else { None };
+        let n_outcomes = self.scheduler.n_outcomes();
+
         let mut capture = self.capture.as_deref_mut();
         self.effects.extend(handle_input(&mut self.scheduler, self.now, input, capture.as_mut_slice()));
+
+        if is_watched && let Some(stop) = self.supervision.check(&self.scheduler, event) {
+            self.stop(&stop);
+            self.supervision.defers_writes = true;
+        }
+
+        // The outcome of a Binding arrives only after many further cycles could have run.
+        let is_binding = || self.control.is_armed() && self.effects.iter().any(|it| it.kind.is_binding());
+        if self.pace() == Pace::ToOutcome && (self.scheduler.n_outcomes() > n_outcomes || is_binding()) {
+            self.set_pace(Pace::Paused);
+        }
     }
 
     /// Sets the sink that receives every input of the scheduler.
@@ -645,16 +711,6 @@ impl Engine {
     pub fn with_capture(mut self, capture: impl InputSink + 'static) -> Self {
         self.capture = Some(Box::new(capture));
         self
-    }
-
-    /// Restarts the collection of watch events, or disables it.
-    pub fn collect_events(&mut self, is_enabled: bool) {
-        self.events = is_enabled.then(Vec::new);
-    }
-
-    /// Returns the watch events since collection was last restarted.
-    pub fn events(&self) -> &[WatchEvent] {
-        self.events.as_deref().unwrap_or_default()
     }
 
     /// Returns whether the scheduler has work that needs no step by the operator.
@@ -671,7 +727,7 @@ impl Engine {
         }
 
         let is_supervised = self.control.is_armed() && (*is_paused || *is_confirming);
-        self.proposal().is_some() || is_supervised && self.can_step()
+        self.proposal().is_some() || self.has_deferred_writes() || is_supervised && self.can_step()
     }
 
     fn can_step(&self) -> bool {
@@ -681,13 +737,16 @@ impl Engine {
 
     /// Runs one scheduling cycle or one phase, or starts the cycle of a pod. Returns `false` if there is nothing to do.
     pub fn step(&mut self, command: Command, now: Time) -> bool {
+        let had_deferred_writes = self.has_deferred_writes();
+        self.supervision.defers_writes = false;
+
         // A pod can be popped from any queue.
         let can_pop = self.informers.can_evaluate() && self.proposal().is_none();
         if !(self.can_step() || can_pop && matches!(command, Command::Pop(_))) {
-            return false;
+            return had_deferred_writes;
         }
         self.confirmations.forget_finished(&self.scheduler);
-        self.track_paused_cycle();
+        self.supervision.track_cycle(&self.scheduler);
 
         let n_before = self.scheduler.counts().failed;
         self.input(Input::Command(command), now);
@@ -699,7 +758,12 @@ impl Engine {
 
     /// Takes the effects to execute against the cluster, in order.
     pub fn take_cluster_effects(&mut self) -> impl Iterator<Item = Effect> + use<> {
-        std::mem::take(&mut self.cluster_effects).into_iter()
+        let due = if self.has_deferred_writes() {
+            VecDeque::new()
+        } else {
+            std::mem::take(&mut self.cluster_effects)
+        };
+        due.into_iter()
     }
 
     fn predict_failure(&mut self) {

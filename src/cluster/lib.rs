@@ -49,6 +49,7 @@
 //!
 //! [`control`] is the only record of whether the scheduler is armed, paused and asking, and of its Lease. With
 //! [`confirmation`] on, each phase is tried on a clone first, and waits for the operator if it would lead to a write.
+//! [`supervision`] has the rule by which an eviction waits without that.
 //! The [`writer`] sends the writes that the [`write_gate`] allows. The transport rejects any other write, except to Leases
 //! and access reviews.
 //!
@@ -98,6 +99,7 @@ pub mod requests;
 mod rotating_client;
 pub mod scheduler_names;
 pub mod stand_down;
+pub mod supervision;
 pub mod takeover;
 mod transform;
 mod transport;

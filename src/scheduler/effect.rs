@@ -83,6 +83,16 @@ pub enum EffectKind {
     Event(ObjectEvent),
 }
 
+impl EffectKind {
+    /// Returns whether the effect binds a pod, itself or through an extender.
+    pub fn is_binding(&self) -> bool {
+        match self {
+            Self::CallExtender(call) => call.verb == crate::framework::extender::ExtenderVerb::Bind,
+            kind => matches!(kind, Self::Bind { .. }),
+        }
+    }
+}
+
 impl Saved for EffectId {
     fn save(&self, writer: &mut StateWriter) -> Value {
         self.0.save(writer)

@@ -44,6 +44,7 @@ pub enum Reply {
     Redone { change: Str, branch: usize },
     Repeated { changes: Vec<Str>, then: Box<Self> },
     BreakpointsChanged(BreakpointChange),
+    BreakpointInHistory(BreakpointChange),
     Stopped(Stop),
     RewoundToCondition(Stop),
     ConditionNeverTrue(Condition),
@@ -191,6 +192,7 @@ impl fmt::Display for Reply {
                 write!(f, "the history repeated a change: {}", summarize(changes))
             }
             Self::BreakpointsChanged(change) => write!(f, "{change}"),
+            Self::BreakpointInHistory(change) => write!(f, "{change} (off for the live scheduler)"),
             Self::Stopped(stop) => write!(f, "stopped: {stop}"),
             Self::RewoundToCondition(stop) => write!(f, "back: {stop}"),
             Self::ConditionNeverTrue(condition) => {

@@ -15,6 +15,7 @@ mod admission;
 mod advice;
 mod agreement;
 mod arming;
+mod breakpoints;
 mod certificates;
 mod confirmation;
 mod connections;

@@ -90,9 +90,26 @@ impl Plan {
         }
     }
 
-    /// Returns whether a preview of the next input can have evictions. It costs a copy of the scheduler, and this does not.
-    pub fn may_evict_next(scheduler: &Scheduler) -> bool {
-        scheduler.group.is_some() || scheduler.next_cycle_phase() == Some(Phase::PostFilter)
+    /// Returns whether the next phase can bind or evict a pod. A preview costs a copy of the scheduler, and this does not.
+    pub fn may_write_next(scheduler: &Scheduler) -> bool {
+        scheduler.group.is_some()
+            || scheduler.next_cycle_phase() == Some(Phase::PostFilter)
+            || scheduler.has_stepped_binding_cycle()
+    }
+
+    /// Returns whether [`Command::NextPhase`] continues the current cycle, and does not leave it waiting to start another.
+    pub fn has_next_phase(scheduler: &Scheduler) -> bool {
+        scheduler.is_in_cycle() || scratch_copy(scheduler).step_binding_cycle()
+    }
+
+    /// Returns a copy of the scheduler after `step`, if that step starts the writes of this plan.
+    pub fn after_first_write(&self, scheduler: &Scheduler, step: &Input) -> Option<Scheduler> {
+        let mut copy = scheduler.clone();
+        copy.disable_metrics();
+        copy.handle(scheduler.now(), step.clone());
+
+        let is_planned = |kind: &EffectKind| kind.is_binding() || matches!(kind, EffectKind::Write(_));
+        (self.n_evictions() > 0 || copy.effects.iter().any(|effect| is_planned(&effect.kind))).then_some(copy)
     }
 
     /// Checks that `input` would still produce this plan, and that the plan is valid on the current cluster, which may

@@ -28,10 +28,11 @@ use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
 use schedscope_cluster::preempted_events::{EventReport, watch_preempted_events};
 use schedscope_cluster::read_only::ReadOnly;
 use schedscope_cluster::reflector::{WatchScope, reflect};
+use schedscope_cluster::supervision::Pace;
 use schedscope_cluster::view::LiveView;
 use schedscope_cluster::write_gate::WriteGate;
 use schedscope_cluster::writer::Writer;
-use schedscope_debugger::breakpoints::DebugCommand;
+use schedscope_debugger::breakpoints::{BreakpointChange, DebugCommand, DebugView};
 use schedscope_debugger::inspect::Inspector;
 use schedscope_recording::{MarkKind, SavedView};
 use schedscope_sandbox::Supplement;
@@ -56,7 +57,7 @@ use crate::flight::FlightRecorder;
 use crate::handle::LiveLink;
 use crate::reply::Reply;
 use crate::sandbox::{attach_meter, log_internal_errors};
-use crate::view::{NoticeLevel, RecorderView, RunState, SessionView};
+use crate::view::{NoticeLevel, RecorderView, SessionView};
 
 /// Capacity of the report channel. The reflectors block when it is full.
 const REPORT_CHANNEL_CAPACITY: usize = 4_096;
@@ -195,14 +196,16 @@ impl LiveBackend {
             None
         };
 
-        engine.set_paused(!setup.is_running);
+        let stepping = Stepping::default();
+        engine = engine.with_stop_conditions(stepping.breakpoints.clone());
+        engine.set_pace(if setup.is_running { Pace::Free } else { Pace::Paused });
         let review = Review::new(&engine);
         let mut backend = Self {
             engine,
             target,
             login: setup.login,
             started,
-            stepping: Stepping::default(),
+            stepping,
             absence_timer: AbsenceTimer::new(log.settings().absence),
             arming: writes.map(|access| Arming::new(access, runtime.clone(), monitor)),
             effects: EffectExecutor::new(log, writer, gate, setup.transport, runtime.clone()),
@@ -250,6 +253,10 @@ impl LiveBackend {
 
     /// Waits for in-flight writes, closes the flight recorder and releases the Lease.
     pub(crate) fn shut_down(mut self, runtime: &Handle) {
+        if self.engine.has_deferred_writes() {
+            // The operator has stopped before them, and has not continued.
+            self.effects.hand_over_holds(&mut self.engine);
+        }
         self.engine.prepare_handover(&self.effects.log.settings().operator, now());
         self.dispatch();
 
@@ -282,7 +289,7 @@ impl LiveBackend {
     fn start_history(&mut self) -> std::io::Result<()> {
         let Some(flight) = &self.flight else { return Ok(()) };
         let source = self.target.context.as_str().into();
-        let breakpoints = self.stepping.breakpoints.clone();
+        let breakpoints = self.stepping.breakpoints.lock().list.clone();
         self.history =
             Some(HistoryHandle::start(flight, source, breakpoints, self.fetcher.clone(), &self.job)?);
         self.last_history_notice = 0;
@@ -315,23 +322,51 @@ impl LiveBackend {
         if let Err(error) = self.change_breakpoints(DebugCommand::DeleteAll) {
             tracing::error!(target: "live", "deleting the breakpoints: {error}");
         }
-        self.stepping.enter(&mut self.engine, RunState::Running);
+        self.stepping.enter(&mut self.engine, Pace::Free);
 
         self.engine.set_confirming(false);
         self.engine.abandon_proposal(&self.effects.log.settings().operator, now());
         self.dispatch();
     }
 
-    /// Changes the breakpoints and watches, which are shared with the history and the forks.
+    /// Changes the breakpoints and watches, which the history and the forks share. A breakpoint that is set or enabled
+    /// there is not enabled for the live scheduler.
     fn change_breakpoints(&mut self, command: DebugCommand) -> Result<Reply, CommandError> {
+        let is_at_cluster = self.displayed() == Displayed::Cluster;
+        let shown = self.history_view().and_then(|view| view.shown.clone());
+        let list = &mut self.stepping.breakpoints.lock().list;
+        let live = list.view(None);
+        let is_enabled =
+            |view: &DebugView, number| view.breakpoints.iter().any(|it| it.number == number && it.is_enabled);
+
+        let command = match command {
+            DebugCommand::Toggle(number) => {
+                let displayed = shown.as_ref().map_or(&live, |shown| &shown.debug);
+                DebugCommand::Enable(number, !is_enabled(displayed, number))
+            }
+            command => command,
+        };
         if let Some(history) = &self.history {
             history.change_breakpoints(command.clone());
         }
-        Ok(Reply::BreakpointsChanged(self.stepping.breakpoints.change(command, self.engine.scheduler())?))
+
+        let scheduler = self.engine.scheduler();
+        let change = list.change(command, scheduler)?;
+        match change {
+            BreakpointChange::Added { number, is_watch: false, .. }
+            | BreakpointChange::Switched { number, is_enabled: true }
+                if !is_at_cluster && !is_enabled(&live, number) =>
+            {
+                list.change(DebugCommand::Enable(number, false), scheduler)?;
+                Ok(Reply::BreakpointInHistory(change))
+            }
+            change => Ok(Reply::BreakpointsChanged(change)),
+        }
     }
 
-    /// Reports the plans that were resolved, starts the pending writes, and passes the run state to the election.
+    /// Reports a stop and the resolved plans, starts the pending writes, and passes the run state to the election.
     fn dispatch(&mut self) {
+        self.notices.reply(&self.stepping.take_stop());
         for (plan, resolution) in self.engine.take_resolved() {
             self.effects.log.record_resolution(&plan, &resolution, self.engine.informers().objects(), now());
             match (resolution, plan.pods.first()) {
@@ -433,14 +468,14 @@ impl LiveBackend {
         match command {
             LiveCommand::Arm | LiveCommand::ForceArm => {
                 self.arm(command == LiveCommand::ForceArm)?;
-                self.stepping.enter(&mut self.engine, RunState::Paused);
+                self.stepping.enter(&mut self.engine, Pace::Paused);
                 match self.displayed() {
                     Displayed::Cluster => Ok(Reply::Done),
                     Displayed::Past | Displayed::Fork => self.forward(HistoryCommand::ShowLive),
                 }
             }
             LiveCommand::Pause => {
-                engine.set_paused(true);
+                engine.set_pace(Pace::Paused);
                 Ok(Reply::Done)
             }
             LiveCommand::Disarm => Ok(self.disarm(DisarmReason::Command)),
@@ -587,13 +622,11 @@ impl LiveBackend {
             _ => {}
         }
 
-        let before = self.stepping.begin_move(&mut self.engine);
         self.engine.report(kind, report, now());
         self.yield_to_rival();
         if let Some(headless) = &mut self.headless {
             headless.send_comparisons(&self.engine);
         }
-        self.notices.reply(&self.stepping.check_breakpoints(&mut self.engine, before));
     }
 
     fn yield_to_rival(&mut self) {
@@ -701,8 +734,7 @@ impl Backend for LiveBackend {
             | (SessionCommand::Navigate(ToBranch(0)), _) => self.forward(HistoryCommand::ShowLive),
 
             (SessionCommand::Debug(DebugCommand::RunTo(condition)), Displayed::Cluster) => {
-                self.stepping.enter(&mut self.engine, RunState::Running);
-                self.stepping.breakpoints.run_to(Some(condition));
+                self.stepping.run_to(&mut self.engine, condition);
                 Ok(Reply::Done)
             }
             (command @ SessionCommand::Debug(DebugCommand::RunTo(_) | DebugCommand::RunBackTo(_)), _) => {
@@ -719,7 +751,7 @@ impl Backend for LiveBackend {
             ) => self.record(command),
             (SessionCommand::Run(command), Displayed::Cluster) => {
                 if command.is_step() {
-                    self.stepping.enter(&mut self.engine, RunState::Paused);
+                    self.stepping.enter(&mut self.engine, Pace::Paused);
                     self.prepare_write()?;
                 }
                 self.stepping.execute(&mut self.engine, command)
@@ -879,7 +911,7 @@ impl Backend for LiveBackend {
         }
         self.yield_to_rival();
         if self.can_run() {
-            self.notices.reply(&self.stepping.run(&mut self.engine));
+            self.stepping.run(&mut self.engine);
             refresh = CHANGED;
         }
 
@@ -965,7 +997,11 @@ impl Backend for LiveBackend {
 
     fn view(&mut self, n_processed: u64) -> SessionView {
         let scheduler = self.engine.scheduler();
-        self.stepping.breakpoints.update_watches(scheduler);
+        let debug = {
+            let mut breakpoints = self.stepping.breakpoints.lock();
+            breakpoints.list.update_watches(scheduler);
+            breakpoints.list.view(breakpoints.stop.as_ref())
+        };
 
         let history_view = self.history_view();
         let is_shown = history_view.as_ref().is_none_or(|history| history.shown.is_none());
@@ -988,11 +1024,11 @@ impl Backend for LiveBackend {
             loaded: self.review.loaded.clone(),
             rules: scheduler.rules(),
             n_processed: n_processed.saturating_sub(n_waiting),
-            run_state: self.stepping.run_state(&self.engine),
+            run_state: Stepping::run_state(&self.engine),
             now,
             elapsed: now - self.started,
             next_timeout: scheduler.next_timeout_reason().map(|(at, timer)| (at - now, timer)),
-            debug: self.stepping.breakpoints.view(self.stepping.stop.as_ref()),
+            debug,
             live: Some(Arc::new(LiveView::new(
                 &self.engine,
                 &self.target,

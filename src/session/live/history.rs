@@ -374,7 +374,8 @@ impl Backend for HistoryBackend {
 
     fn handle_event(&mut self, command: DebugCommand) -> Refresh {
         _ = self.sandbox.debugger.change_breakpoints(command);
-        Refresh::After(READ_INTERVAL)
+        self.shown = None;
+        Refresh::Now
     }
 
     fn poll(&mut self, elapsed: Duration, _has_message: impl FnMut() -> bool) -> Refresh {

@@ -12,6 +12,7 @@ pub mod history;
 mod review;
 mod setup;
 mod stepping;
+mod stop_conditions;
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 use schedscope_api::NamespacedName;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::Engine;
-use schedscope_debugger::breakpoints::{Breakpoints, SchedulerProgress, Stop};
+use schedscope_cluster::supervision::{Pace, StopConditions as _};
+use schedscope_debugger::breakpoints::Condition;
 use schedscope_debugger::{Readiness, StepSize, readiness};
-use schedscope_recording::MarkKind;
 use schedscope_scheduler::input::Command;
 
+use super::stop_conditions::LiveBreakpoints;
 use crate::command::RunCommand;
 use crate::error::CommandError;
 use crate::reply::Reply;
@@ -20,23 +21,19 @@ pub(super) const TIME_SLICE: Duration = Duration::from_millis(8);
 
 #[derive(Default)]
 pub(super) struct Stepping {
-    /// Whether a running engine is paused when the next pod is bound or rejected.
-    stops_at_outcome: bool,
-    pub breakpoints: Breakpoints,
-    /// The breakpoint hit at which the session is paused.
-    pub stop: Option<Stop>,
+    pub breakpoints: LiveBreakpoints,
 }
 
 impl Stepping {
-    pub fn execute(&mut self, engine: &mut Engine, command: RunCommand) -> Result<Reply, CommandError> {
+    pub fn execute(&self, engine: &mut Engine, command: RunCommand) -> Result<Reply, CommandError> {
         match command {
             RunCommand::StepPhase | RunCommand::StepPlacement => {
                 return self.step(engine, Command::NextPhase);
             }
             RunCommand::StepCycle => return self.step(engine, Command::ScheduleOne),
-            RunCommand::Continue => self.enter(engine, RunState::Running),
-            RunCommand::ToOutcome => self.enter(engine, RunState::RunningToOutcome),
-            RunCommand::Pause => engine.set_paused(true),
+            RunCommand::Continue => self.enter(engine, Pace::Free),
+            RunCommand::ToOutcome => self.enter(engine, Pace::ToOutcome),
+            RunCommand::Pause => engine.set_pace(Pace::Paused),
             RunCommand::SetSpeed(_) | RunCommand::Faster | RunCommand::Slower | RunCommand::Advance(_) => {
                 return Err(CommandError::LiveTime);
             }
@@ -46,27 +43,34 @@ impl Stepping {
 
     /// Returns whether the scheduler is paused, or can pause by itself.
     pub fn is_active(&self, engine: &Engine) -> bool {
-        self.run_state(engine) != RunState::Running || !self.breakpoints.is_idle()
+        engine.pace() != Pace::Free || self.breakpoints.is_active()
     }
 
-    pub const fn run_state(&self, engine: &Engine) -> RunState {
-        match (engine.control().is_paused, self.stops_at_outcome) {
-            (true, _) => RunState::Paused,
-            (false, true) => RunState::RunningToOutcome,
-            (false, false) => RunState::Running,
+    pub const fn run_state(engine: &Engine) -> RunState {
+        match engine.pace() {
+            Pace::Paused => RunState::Paused,
+            Pace::ToOutcome => RunState::RunningToOutcome,
+            Pace::ToCondition | Pace::Free => RunState::Running,
         }
     }
 
-    pub fn enter(&mut self, engine: &mut Engine, run_state: RunState) {
-        engine.set_paused(run_state == RunState::Paused);
-        self.stops_at_outcome = run_state == RunState::RunningToOutcome;
-        self.stop = None;
-        self.breakpoints.run_to(None);
+    pub fn enter(&self, engine: &mut Engine, pace: Pace) {
+        engine.set_pace(pace);
+
+        let mut breakpoints = self.breakpoints.lock();
+        breakpoints.stop = None;
+        breakpoints.list.run_to(None);
+    }
+
+    /// Runs until a condition is true.
+    pub fn run_to(&self, engine: &mut Engine, condition: Condition) {
+        self.enter(engine, Pace::ToCondition);
+        self.breakpoints.lock().list.run_to(Some(condition));
     }
 
     /// Takes a step in the cycle of one pod, whatever its position in the queues.
     pub fn step_pod(
-        &mut self,
+        &self,
         engine: &mut Engine,
         key: &NamespacedName,
         size: StepSize,
@@ -86,7 +90,10 @@ impl Stepping {
             let pod =
                 scheduler.objects().pods.get(key).ok_or_else(|| CommandError::PodNotFound(key.clone()))?;
             let reply = self.step(engine, Command::Pop(pod.uid().clone()))?;
-            if size != StepSize::Cycle || self.stop.is_some() || !engine.scheduler().is_in_cycle() {
+            if size != StepSize::Cycle
+                || self.breakpoints.lock().stop.is_some()
+                || !engine.scheduler().is_in_cycle()
+            {
                 return Ok(reply);
             }
         }
@@ -94,14 +101,13 @@ impl Stepping {
         self.step(engine, if size == StepSize::Cycle { Command::ScheduleOne } else { Command::NextPhase })
     }
 
-    fn step(&mut self, engine: &mut Engine, command: Command) -> Result<Reply, CommandError> {
-        self.enter(engine, RunState::Paused);
+    fn step(&self, engine: &mut Engine, command: Command) -> Result<Reply, CommandError> {
+        self.enter(engine, Pace::Paused);
         if engine.proposal().is_some() {
             return Err(CommandError::PlanWaiting);
         }
-        let before = self.begin_move(engine);
         if engine.step(command, now()) {
-            Ok(self.check_breakpoints(engine, before))
+            Ok(self.take_stop())
         } else if engine.informers().can_evaluate() {
             Ok(Reply::LiveQueueEmpty)
         } else if engine.informers().has_started() {
@@ -112,43 +118,20 @@ impl Stepping {
     }
 
     /// Runs scheduling cycles for one time slice.
-    pub fn run(&mut self, engine: &mut Engine) -> Reply {
+    pub fn run(&self, engine: &mut Engine) {
         let start = Instant::now();
-        let mut reply = Reply::Done;
         while engine.can_run() && start.elapsed() < TIME_SLICE {
-            let n_outcomes = engine.scheduler().n_outcomes();
-            // With breakpoints, step phase by phase, so that the session stops before anything is bound.
-            let before = self.begin_move(engine);
-            let command = if before.is_some() { Command::NextPhase } else { Command::ScheduleOne };
+            // A prediction stops in the phase of a breakpoint too.
+            let command =
+                if self.breakpoints.is_active() { Command::NextPhase } else { Command::ScheduleOne };
             if !engine.step(command, now()) {
                 break;
             }
-
-            reply = self.check_breakpoints(engine, before);
-            if self.stops_at_outcome && engine.scheduler().n_outcomes() > n_outcomes {
-                engine.set_paused(true);
-            }
         }
-        reply
     }
 
-    /// Captures the scheduler's progress before an input. Returns `None` if no breakpoint is active.
-    pub fn begin_move(&self, engine: &mut Engine) -> Option<SchedulerProgress> {
-        let is_active = !self.breakpoints.is_idle();
-        engine.collect_events(is_active);
-        is_active.then(|| SchedulerProgress::of(engine.scheduler()))
-    }
-
-    /// Pauses if a breakpoint was hit since `before`. No pod is scheduled or bound until the user resumes.
-    pub fn check_breakpoints(&mut self, engine: &mut Engine, before: Option<SchedulerProgress>) -> Reply {
-        let Some(before) = before else { return Reply::Done };
-        let matches = self.breakpoints.matches(&before, engine.scheduler(), engine.events());
-        let Some(stop) = matches.iter().find_map(|hit| self.breakpoints.count(hit)) else {
-            return Reply::Done;
-        };
-        engine.set_paused(true);
-        engine.mark(MarkKind::Marker, &stop.to_string(), None);
-        self.stop = Some(stop.clone());
-        Reply::LiveStopped(stop)
+    /// Returns the reply for a breakpoint at which the scheduler has stopped since the last call.
+    pub fn take_stop(&self) -> Reply {
+        self.breakpoints.lock().unreported.take().map_or(Reply::Done, Reply::LiveStopped)
     }
 }

@@ -189,7 +189,7 @@ fn a_plan_and_a_paused_queue_wait_for_the_operator_but_a_held_pod_does_not() {
 
     cluster.answer(false);
     cluster.engine.set_confirming(false);
-    cluster.engine.set_paused(true);
+    cluster.engine.set_pace(Pace::Paused);
     assert!(!cluster.engine.waits_for_operator());
 
     cluster.pod("web", "1", json!({}));

@@ -27,6 +27,7 @@ use crate::control::Leadership;
 use crate::engine::Engine;
 use crate::holds;
 use crate::informers::Report;
+use crate::supervision::Pace;
 
 const GANGS: &str = "GenericWorkload=true,GangScheduling=true";
 const SYNCHRONOUS: &str = "SchedulerAsyncPreemption=false";

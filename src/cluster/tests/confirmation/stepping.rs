@@ -8,7 +8,7 @@ const MAX_PHASES: usize = 100;
 fn paused(gates: &str) -> Cluster {
     let mut cluster = Cluster::new(gates);
     cluster.engine.set_confirming(false);
-    cluster.engine.set_paused(true);
+    cluster.engine.set_pace(Pace::Paused);
     cluster
 }
 
@@ -36,7 +36,7 @@ const CONTINUATIONS: [fn(&mut Cluster); 3] = [
     step_to_the_end,
     |cluster| cluster.step(Command::ScheduleOne),
     |cluster| {
-        cluster.engine.set_paused(false);
+        cluster.engine.set_pace(Pace::Free);
         cluster.step(Command::ScheduleOne);
     },
 ];
@@ -179,7 +179,7 @@ fn a_cycle_whose_operator_has_left_does_not_wait_for_an_answer() {
     cluster.pod("urgent", "3", json!({"priority": 9}));
     step_until(&mut cluster, "Filter");
 
-    cluster.engine.set_paused(false);
+    cluster.engine.set_pace(Pace::Free);
     cluster.engine.abandon_proposal("ann", cluster.now);
     cluster.step(Command::ScheduleOne);
     assert_eq!(cluster.writes, ["mark low-a", "delete low-a"]);
@@ -245,4 +245,39 @@ fn an_aborted_cycle_queues_its_pod_again_without_a_hold() {
         cluster.step(Command::Pop("urgent".into()));
         assert_eq!(cluster.ask().len(), 1);
     }
+}
+
+#[test]
+fn a_run_to_a_stop_asks_before_it_evicts_and_ends_at_the_first_binding() {
+    for pace in [Pace::ToOutcome, Pace::ToCondition] {
+        let mut cluster = paused("");
+        cluster.fill();
+        cluster.pod("urgent", "3", json!({"priority": 9}));
+        cluster.engine.set_pace(pace);
+        assert_eq!(cluster.ask(), ["evict ns/low-a from a (NOTHING RECREATES IT)"]);
+    }
+
+    let mut cluster = paused("");
+    cluster.pod("web", "1", json!({}));
+    cluster.pod("api", "1", json!({}));
+    cluster.engine.set_pace(Pace::ToOutcome);
+    cluster.engine.step(Command::ScheduleOne, cluster.now);
+    assert!(!cluster.engine.can_run());
+}
+
+#[test]
+fn a_pause_while_an_extender_is_called_makes_the_eviction_ask() {
+    let extender =
+        Extender { preempt_verb: "preempt".into(), node_cache_capable: true, ..Extender::default() };
+    let mut cluster = Cluster::with_extenders("", vec![extender]);
+    cluster.engine.set_confirming(false);
+    cluster.fill();
+    cluster.pod("urgent", "3", json!({"priority": 9}));
+
+    cluster.engine.step(Command::ScheduleOne, cluster.now);
+    cluster.engine.set_pace(Pace::Paused);
+    cluster.settle();
+
+    assert_eq!(cluster.writes, [""; 0]);
+    assert_eq!(cluster.plan(), ["evict ns/low-b from b (NOTHING RECREATES IT)"]);
 }
