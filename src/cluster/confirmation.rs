@@ -5,13 +5,12 @@
 
 use std::sync::Arc;
 
-use schedscope_api::Time;
+use schedscope_api::{NamespacedName, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plan::{OtherNode, Outdated, Plan, PlannedChange};
 
-use crate::holds::Protection;
 use crate::informers::Informers;
 
 /// A plan that awaits the operator's answer.
@@ -27,18 +26,27 @@ pub struct Proposal {
     pub since: Time,
 }
 
+/// How an operator refuses a plan.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// Protects its victims, so that its pods can preempt only others. If it has none, holds its pods.
+    Decline,
+    /// Protects one of its victims, and proposes the next plan.
+    Spare(NamespacedName),
+    /// Protects its victims, and holds its pods.
+    Hold,
+}
+
 /// How a proposal ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resolution {
     /// The plan is carried out.
     Accepted,
-    /// The operator declined it. Its pods are held.
+    /// The operator refused it.
     Declined,
-    /// The operator aborted the cycle or left. The plan's pods are retried, or are held if the operator left a plan
-    /// with evictions unconfirmed.
+    /// The operator aborted the cycle or left. The plan's pods are retried. If the operator left evictions
+    /// unconfirmed, that counts as [`Refusal::Hold`].
     Unanswered,
-    /// The plan evicts a pod that a hold protects. Its pods are held too, without prompting the operator.
-    Protected(Protection),
     /// It no longer holds. Its pods are scheduled again.
     Outdated(Outdated),
     /// The session was disarmed.

@@ -11,7 +11,7 @@ use schedscope_api::fact::{Fact, PreemptedEvent};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Kind, NamespacedName, Object, Time, Uid};
+use schedscope_api::{Kind, NamespacedName, Object, Str, Time, Uid};
 use schedscope_reconstruction::Delivery;
 use schedscope_recording::{InputSink, Mark, MarkKind, SavedView, handle_input};
 use schedscope_scheduler::config::plugin_names::is_in_tree;
@@ -21,18 +21,19 @@ use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse, 
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::plan::{Outdated, Plan};
 use schedscope_scheduler::trace::CycleOutcome;
-use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
+use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions, protection};
 
 use crate::agreement::{AgreementTracker, Decision};
 use crate::alternatives::{Alternative, BestMatch};
-use crate::confirmation::{Confirmations, Proposal, Resolution};
+use crate::confirmation::{Confirmations, PausedCycle, Proposal, Refusal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::foreign_bindings::{ForeignBinding, ForeignBindings, RequestTally};
 use crate::heartbeat::Heartbeat;
-use crate::holds::{self, Holds, Protection};
+use crate::holds::{self, Holds};
 use crate::informers::{Informers, Report};
 use crate::outage_reporter::OutageReporter;
+use crate::protections::{self, ProtectedPod, Protections};
 use crate::supervision::{Pace, StopConditions, Supervision};
 use crate::takeover::{Backlog, Takeover};
 use crate::write_gate::WriteDenied;
@@ -54,6 +55,7 @@ pub struct Engine {
     confirmations: Confirmations,
     supervision: Supervision,
     holds: Holds,
+    protections: Protections,
     foreign_bindings: ForeignBindings,
     takeover: Takeover,
     /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be stopped.
@@ -102,6 +104,7 @@ impl Engine {
             confirmations: Confirmations::default(),
             supervision: Supervision::default(),
             holds: Holds::default(),
+            protections: Protections::default(),
             foreign_bindings: ForeignBindings::default(),
             takeover: Takeover::default(),
             finishes_cycle: false,
@@ -258,6 +261,21 @@ impl Engine {
         self.foreign_bindings.tally(id)
     }
 
+    /// Returns the `resourceVersion` that the first write of an eviction must have as a precondition, if any. The previous
+    /// leader can have protected the victim in a version that the watch has not delivered.
+    pub fn eviction_precondition(&self, effect: &EffectKind) -> Option<Str> {
+        let EffectKind::PatchPodStatus { pod, condition: Some(condition), .. } = effect else { return None };
+        let victim = self.informers.objects().pods.get(pod)?;
+
+        let is_needed = self.takeover.is_watch_behind() && condition.type_ == "DisruptionTarget";
+        is_needed.then(|| Str::from(&*victim.metadata.resource_version))
+    }
+
+    /// Returns the pods that an operator has protected from preemption.
+    pub fn protected_pods(&self) -> Vec<ProtectedPod> {
+        self.protections.list(&self.scheduler)
+    }
+
     /// Sets what earlier leaders have left. Call it just before this scheduler starts to lead.
     pub fn inherit(&mut self, mut backlog: Backlog, now: Time) {
         let mut held = std::mem::take(&mut backlog.held);
@@ -288,9 +306,10 @@ impl Engine {
             (true, true) if self.informers.has_started() => {
                 self.predicted_binds.clear();
 
-                let holds = self.holds.take_over(&self.scheduler, now);
+                let mut commands = self.protections.take_over(&self.scheduler);
+                commands.extend(self.holds.take_over(&self.scheduler, now));
                 self.input(Input::Command(Command::Operate), now);
-                self.execute(holds);
+                self.execute(commands);
             }
             (false, false) => {
                 self.now = self.now.max(now);
@@ -332,18 +351,70 @@ impl Engine {
         true
     }
 
-    /// Declines the proposal with this number and holds its pods. Returns `false` if it is no longer waiting.
-    pub fn decline(&mut self, number: u64, operator: &str, now: Time) -> bool {
-        let Some(proposal) = self.confirmations.proposal().filter(|proposal| proposal.number == number)
+    /// Refuses the proposal with this number. Returns `false` if it is no longer waiting.
+    pub fn refuse(&mut self, number: u64, refusal: &Refusal, operator: &str, now: Time) -> bool {
+        let Some(plan) = self.proposal().filter(|it| it.number == number).map(|it| Arc::clone(&it.plan))
         else {
             return false;
         };
-        let message = holds::message(&format!("{operator} declined"), &proposal.plan);
-        let holds = self.holds.start(&self.scheduler, &proposal.plan, &message, now);
+        let commands = self.refusal_commands(&plan, refusal, &format!("{operator} declined"), now);
 
         self.resolve(Resolution::Declined, now);
-        self.execute(holds);
+        self.execute(commands);
+        if *refusal == Refusal::Hold || plan.n_evictions() == 0 {
+            return true;
+        }
+
+        // A scheduler that runs would otherwise answer the refusal with another eviction.
+        self.activate(&plan);
+        if (*refusal != Refusal::Decline || !self.control.is_paused)
+            && let Some((_, uid)) = plan.pods.first()
+        {
+            self.input(Input::Command(Command::Pop(uid.clone())), now);
+            if self.scheduler.is_in_cycle() {
+                self.supervision.cycle = Some(PausedCycle::of(&self.scheduler));
+                self.input(Input::Command(Command::ScheduleOne), now);
+            }
+        }
         true
+    }
+
+    /// Returns the protections and the holds for a refused plan. `who` says who has refused it, such as `ann declined`.
+    fn refusal_commands(&mut self, plan: &Plan, refusal: &Refusal, who: &str, now: Time) -> Vec<Command> {
+        let victims =
+            || plan.victims().filter(|(pod, _)| !matches!(refusal, Refusal::Spare(spared) if spared != *pod));
+        let message = holds::message(who, victims().map(|(pod, _)| pod));
+        self.holds.record_refusal(&self.scheduler, plan, &message);
+
+        let mut commands: Vec<Command> =
+            victims().map(|(_, uid)| protections::command(uid, &message)).collect();
+        if *refusal == Refusal::Hold || plan.n_evictions() == 0 {
+            commands.extend(self.holds.start(&self.scheduler, plan, &message, now));
+        }
+        commands
+    }
+
+    /// Ends the hold or the protection of a pod, and the protections that keep it from preempting. Returns the pods that
+    /// are no longer protected, or `None` if there was nothing to release.
+    pub fn release(&mut self, key: &NamespacedName, now: Time) -> Option<Vec<NamespacedName>> {
+        let pod = self.scheduler.objects().pods.get(key)?;
+        let mut victims = vec![key.clone()];
+        if self.scheduler.is_queued(pod.uid()) {
+            victims.extend(protection::victims_in_the_way(&self.scheduler, pod));
+        }
+
+        let commands = self.holds.release(&self.scheduler, key, &victims);
+        let is_released = |pod: &Pod| commands.contains(&Command::Unprotect(pod.uid().clone()));
+        let protected = protection::protected_pods(&self.scheduler).map(|(pod, _)| pod);
+        let released = protected.filter(|pod| is_released(pod)).map(|pod| pod.key()).collect();
+        if commands.is_empty() {
+            return None;
+        }
+
+        self.now = self.now.max(now);
+        self.supervision.defers_writes = false;
+        self.execute(commands);
+        Some(released)
     }
 
     /// Ends the open proposal, if there is one, because the operator has left. The paused cycle opens no other.
@@ -352,26 +423,23 @@ impl Engine {
             cycle.is_abandoned = true;
         }
 
-        let holds = match self.confirmations.proposal() {
-            Some(Proposal { plan, .. }) if plan.n_evictions() > 0 => {
-                let message = holds::message(&format!("{operator} did not confirm"), plan);
-                self.holds.start(&self.scheduler, plan, &message, now)
-            }
-            _ => Vec::new(),
-        };
+        let eviction = self.proposal().map(|it| Arc::clone(&it.plan)).filter(|plan| plan.n_evictions() > 0);
+        let who = format!("{operator} did not confirm");
+        let commands = eviction.map(|plan| self.refusal_commands(&plan, &Refusal::Hold, &who, now));
 
         self.resolve(Resolution::Unanswered, now);
-        self.execute(holds);
+        self.execute(commands.unwrap_or_default());
     }
 
     /// Emits the writes without which the next leader would make evictions that were declined or never confirmed: the
-    /// missing conditions of held pods, and a hold for the open proposal. Returns the pod of that new hold.
+    /// missing conditions of held and protected pods, and a hold for the open proposal. Returns the pod of that new hold.
     pub fn prepare_handover(&mut self, operator: &str, now: Time) -> Option<NamespacedName> {
         if !self.control.is_armed() {
             return None;
         }
 
         self.now = self.now.max(now);
+        self.execute(self.protections.unreported(&self.scheduler));
         self.execute(holds::unreported(&self.scheduler).collect());
 
         let eviction = self.proposal().filter(|proposal| proposal.plan.n_evictions() > 0);
@@ -402,18 +470,22 @@ impl Engine {
         has_ended
     }
 
-    /// Periodically writes the conditions of held pods again if that has failed. Call it while writes can be sent.
+    /// Periodically writes the conditions of held and protected pods again if that has failed. Call it while writes can
+    /// be sent.
     pub fn retry_holds(&mut self, now: Time) {
         if self.has_deferred_writes() {
             return;
         }
-        for command in self.holds.retry(&self.scheduler, now) {
-            self.input(Input::Command(command), now);
-        }
+
+        self.now = self.now.max(now);
+        let mut commands = self.protections.retry(&self.scheduler, now);
+        commands.extend(self.holds.retry(&self.scheduler, now));
+        self.execute(commands);
     }
 
     fn execute(&mut self, commands: Vec<Command>) {
         for command in commands {
+            self.protections.record(&command, self.now);
             self.input(Input::Command(command), self.now);
         }
     }
@@ -436,13 +508,6 @@ impl Engine {
             Resolution::Unanswered => self.abort("the scheduling decision was not confirmed"),
             Resolution::Withdrawn => self.abort(WriteDenied::Disarmed),
             Resolution::Outdated(reason) => self.reschedule(&plan, reason),
-            Resolution::Protected(Protection { victim, message }) => {
-                let holds = self.holds.start(&self.scheduler, &plan, message, self.now);
-                self.abort(format_args!("the scheduling decision evicts {victim}, which a hold protects"));
-                for command in holds {
-                    self.handle(Input::Command(command));
-                }
-            }
         }
 
         self.confirmations.record(plan, resolution);
@@ -469,9 +534,12 @@ impl Engine {
         self.abort(format_args!("the scheduling decision no longer holds: {reason}"));
 
         // A new cycle would make the same plan, ahead of all other pods.
-        if matches!(reason, Outdated::EvictionsNotEnough | Outdated::StaleView(_)) {
-            return;
+        if !matches!(reason, Outdated::EvictionsNotEnough | Outdated::StaleView(_)) {
+            self.activate(plan);
         }
+    }
+
+    fn activate(&mut self, plan: &Plan) {
         let pods = plan.pods.iter().filter_map(|(key, _)| self.scheduler.objects().pods.get(key));
         self.handle(Input::Command(Command::Activate(pods.cloned().collect())));
     }
@@ -493,8 +561,12 @@ impl Engine {
             self.analyzer.record(&input, delivery, &self.verifier, now);
             self.verifier.handle(now, input.clone());
 
+            let protection = self.protections.follow(&self.scheduler, &input);
             let holds = self.holds.follow(&self.scheduler, &input, now);
             self.input(input, now);
+            if let Some(command) = protection {
+                self.input(Input::Command(command), now);
+            }
             self.execute(holds);
         }
 
@@ -539,13 +611,8 @@ impl Engine {
             }
         }
 
-        match &input {
-            Input::Command(Command::Release(uid)) => {
-                self.supervision.defers_writes = false;
-                self.holds.release_inherited(&self.scheduler, uid);
-            }
-            Input::EffectDone { id, result } => self.foreign_bindings.record_result(*id, result.is_ok()),
-            _ => {}
+        if let Input::EffectDone { id, result } = &input {
+            self.foreign_bindings.record_result(*id, result.is_ok());
         }
 
         let changes_plan = matches!(input, Input::Command(Command::SelectNode { .. }));
@@ -555,10 +622,7 @@ impl Engine {
             && let Some((_, step)) = self.confirmations.close()
             && let Some(plan) = Plan::preview(&self.scheduler, &step)
         {
-            match self.holds.protection(&self.scheduler, &plan) {
-                Some(protection) => self.settle(Arc::new(plan), step, Resolution::Protected(protection)),
-                None => self.confirmations.propose(plan, step, &self.scheduler, self.now),
-            }
+            self.confirmations.propose(plan, step, &self.scheduler, self.now);
         }
         self.proceed();
     }
@@ -567,8 +631,7 @@ impl Engine {
     /// a breakpoint.
     fn admit(&mut self, input: Input) {
         let is_supervised = self.control.is_confirming || self.supervision.cycle.is_some();
-        let is_guarded = self.holds.may_protect() && Plan::may_evict(&self.scheduler);
-        if !self.control.is_armed() || !(is_supervised || is_guarded || self.supervision.has_conditions()) {
+        if !self.control.is_armed() || !(is_supervised || self.supervision.has_conditions()) {
             return self.handle(input);
         }
 
@@ -592,10 +655,6 @@ impl Engine {
 
     /// Proposes, drops or carries out the plan that `step` commits to.
     fn admit_plan(&mut self, plan: Plan, step: Input, is_finishing: bool) {
-        if let Some(protection) = self.holds.protection(&self.scheduler, &plan) {
-            return self.settle(Arc::new(plan), step, Resolution::Protected(protection));
-        }
-
         let evicts = plan.n_evictions() > 0;
         let has_stopped = self.stop_before_writes(&plan, &step);
         // The operator's next step repeats a command, but a response can only wait in a proposal.
@@ -794,6 +853,8 @@ impl Engine {
             Input::Deleted(Object::Pod(pod)) => return self.forget(pod.uid(), now),
             _ => return,
         };
+
+        self.takeover.observe(new);
 
         // A relist reports a pod that was replaced under the same name as an update.
         if let Some(old) = old

@@ -2,9 +2,8 @@
 //!
 //! A pod group is held and released as a whole, because its other members would select the same victims.
 //!
-//! The message of a hold lists the victims of the declined plan. It is written to the pod's condition, from which the
-//! next leader reads them. Another pod whose plan evicts one of these victims gets a hold with the same message, and
-//! all of these holds are released together.
+//! A hold for a plan with evictions has the same message as the [protections](crate::protections) of its victims. They
+//! are released together, also by a later leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,26 +11,21 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Object, Str, Time, Uid};
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::plan::{Plan, PlannedChange};
-use schedscope_scheduler::{Scheduler, hold};
+use schedscope_scheduler::plan::Plan;
+use schedscope_scheduler::{Scheduler, hold, protection};
 
-/// The interval at which the condition of a held pod is written again while it is missing.
-const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Precedes the victims, which end the message of a hold.
-const BEFORE_VICTIMS: &str = " a plan to evict ";
+use crate::protections;
 
-/// A victim of a plan that a hold protects.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Protection {
-    /// The victim.
-    pub victim: NamespacedName,
-    /// The message of the hold.
-    pub message: Str,
-}
+/// The interval at which a condition is written again while it is missing.
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Precedes the victims in a message.
+const BEFORE_VICTIMS: &str = " the eviction of ";
+/// Precedes them in the hold of a version that wrote no protections.
+const BEFORE_UNMARKED_VICTIMS: &str = " a plan to evict ";
 
-/// Returns the message of the hold for a plan. `refusal` says who has refused it, such as `ann declined`.
-pub(crate) fn message(refusal: &str, plan: &Plan) -> String {
-    let victims: Vec<String> = victims(plan).map(ToString::to_string).collect();
+/// Returns the message for a plan with these victims. `refusal` says who has refused it, such as `ann declined`.
+pub(crate) fn message<'a>(refusal: &str, victims: impl Iterator<Item = &'a NamespacedName>) -> String {
+    let victims: Vec<String> = victims.map(ToString::to_string).collect();
     if victims.is_empty() {
         format!("{refusal} its plan")
     } else {
@@ -39,18 +33,24 @@ pub(crate) fn message(refusal: &str, plan: &Plan) -> String {
     }
 }
 
-fn victims(plan: &Plan) -> impl Iterator<Item = &NamespacedName> {
-    plan.changes.iter().filter_map(|change| match change {
-        PlannedChange::Evict { pod, .. } => Some(pod),
-        _ => None,
-    })
-}
+/// Continues the hold that the condition of `held` reports. If only its message names the victims, they are protected, and
+/// the message is replaced so that no later leader protects them again.
+fn resume(scheduler: &Scheduler, held: &Pod) -> Vec<Command> {
+    let Some(message) = hold::reported(held) else { return Vec::new() };
+    let Some((refusal, list)) = message.rsplit_once(BEFORE_UNMARKED_VICTIMS) else {
+        return vec![command(held, message)];
+    };
+    let message = format!("{refusal}{BEFORE_VICTIMS}{list}");
 
-fn named_victims(message: &str) -> impl Iterator<Item = NamespacedName> {
-    let list = message.rsplit_once(BEFORE_VICTIMS).map_or("", |(_, list)| list);
-    list.split(", ")
-        .filter_map(|key| key.split_once('/'))
-        .map(|(namespace, name)| NamespacedName::new(namespace, name))
+    let keys = list.split(", ").filter_map(|key| key.split_once('/'));
+    let victims = keys
+        .filter_map(|(namespace, name)| scheduler.objects().pods.get(&NamespacedName::new(namespace, name)));
+    // Anyone who can write a pod's status can forge a hold, which must not shield a pod that it could not evict.
+    let victims = victims.filter(|victim| victim.priority() < held.priority());
+    victims
+        .map(|victim| protections::command(victim.uid(), &message))
+        .chain([command(held, &message)])
+        .collect()
 }
 
 /// Keeps the scheduler's holds and the pods' conditions consistent. Each method returns the commands to execute.
@@ -58,48 +58,22 @@ fn named_victims(message: &str) -> impl Iterator<Item = NamespacedName> {
 pub(crate) struct Holds {
     /// When the conditions are next checked. `None` if no pod is held, which saves every search.
     next_check: Option<Time>,
-    /// Whether a hold had victims at the last check, or has been started since.
-    may_protect: bool,
     /// The pods that were held when this scheduler became the leader, and that its watch has yet to deliver.
     inherited: BTreeMap<Uid, Arc<Pod>>,
+    /// The preemptor of each plan whose victims this session has protected, with the message of the protections.
+    refused: BTreeSet<(NamespacedName, Str)>,
 }
 
 impl Holds {
-    /// Returns `false` if no plan can have a [`Self::protection`].
-    pub fn may_protect(&self) -> bool {
-        self.may_protect || !self.inherited.is_empty()
-    }
-
-    /// Returns the first victim of a plan that a hold protects.
-    pub fn protection(&self, scheduler: &Scheduler, plan: &Plan) -> Option<Protection> {
-        let victims: BTreeSet<&NamespacedName> = victims(plan).collect();
-        if victims.is_empty() {
-            return None;
-        }
-
-        let own = hold::held_pods(scheduler).map(|(pod, message)| (pod, &**message));
-        let inherited = self.inherited.values().filter_map(|pod| Some((pod, hold::reported(pod)?)));
-        own.chain(inherited).find_map(|(held, message)| {
-            // Anyone who can write a pod's status can forge a hold, which must not shield a pod that it could not evict.
-            let can_evict = |key: &NamespacedName| {
-                scheduler.objects().pods.get(key).is_some_and(|victim| victim.priority() < held.priority())
-            };
-            let victim = named_victims(message).find(|key| victims.contains(key) && can_evict(key))?;
-            Some(Protection { victim, message: message.into() })
-        })
-    }
-
     /// Sets the pods that the API server reports as held, which the scheduler may know without their hold, or not at all.
     pub fn inherit(&mut self, pods: impl IntoIterator<Item = Arc<Pod>>) {
         self.inherited = pods.into_iter().map(|pod| (pod.uid().clone(), pod)).collect();
     }
 
-    /// Drops the inherited holds that protect the same victims as the hold of `released`. If their pods were deleted
-    /// before the watch delivered them, they would otherwise never end.
-    pub fn release_inherited(&mut self, scheduler: &Scheduler, released: &Uid) {
-        if let Some((_, message)) = hold::held_pods(scheduler).find(|(pod, _)| pod.uid() == released) {
-            self.inherited.retain(|_, pod| hold::reported(pod) != Some(message));
-        }
+    /// Notes that victims of a plan are protected with this message, so that releasing its pod releases them.
+    pub fn record_refusal(&mut self, scheduler: &Scheduler, plan: &Plan, message: &str) {
+        self.refused.retain(|(pod, _)| scheduler.objects().pods.get(pod).is_some());
+        self.refused.extend(plan.pods.first().map(|(pod, _)| (pod.clone(), message.into())));
     }
 
     /// Holds the pods of a plan.
@@ -107,21 +81,21 @@ impl Holds {
         let Some((first, _)) = plan.pods.first() else { return Vec::new() };
 
         self.next_check = Some(now + RETRY_INTERVAL);
-        self.may_protect |= plan.n_evictions() > 0;
         with_group(scheduler, first).map(|pod| command(pod, message)).collect()
     }
 
     /// Continues the holds of earlier leaders and of this scheduler, which forgets its own when it is armed.
     pub fn take_over(&mut self, scheduler: &Scheduler, now: Time) -> Vec<Command> {
-        let pending = scheduler.objects().pods.unassigned().values();
-        let reported = pending.filter_map(|cached| {
-            let inherited = self.inherited.remove(cached.uid());
-            Some(command(cached, hold::reported(inherited.as_ref().unwrap_or(cached))?))
-        });
-        let commands: Vec<Command> = reported.chain(unreported(scheduler)).collect();
+        let mut commands = Vec::new();
+        for cached in scheduler.objects().pods.unassigned().values() {
+            commands
+                .extend(resume(scheduler, self.inherited.remove(cached.uid()).as_ref().unwrap_or(cached)));
+        }
+        // The victims of a hold can be in the cache before its pod.
+        commands.extend(self.inherited.values().flat_map(|held| resume(scheduler, held)));
+        commands.extend(unreported(scheduler));
 
         self.next_check = (!commands.is_empty()).then_some(now + RETRY_INTERVAL);
-        self.may_protect = !commands.is_empty();
         commands
     }
 
@@ -133,8 +107,7 @@ impl Holds {
 
         // No condition reports the hold of a resize.
         let has_pending = hold::held_pods(scheduler).any(|(pod, _)| !pod.is_assigned());
-        self.may_protect = hold::held_pods(scheduler).any(|(_, message)| message.contains(BEFORE_VICTIMS));
-        self.next_check = (has_pending || self.may_protect).then_some(now + RETRY_INTERVAL);
+        self.next_check = has_pending.then_some(now + RETRY_INTERVAL);
         unreported(scheduler).collect()
     }
 
@@ -146,8 +119,7 @@ impl Holds {
             && let Some(inherited) = self.inherited.remove(new.uid())
         {
             self.next_check = Some(now + RETRY_INTERVAL);
-            self.may_protect = true;
-            return Vec::from_iter(hold::reported(&inherited).map(|message| command(new, message)));
+            return resume(scheduler, &inherited);
         }
         if self.next_check.is_none() {
             return Vec::new();
@@ -163,7 +135,7 @@ impl Holds {
                     None => true,
                 };
                 if is_released && hold::reported(old).is_some() {
-                    release(scheduler, &new.key())
+                    self.release(scheduler, &new.key(), &[])
                 } else {
                     Vec::new()
                 }
@@ -180,24 +152,40 @@ impl Holds {
             _ => Vec::new(),
         }
     }
+
+    /// Returns the commands that end the hold of a pod and its group, and the protections that go with it or were
+    /// started for it. The pods in `victims` lose their protection too. There are none if nothing is held or protected.
+    pub fn release(
+        &self,
+        scheduler: &Scheduler,
+        key: &NamespacedName,
+        victims: &[NamespacedName],
+    ) -> Vec<Command> {
+        let group: BTreeSet<NamespacedName> = with_group(scheduler, key).map(|pod| pod.key()).collect();
+        let holds = hold::held_pods(scheduler).map(|(pod, message)| (pod.key(), message));
+        let refusals = holds.chain(self.refused.iter().map(|(pod, message)| (pod.clone(), message)));
+        let messages: BTreeSet<&Str> =
+            refusals.filter(|(pod, _)| group.contains(pod)).map(|(_, it)| it).collect();
+
+        let (released, kept): (Vec<_>, Vec<_>) = protection::protected_pods(scheduler)
+            .partition(|(pod, message)| messages.contains(message) || victims.contains(&pod.key()));
+
+        // A hold has no purpose once the last victim of its plan is released.
+        let has_ended = |message: &Str| {
+            released.iter().any(|(_, it)| *it == message) && kept.iter().all(|(_, it)| *it != message)
+        };
+        let held = hold::held_pods(scheduler)
+            .filter(|(pod, message)| group.contains(&pod.key()) || has_ended(message));
+
+        let unprotected = released.iter().map(|(pod, _)| Command::Unprotect(pod.uid().clone()));
+        unprotected.chain(held.map(|(pod, _)| Command::Release(pod.uid().clone()))).collect()
+    }
 }
 
 /// Repeats the holds that the pods' conditions do not report.
 pub(crate) fn unreported(scheduler: &Scheduler) -> impl Iterator<Item = Command> {
     let pods = hold::held_pods(scheduler).filter(|(pod, _)| hold::reported(pod).is_none());
     pods.map(|(pod, message)| command(pod, message))
-}
-
-/// Returns the commands that release a pod, its group, and the pods that are held for the same victims. There are none if
-/// the pod and its group are not held.
-pub fn release(scheduler: &Scheduler, key: &NamespacedName) -> Vec<Command> {
-    let group: BTreeSet<&Uid> = with_group(scheduler, key).map(|pod| pod.uid()).collect();
-    let own = hold::held_pods(scheduler).find(|(pod, _)| group.contains(pod.uid()));
-    let shared = own.map(|(_, message)| message).filter(|message| message.contains(BEFORE_VICTIMS));
-
-    let released = hold::held_pods(scheduler)
-        .filter(|(pod, message)| group.contains(pod.uid()) || Some(*message) == shared);
-    released.map(|(pod, _)| Command::Release(pod.uid().clone())).collect()
 }
 
 fn command(pod: &Pod, message: &str) -> Command {

@@ -274,10 +274,6 @@ impl MutationLog {
             Resolution::Accepted => "done",
             Resolution::Declined => "declined",
             Resolution::Withdrawn | Resolution::Unanswered => "withheld",
-            Resolution::Protected(protection) => {
-                detail.push(protection.message.to_string());
-                "withheld"
-            }
             Resolution::Outdated(reason) => {
                 detail.push(reason.to_string());
                 "refused"

@@ -30,13 +30,25 @@ pub(crate) struct Takeover {
     /// The pods that the previous leader may have been binding.
     inherited: BTreeSet<Uid>,
     at: Time,
+    /// Whether the watch of the pods may lack writes of the previous leader.
+    is_watch_behind: bool,
 }
 
 impl Takeover {
     /// `has_predecessor` is whether another scheduler has been active until now.
     pub fn new(backlog: Backlog, has_predecessor: bool, now: Time) -> Self {
         let inherited = if has_predecessor { backlog.pending } else { BTreeSet::new() };
-        Self { version: backlog.version, inherited, at: now }
+        let is_watch_behind = has_predecessor && backlog.version.is_some();
+        Self { version: backlog.version, inherited, at: now, is_watch_behind }
+    }
+
+    pub const fn is_watch_behind(&self) -> bool {
+        self.is_watch_behind
+    }
+
+    /// Notes a pod that the watch has delivered. Its events are in the order of their versions.
+    pub fn observe(&mut self, pod: &Pod) {
+        self.is_watch_behind = self.is_watch_behind && self.precedes(pod);
     }
 
     /// Returns whether the previous leader can have made the binding that this version of a pod is the first to show.

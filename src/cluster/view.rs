@@ -16,6 +16,7 @@ use crate::holds;
 use crate::informers::{InformerState, Informers, PartialView};
 use crate::login::LoginProblem;
 use crate::mutation_log::OperatorView;
+use crate::protections::ProtectedPod;
 
 /// Maximum number of open predictions shown.
 const MAX_PREDICTIONS: usize = 200;
@@ -85,6 +86,8 @@ pub struct LiveView {
     pub held: Vec<NamespacedName>,
     /// The number of those pods whose condition does not report the hold, so that no other instance continues it.
     pub n_unreported_holds: usize,
+    /// The pods that an operator has protected from preemption.
+    pub protected: Vec<ProtectedPod>,
     /// Set if the session is about to stop waiting for its operator, or has done so.
     pub absence: Option<Absence>,
     /// Set while the credential plugin fails, or waits for its user.
@@ -135,6 +138,7 @@ impl LiveView {
             n_unscheduled: engine.scheduler().n_unscheduled(),
             held: hold::held_pods(engine.scheduler()).map(|(pod, _)| pod.key()).collect(),
             n_unreported_holds: holds::unreported(engine.scheduler()).count(),
+            protected: engine.protected_pods(),
             absence,
             login_problem,
             proposal: engine.proposal().cloned(),

@@ -15,7 +15,7 @@ use http::header::{CONTENT_TYPE, RETRY_AFTER};
 use hyper::body::Bytes;
 use kube::Client;
 use kube::client::Body;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -222,6 +222,8 @@ pub struct EffectContext {
     pub regarding: Option<Arc<Pod>>,
     /// The Event's related pod.
     pub related: Option<Arc<Pod>>,
+    /// The `resourceVersion` that a pod must have for the patch of its status to apply.
+    pub expected_version: Option<Str>,
 }
 
 impl Writer {
@@ -307,7 +309,12 @@ impl Writer {
             EffectKind::PatchPodStatus { pod, condition, nominated_node_name, base, .. } => {
                 let node = nominated_node_name.as_ref();
                 match requests::patch_pod_status(&pod, &base, condition.as_ref(), node, now) {
-                    Some(request) => self.send_with_retry(pass, &request).await,
+                    Some(mut request) => {
+                        if let Some(version) = context.expected_version {
+                            request.body["metadata"] = json!({"resourceVersion": &*version});
+                        }
+                        self.send_with_retry(pass, &request).await
+                    }
                     None => Ok(Bytes::new()),
                 }
             }

@@ -428,6 +428,10 @@ impl Fields<'_> {
             "abort" => Command::Abort { message: required(self.message, "message")? },
             "hold" => Command::Hold { uid: uid(self.uid)?, message: required(self.message, "message")? },
             "release" => Command::Release(uid(self.uid)?),
+            "protect" => {
+                Command::Protect { uid: uid(self.uid)?, message: required(self.message, "message")? }
+            }
+            "unprotect" => Command::Unprotect(uid(self.uid)?),
             "observe" => Command::Observe,
             "operate" | "restart" => Command::Operate,
             "allow" => {

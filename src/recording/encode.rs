@@ -218,6 +218,12 @@ impl Line {
             Command::Release(uid) => {
                 self.value("release").field("uid", &**uid);
             }
+            Command::Protect { uid, message } => {
+                self.value("protect").field("uid", &**uid).field("message", message);
+            }
+            Command::Unprotect(uid) => {
+                self.value("unprotect").field("uid", &**uid);
+            }
             Command::Observe => {
                 self.value("observe");
             }

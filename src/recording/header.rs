@@ -18,7 +18,7 @@ use schedscope_scheduler::{QueueOptions, Scheduler, SchedulerOptions, TieBreak};
 use crate::inventory::RecordedInventory;
 
 /// The version of the format that is written and read.
-pub const FORMAT_VERSION: u64 = 6;
+pub const FORMAT_VERSION: u64 = 7;
 /// The oldest format version that can be read.
 pub(crate) const OLDEST_FORMAT_VERSION: u64 = 4;
 /// The version of the component digests. Digests of a different version are not compared.

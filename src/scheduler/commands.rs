@@ -5,6 +5,7 @@ use super::abort::abort;
 use super::hold;
 use super::input::Command;
 use super::node_choice;
+use super::protection;
 use super::reconfigure;
 
 impl Scheduler {
@@ -56,6 +57,8 @@ impl Scheduler {
             Command::Abort { message } => abort(self, &message),
             Command::Hold { uid, message } => hold::hold(self, &uid, &message),
             Command::Release(uid) => hold::release(self, &uid),
+            Command::Protect { uid, message } => protection::protect(self, &uid, &message),
+            Command::Unprotect(uid) => protection::unprotect(self, &uid),
             Command::ResumeTask(task) => self.resume_task(&task),
             Command::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
             Command::SetWeight { plugin, weight } => self.set_weight(&plugin, weight),

@@ -107,7 +107,7 @@ impl Scheduler {
         }
 
         digest.len(self.preemption_runs.len()).len(self.shared.preemption.preempting.len());
-        for uid in &self.shared.preemption.preempting {
+        for uid in self.shared.preemption.preempting.iter().chain(self.shared.preemption.protected.keys()) {
             digest.str(uid);
         }
     }

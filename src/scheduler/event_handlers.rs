@@ -78,6 +78,7 @@ impl Scheduler {
             Object::Node(node) => self.delete_node_from_cache(&node),
             Object::Pod(pod) => {
                 self.log.pod_names.remove(&pod);
+                self.shared.preemption.protected.remove(pod.uid());
                 self.delete_pod(&pod);
             }
             other => self.object_changed(Some(&other), None),

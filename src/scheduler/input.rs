@@ -111,6 +111,15 @@ pub enum Command {
     },
     /// Moves a held pod to activeQ.
     Release(Uid),
+    /// [Protects](crate::protection) a pod from preemption until it is released or ends, or the scheduler restarts.
+    Protect {
+        /// The pod's UID.
+        uid: Uid,
+        /// The message of the pod's condition, which names the operator.
+        message: String,
+    },
+    /// Ends the protection of a pod, and activates the pods that can preempt it.
+    Unprotect(Uid),
     /// Resumes a background task that is ready. See [`Scheduler::ready_tasks`](super::Scheduler::ready_tasks).
     ResumeTask(BackgroundTask),
     /// Moves pods to activeQ immediately, from any queue.

@@ -121,6 +121,7 @@ mod preemption;
 mod preemption_run;
 mod preemptor;
 mod prior_binding;
+pub mod protection;
 mod recent_attempts;
 mod reconfigure;
 pub mod sampling;

@@ -223,6 +223,16 @@ impl Scheduler {
     }
 
     fn preempt_next(&mut self, run: &mut PreemptionRun) {
+        // A victim can be protected after it was selected. Without it, evicting the others would not make room.
+        let mut remaining = run.queued_victims.iter().chain(&run.last);
+        if let Some(victim) = remaining.find(|victim| self.shared.preemption.is_protected(victim.uid())) {
+            let message = format!("the operator has protected {}", victim.key());
+            run.failure.get_or_insert(ApiFailure { reason: ApiFailureReason::Other, message });
+            run.queued_victims.clear();
+            run.last = None;
+            return;
+        }
+
         let victim = run.queued_victims.pop_front();
         let is_last = victim.is_none();
         let Some(victim) = victim.or_else(|| if run.evicting.is_empty() { run.last.take() } else { None })

@@ -440,6 +440,8 @@ impl Scheduler {
                 }
                 HandleRequest::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
                 HandleRequest::ActivateAfterCycle(pods) => self.pods_to_activate.extend(pods),
+                // An out-of-tree plugin need not know of protections. A failed eviction would make it try again at once.
+                HandleRequest::Preempt { candidate, .. } if !self.shared.preemption.allows(&candidate) => {}
                 HandleRequest::Preempt { preemptor, candidate, plugin, is_async } => {
                     self.prepare_candidate(Preemptor::pod(preemptor), candidate, plugin, is_async);
                 }

@@ -18,7 +18,7 @@ use super::trace::Phase;
 use super::{Scheduler, batch::Batch};
 use crate::config::Gate;
 use crate::config::plugin_names::is_in_tree;
-use crate::framework::saved::{items, save_fields, with_field};
+use crate::framework::saved::{TextKind, items, save_fields, with_field};
 use crate::framework::{Framework, Saved as _, StateReader, StateWriter};
 pub use crate::framework::{RestoreError, SaveError, Text};
 
@@ -220,6 +220,9 @@ impl Scheduler {
         if !self.observed_periods.is_empty() {
             state["observed_periods"] = self.observed_periods.save(writer);
         }
+        if !shared.preemption.protected.is_empty() {
+            state["protected"] = writer.save_as(TextKind::Uid, &shared.preemption.protected);
+        }
         state["queue"] = self.queue.save(writer);
         state["cache"] = self.cache.save(&shared.snapshot, writer);
         state["plugins"] = shared.states.save(writer)?;
@@ -246,6 +249,9 @@ impl Scheduler {
         shared.snapshot_pod_groups = reader.field(saved, "snapshot_pod_groups")?;
         shared.waiting_pods = reader.field(saved, "waiting_pods")?;
         shared.preemption = reader.field(saved, "preemption")?;
+        if saved.get("protected").is_some() {
+            shared.preemption.protected = reader.field(saved, "protected")?;
+        }
 
         with_field(saved, "plugins", |saved| shared.states.restore(saved, reader))?;
         with_field(saved, "queue", |saved| self.queue.restore(saved, reader))?;

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use schedscope_analysis::subject::SubjectName;
 use schedscope_api::{Duration, Kind, NamespacedName};
+use schedscope_cluster::confirmation::Refusal;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_debugger::search::SeekTo;
@@ -281,15 +282,12 @@ pub enum LiveCommand {
     SetOperator(String),
     /// Ends the cycle that is in progress or asks, without a decision. Its pods are queued again, and are not held.
     AbortCycle,
-    /// Ends the hold of a pod and of its pod group.
+    /// Ends the hold or the protection of a pod, and the protections that keep it from preempting.
     ReleasePod(NamespacedName),
-    /// Accepts or declines the plan that awaits confirmation. Declining holds its pods.
-    Confirm {
-        /// The number of the proposal that the user has seen.
-        number: u64,
-        /// Whether the plan is accepted.
-        is_approved: bool,
-    },
+    /// Accepts the plan that awaits confirmation, if it has this number, which the user has seen.
+    Accept(u64),
+    /// Refuses the plan that awaits confirmation, if it has this number.
+    Refuse(u64, Refusal),
 }
 
 /// An initial sandbox and the operations to apply to it.

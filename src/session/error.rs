@@ -126,8 +126,10 @@ pub enum CommandError {
     WriteDenied(#[from] WriteDenied),
     #[error("nothing was written: the view of {} is stale; try again when its watch has resumed", .0.resource())]
     StaleView(Kind),
-    #[error("pod {0} is not held")]
+    #[error("pod {0} is neither held nor protected; :confirm lists those that are")]
     NotHeld(NamespacedName),
+    #[error("the plan does not evict {0}")]
+    NotAVictim(NamespacedName),
     #[error("already armed")]
     AlreadyArmed,
     #[error("that plan is no longer waiting")]

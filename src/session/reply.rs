@@ -89,7 +89,8 @@ pub enum Reply {
     Held(NamespacedName),
     HeldForVictim { pod: NamespacedName, victim: NamespacedName },
     CycleAborted,
-    Released(NamespacedName),
+    Protected { victims: Vec<NamespacedName>, preemptor: NamespacedName },
+    Released { pod: NamespacedName, unprotected: Vec<NamespacedName> },
     PlanOutdated(Outdated),
     Armed { profiles: Vec<Str>, is_paused: bool },
     NotArmed { reason: String },
@@ -311,11 +312,18 @@ impl fmt::Display for Reply {
             Self::HeldForVictim { pod, victim } => {
                 write!(
                     f,
-                    "{pod} is held too, because it would evict {victim}; :confirm release {pod} allows that"
+                    "{pod} is held, because it would evict {victim}; :confirm release {pod} allows that"
                 )
             }
             Self::CycleAborted => f.write_str("the cycle is aborted, and its pod is queued again"),
-            Self::Released(pod) => write!(f, "{pod} is released, and queued again"),
+            Self::Protected { victims, preemptor } => {
+                write!(f, "protected {}; {preemptor} can still preempt other pods", pod_list(victims))
+            }
+            Self::Released { pod, unprotected } => match unprotected.as_slice() {
+                [] => write!(f, "{pod} is released, and queued again"),
+                [only] if only == pod => write!(f, "{pod} is released, and can be evicted"),
+                victims => write!(f, "{pod} is released, and {} can be evicted", pod_list(victims)),
+            },
             Self::Confirming { ends_on_detach: true } => {
                 f.write_str("new decisions require confirmation, until the last console detaches")
             }
@@ -351,6 +359,13 @@ impl fmt::Display for Reply {
             Self::LeaseFailing { error } => f.write_str(error),
             Self::LeaseLost { reason } => write!(f, "the lease is lost ({reason}): writes are disabled"),
         }
+    }
+}
+
+fn pod_list(pods: &[NamespacedName]) -> String {
+    match pods {
+        [pod] => pod.to_string(),
+        pods => counted(pods.len(), "pod"),
     }
 }
 

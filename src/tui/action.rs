@@ -211,7 +211,7 @@ actions! {
     ShowStep "show step" [Global] "Show the queues, the waiting pods, the cycle and the matrix";
     ShowInspect "show inspect" [Global] "Show CycleState, the calls, the cache, the heaps and the plugins";
     ShowHistory "show history" [Global] "Show the timeline, the log and the branches";
-    ReviewPlan "confirm" [Global] palette true "On a live cluster: accept or decline the waiting plan";
+    ReviewPlan "confirm" [Global] palette true "On a live cluster: review the waiting plan, or list the protected and held pods";
     OpenFinder "find" [Global] palette true "Find a pod, node or plugin by part of its name";
     Zoom "zoom" [Global] hint 16 "zoom" "Zoom the focused pane to full screen, or restore it";
     StartFilter "filter" [Global] hint 14 "filter" "Filter the rows by REGEX, !REGEX or -l SELECTOR, or search the details";
@@ -230,6 +230,8 @@ actions! {
     CopyCommands "copy-commands" [Overlay] "Copy the commands of the selected fix";
     Accept "accept" [Overlay Confirm TextInput PlanPrompt] "Confirm the action";
     Evict "accept-eviction" [PlanPrompt] "Accept a plan that evicts pods";
+    Spare "spare-victim" [PlanPrompt] "Protect one victim of a plan, and show the next plan";
+    Hold "hold" [PlanPrompt] "Protect the victims of a plan, and hold its pods";
     Decline "decline" [Confirm PlanPrompt] hint 0 "cancel" "Decline the action";
     Cancel "cancel" [TextInput] hint 0 "cancel" "Cancel and close";
     Complete "complete" [TextInput] "Complete the input";

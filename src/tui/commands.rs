@@ -201,8 +201,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "arm" "[anyway]" [] if Live "Enable writes to the cluster, after confirmation" => live::arm;
     "disarm" "" [] if Live "Disable writes, after holding a waiting eviction" => live::disarm;
     "login" "" [] if Live "Run the kubeconfig's credential plugin on the terminal, to log in again" => live::login;
-    "confirm" "[on | off | release [POD]]" [Word HeldPod] if Live
-        "Review the waiting plan, ask before each decision, or release a held pod" => live::confirm;
+    "confirm" "[on | off | spare [POD] | hold | release [POD]]" [Word HeldPod] if Live
+        "Review or refuse the waiting plan, ask before each decision, or list and release protected pods" => live::confirm;
     "control" "take | release" [Word] if SharedSession "Take or release control of a shared session"
         => live::control;
     "answer" of "lesson" "[ANSWER]" [] if Lesson "Answer the lesson's question, or continue" => console::answer;

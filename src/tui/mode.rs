@@ -70,6 +70,10 @@ pub(crate) fn labels(view: &SessionView, requested: Option<RunState>) -> Vec<Mod
     if live.proposal.is_some() {
         labels.push(ModeLabel::new("asking", Role::Warning));
     }
+    if !live.protected.is_empty() {
+        let text = format!("{} protected", live.protected.len());
+        labels.push(ModeLabel { rank: 1, ..ModeLabel::new(text, Role::StatusBarValue) });
+    }
 
     let place = match view.fork_view {
         None => return labels,

@@ -13,6 +13,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Lines, Stdin
 
 use schedscope_api::Kind;
 use schedscope_cluster::absence::Absence;
+use schedscope_cluster::confirmation::Refusal;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_sandbox::edit::EditTarget;
 use schedscope_sandbox::job::JobProgress;
@@ -315,6 +316,13 @@ impl Plain {
         }
     }
 
+    /// Returns the number of the waiting plan, if its summary was printed and a step would go to the live scheduler.
+    fn announced_plan(&self) -> Option<u64> {
+        let view = self.shell.view();
+        let number = plan_prompt::proposal(view).filter(|_| view.fork_view.is_none())?.number;
+        self.printed.proposal.filter(|printed| *printed == number)
+    }
+
     /// Passes a line to the shell. Returns `None` if plain mode handled it instead.
     fn submit(&mut self, line: &str) -> io::Result<Option<Vec<ShellEffect>>> {
         let command = line.strip_prefix(':').unwrap_or(line);
@@ -332,6 +340,12 @@ impl Plain {
                 _ => self.fail("Answer yes or no.")?,
             },
             (Some(ExpectedInput::Text), _) => return Ok(Some(self.shell.submit_text(line))),
+            // As at the prompt of the console. No cycle can start while a plan waits, so `n` has no other use.
+            (_, ["n" | "no"]) if let Some(number) = self.announced_plan() => {
+                return Ok(Some(vec![ShellEffect::Session(
+                    LiveCommand::Refuse(number, Refusal::Decline).into(),
+                )]));
+            }
             (_, []) => {}
             (_, ["help" | "h" | "?", query @ ..]) => {
                 print(&search_help(&query.join(" "), self.shell.view()))?
@@ -677,7 +691,7 @@ impl Printed {
             && self.proposal.replace(proposal.number) != Some(proposal.number)
         {
             lines.push(format!(
-                "A plan waits: {}. Type confirm to review it.",
+                "A plan waits: {}. Type confirm to review it, or no to decline it.",
                 plan_prompt::summary(&proposal.plan)
             ));
         }

@@ -899,6 +899,11 @@ impl Shell {
                 self.dismiss_overlays();
                 self.submit(&line);
             }
+            OverlayOutcome::StartCommand(text) => {
+                self.overlays.close();
+                self.open_palette();
+                self.with_overlay(|palette, cx| palette.insert(&text, cx));
+            }
             OverlayOutcome::Session(command) => {
                 self.overlays.close();
                 self.send(command);
@@ -1059,11 +1064,7 @@ impl Shell {
 
             Action::Breakpoints => self.overlays.open(BreakpointsOverlay::default()),
             Action::StartFilter => self.overlays.open(Filter::new(self.workspace.filter(self.focused()))),
-            Action::OpenPalette => {
-                let is_shared = self.model.session_role.is_some();
-                let features = ConsoleFeatures { has_lesson: self.lesson.is_some(), is_shared };
-                self.overlays.open(Palette::new(features, &self.workspace.selection(&self.model)));
-            }
+            Action::OpenPalette => self.open_palette(),
             Action::OpenFinder => {
                 self.overlays.open(self.workspace.with_overlay_cx(&self.model, Finder::new))
             }
@@ -1144,9 +1145,18 @@ impl Shell {
         self.send(RecordCommand::Note(text, view));
     }
 
+    fn open_palette(&mut self) {
+        let is_shared = self.model.session_role.is_some();
+        let features = ConsoleFeatures { has_lesson: self.lesson.is_some(), is_shared };
+        self.overlays.open(Palette::new(features, &self.workspace.selection(&self.model)));
+    }
+
     fn review_plan(&mut self) {
         let Some(prompt) = plan_prompt::proposal(&self.model.view).map(PlanPrompt::new) else {
-            return self.notify(NoticeLevel::Info, "No plan is awaiting confirmation.");
+            return match live::refusals(&self.model.view) {
+                Some(list) => self.overlays.open(Message::new(list)),
+                None => self.notify(NoticeLevel::Info, "No plan is awaiting confirmation."),
+            };
         };
 
         self.show_plan(prompt);

@@ -131,7 +131,7 @@ fn a_recording_keeps_its_release_unless_the_flag_selects_another() {
     let dir = cluster();
     dir.run(&["run", "-f", "c.yaml", "--kubernetes-version", "1.34", "--record", "a.rec"]);
     let recording = std::fs::read_to_string(dir.path().join("a.rec")).unwrap();
-    assert!(recording.starts_with(r#"{"schedscope":"recording","format":6,"#));
+    assert!(recording.starts_with(r#"{"schedscope":"recording","format":7,"#));
     let check = dir.json_of(&["replay", "--check", "a.rec"]);
     assert_eq!((text(&check["result"]), text(&check["kubernetes"]["release"])), ("equal", "v1.34.13"));
     assert_eq!(dir.run(&["replay", "--check", "a.rec", "--kubernetes-version", "1.34"]).code, 0);

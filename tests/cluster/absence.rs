@@ -42,7 +42,7 @@ fn serve_resumes_and_holds_the_pod_of_an_unanswered_eviction() {
 
     terminal.wait_text("Pods wait: resuming").wait_text("Resumed without confirmation");
     wait_for("other pods go on", || is_bound(&cluster, "web"));
-    wait_for("the preemptor is held", || pending(&cluster).contains("did not confirm a plan to evict"));
+    wait_for("the preemptor is held", || pending(&cluster).contains("did not confirm the eviction of"));
     assert!(cluster.pod("bare").is_some());
 
     // The documentation has this patch, for a scheduler without a console.

@@ -355,12 +355,14 @@ pub fn pending(cluster: &ControlPlane) -> String {
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
-fn a_declined_eviction_stays_held_after_the_console_is_lost_and_the_scheduler_restarts() {
+fn a_declined_victim_stays_protected_after_the_console_is_lost_and_the_scheduler_restarts() {
     let cluster = ControlPlane::start(Options::default());
     let mut served = ServeProcess::start(&cluster, &[]);
     let mut terminal = attach_and_review_eviction(&cluster, &served);
-    terminal.send("n").wait_text("is held until");
-    wait_for("pending names the operator", || pending(&cluster).contains("according to its condition: ann@"));
+    terminal.send("n").wait_text("is held, because it would evict default/bare");
+    wait_for("pending names the operator", || {
+        pending(&cluster).contains("victim default/bare is protected: ann@")
+    });
 
     terminal.signal("KILL");
     cluster.create_pod_with("replica-1", "ours", "3", json!({"priorityClassName": "high"}));
@@ -374,7 +376,8 @@ fn a_declined_eviction_stays_held_after_the_console_is_lost_and_the_scheduler_re
     wait_for("other pods go on", || is_bound(&cluster, "second"));
 
     let mut terminal = attach(&served);
-    terminal.send(":show queues\r").wait_text("Held: ann@");
+    terminal.send(":confirm\r").wait_text("default/bare is protected: ann@");
+    terminal.escape();
     assert!(cluster.pod("bare").is_some());
 
     terminal.send(":confirm release urgent\r");
@@ -392,7 +395,7 @@ fn a_leader_that_ends_at_the_prompt_leaves_a_hold_to_its_standby() {
     leader.end();
     cluster.create_pod_with("replica", "ours", "3", json!({"priorityClassName": "high"}));
     wait_for("the new leader holds the replica", || {
-        cluster.pod("replica").unwrap().to_string().contains("did not confirm a plan to evict default/bare")
+        cluster.pod("replica").unwrap().to_string().contains("the operator has protected default/bare")
     });
     assert!(cluster.pod("bare").is_some());
 }

@@ -2,9 +2,11 @@
 //!
 //! An operator enters random keys and commands while workloads arrive. The test knows only the screen, and the
 //! requests that pass a proxy. The objects of workload N are named `wN` or `wN-...`.
-//! [`incidents`] interrupts the operator, the process and the network between such actions.
+//! [`surroundings`] acts between such actions, and [`incidents`] interrupts the operator, the process and the network.
 
 mod incidents;
+mod surroundings;
+mod vocabulary;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -13,49 +15,45 @@ use serde_json::json;
 
 use schedscope_api::Rng;
 
+use self::vocabulary::{EVICTION_CONDITIONS, Entry};
 use super::confirmation::{GANG_GATES, create_gang, create_pod_with_volume, review, set_cordoned};
 use super::console::{create_priority_class, node_of};
 use super::harness::{ControlPlane, Options};
 use super::proxy::{Exchange, Proxy};
+use crate::support::process::Command;
 use crate::support::pty::{PtyCommand, Terminal};
 use crate::support::wait::{holds_within, wait_for, wait_for_with};
 
-const N_ACTIONS: usize = 250;
+const N_ACTIONS: usize = 300;
 /// The default of `leaderElection.leaseDuration`.
 const LEASE_DURATION: Duration = Duration::from_secs(15);
-const KEYS: &[&str] = &[
-    "n",
-    "n",
-    "n",
-    "n",
-    "s",
-    "s",
-    "s",
-    "b",
-    "b",
-    "\x7f",
-    " ",
-    "0",
-    "2",
-    ":fork\r",
-    ":goto end\r",
-    ":branch 0\r",
-    ":branch 0\r",
-    ":branch 0\r",
-    ":run\r",
-    ":run\r",
-    ":pause\r",
-    ":pause\r",
-    ":disarm\r",
-    ":confirm on\r",
-    ":confirm on\r",
-    ":confirm off\r",
-    ":cycle pick n1\r",
+/// The keys and commands that a session consists of. The others come from the [`vocabulary`].
+const FREQUENT_KEYS: &[&str] = &["n", "n", "n", "n", "s", "s", "s", "b", "space"];
+const FREQUENT_COMMANDS: &[&str] = &[
+    "fork",
+    "branch 0",
+    "branch 0",
+    "branch 0",
+    "run",
+    "run",
+    "run",
+    "run to outcome",
+    "run to CONDITION",
+    "break CONDITION",
+    "break CONDITION",
+    "break delete all",
+    "pause",
+    "confirm on",
+    "confirm off",
+    "confirm off",
 ];
 
 /// Texts with the letters of the answers. The last one is pasted.
 const TEXTS: &[&str] =
     &[":cycle pick n0\r", ":mark Every\r", "yaml\r", "Error\r", "deny\r", "\x1b[200~y\nE\n\x1b[201~"];
+
+/// The name of the action that arms the session. The command `arm` only opens its dialog.
+const ARM: &str = "arm and confirm";
 
 /// What the status bar says.
 #[derive(Clone, Copy)]
@@ -79,8 +77,51 @@ struct Expected {
     n_unasked_running: usize,
     /// The prompts that were accepted.
     accepted: String,
-    /// The workloads whose plan was declined and that are not released, each with the time of the answer.
+    /// The workloads whose binding was declined and that are not released, each with the time of the answer.
     declined: BTreeMap<usize, Instant>,
+    /// Likewise for the workloads whose victim was declined or spared.
+    protected: BTreeMap<usize, Instant>,
+    /// Whether the scheduler runs only until a condition is true or a pod has an outcome.
+    is_running_to_stop: bool,
+    /// Whether a breakpoint that was set in the present can exist.
+    may_break: bool,
+    /// Whether such a breakpoint certainly stops at every eviction.
+    breaks_at_evictions: bool,
+}
+
+impl Expected {
+    fn run_freely(&mut self, n_workloads: usize) {
+        self.scheduled.extend(0..n_workloads);
+        self.n_unasked = n_workloads;
+        self.n_unasked_running = n_workloads;
+    }
+
+    /// Allows the writes of a scheduler that runs.
+    fn run(&mut self, n_workloads: usize, is_confirming: bool) {
+        self.scheduled.extend(0..n_workloads);
+        if is_confirming {
+            return;
+        }
+
+        self.n_unasked = n_workloads;
+        if !self.is_running_to_stop && !self.breaks_at_evictions {
+            self.n_unasked_running = n_workloads;
+        }
+    }
+
+    fn follow_breakpoints(&mut self, line: &str, is_present: bool) {
+        let Some(rest) = line.strip_prefix("break ") else { return };
+        if rest == "delete all" {
+            self.may_break = false;
+        }
+
+        if rest.starts_with("delete") || rest.starts_with("disable") {
+            self.breaks_at_evictions = false;
+        } else if is_present {
+            self.may_break = true;
+            self.breaks_at_evictions |= EVICTION_CONDITIONS.contains(&rest);
+        }
+    }
 }
 
 struct Operator<'a> {
@@ -90,7 +131,13 @@ struct Operator<'a> {
     rng: Rng,
     n_workloads: usize,
     expected: Expected,
-    actions: Vec<&'static str>,
+    actions: Vec<String>,
+    /// The entries of the vocabulary that are used before any is repeated.
+    unused: Vec<Entry>,
+    /// Whether arming needs `:arm anyway`.
+    has_met_rival: bool,
+    /// For the files that commands write.
+    _directory: tempfile::TempDir,
     /// The irreversible writes that only an accepted plan explains.
     confirmed: BTreeSet<String>,
 }
@@ -117,7 +164,9 @@ impl<'a> Operator<'a> {
         let proxy = Proxy::start(cluster);
         let arguments =
             ["live", "--feature-gates", GANG_GATES, "--kubeconfig", proxy.kubeconfig().to_str().unwrap()];
-        let terminal = PtyCommand::new(&[&arguments, flags].concat()).size(200, 30).start();
+        let directory = tempfile::tempdir().unwrap();
+        let command = PtyCommand::new(&[&arguments, flags].concat()).size(200, 30);
+        let terminal = command.env("EDITOR", "true").env("PWD", directory.path().to_str().unwrap()).start();
         terminal.wait_text("nodes 2").wait_gone("not synced");
 
         Self {
@@ -128,6 +177,9 @@ impl<'a> Operator<'a> {
             n_workloads: 0,
             expected: Expected::default(),
             actions: Vec::new(),
+            unused: Vec::new(),
+            has_met_rival: false,
+            _directory: directory,
             confirmed: BTreeSet::new(),
         }
     }
@@ -159,67 +211,120 @@ impl<'a> Operator<'a> {
 
     fn act_at_random(&mut self) {
         let is_armed = self.header().is_armed;
-        match self.rng.below(10) {
-            0 | 1 => self.act(Self::change_cluster),
-            2..=4 if !is_armed => self.act(Self::arm),
-            2..=6 if self.has_plan() => {
-                let answers = [Self::decline, Self::type_text, Self::accept, Self::accept, Self::accept];
+        let is_protecting = !self.expected.protected.is_empty();
+        match self.rng.below(100) {
+            0..18 => self.act(Self::change_cluster),
+            18..40 if !is_armed => self.act(Self::arm),
+            18..55 if self.has_plan() => {
+                let answers = [Self::decline, Self::spare, Self::type_text, Self::accept, Self::accept];
                 let answer = answers[self.rng.below(answers.len())];
                 self.act(answer);
             }
-            7 if is_armed && !self.expected.declined.is_empty() && self.rng.below(3) == 0 => {
+            55..57 if is_armed && (is_protecting || !self.expected.declined.is_empty()) => {
                 self.act(Self::release)
             }
-            _ => {
-                let keys = KEYS[self.rng.below(KEYS.len())];
-                self.enter(keys);
+            57..61 if is_protecting => self.act(Self::replace_preemptor),
+            61 if is_armed => self.act(Self::change_leader),
+            62 if is_armed => self.act(Self::meet_rival),
+            18..45 | 63..75 => self.enter_frequent(),
+            _ => self.enter_unused(),
+        }
+    }
+
+    fn enter_frequent(&mut self) {
+        let index = self.rng.below(FREQUENT_KEYS.len() + FREQUENT_COMMANDS.len());
+        match index.checked_sub(FREQUENT_KEYS.len()) {
+            None => {
+                let was_present = self.header().is_present;
+                self.press(Entry::key(FREQUENT_KEYS[index]));
+                // The prompt of a plan shows the present.
+                let has_returned = !was_present && self.header().is_present && !self.has_plan();
+                self.require(!has_returned, "a step has left the history");
+            }
+            Some(index) => {
+                let line =
+                    FREQUENT_COMMANDS[index].replace("CONDITION", vocabulary::condition(&mut self.rng));
+                self.enter(&line);
             }
         }
     }
 
-    fn enter(&mut self, keys: &'static str) {
+    fn enter_unused(&mut self) {
+        if self.unused.is_empty() {
+            let pod = format!("w{}", self.rng.below(self.n_workloads + 10));
+            self.unused = vocabulary::shuffled(&mut self.rng, &pod);
+        }
+
+        // A key that reaches the prompt of a plan is an answer unless another one follows. Escape closes any dialog.
+        let Entry { keys, line } = self.unused.pop().unwrap();
+        self.press(Entry { keys: keys + "\x0c\x1b[27u", line });
+    }
+
+    fn enter(&mut self, line: &str) {
+        self.press(Entry::command(line));
+    }
+
+    fn press(&mut self, entry: Entry) {
         self.act(|operator| {
-            operator.terminal.send(keys);
-            keys
+            operator.terminal.send(&entry.keys);
+            entry.line
         });
     }
 
-    /// Performs an action, which returns its name, and checks all writes so far.
-    fn act(&mut self, action: impl FnOnce(&mut Self) -> &'static str) {
+    /// Performs an action, which returns its command line or its name, and checks all writes so far.
+    fn act(&mut self, action: impl FnOnce(&mut Self) -> String) {
         let before = self.header();
         let action = action(self);
-        self.actions.push(action);
+        self.actions.push(action.clone());
         self.sync();
 
         let after = self.header();
-        let is_step = matches!(action, "n" | "s");
-        self.require(!is_step || before.is_present || !after.is_present, "a step has left the history");
+        let verb = action.split(' ').next().unwrap();
         self.require(
-            action != "arm" || after.is_present && after.is_paused,
+            action != ARM || after.is_present && after.is_paused,
             "arming has not paused in the present",
         );
 
-        let steps = is_step && before.is_armed && after.is_present;
-        let runs = after.is_armed && !after.is_paused;
-        if runs {
-            self.expected.scheduled.extend(0..self.n_workloads);
-        } else if steps {
+        let was_running = before.is_armed && !before.is_paused;
+        let may_stop = self.expected.may_break || self.expected.is_running_to_stop;
+        let is_paused_by_cluster = action == "change" && was_running && after.is_armed && after.is_paused;
+        self.require(may_stop || !is_paused_by_cluster, "a breakpoint of the history has paused the cluster");
+
+        // A breakpoint can pause the scheduler before the header shows that it has run.
+        if was_running {
+            self.expected.run(self.n_workloads, before.is_confirming);
+        }
+        self.expected.follow_breakpoints(&action, before.is_present);
+
+        let starts = before.is_present && (verb == "run" || verb == "toggle-run" && before.is_paused);
+        if starts {
+            self.expected.is_running_to_stop = action.starts_with("run to");
+        }
+        if starts && before.is_armed || after.is_armed && !after.is_paused {
+            self.expected.run(self.n_workloads, after.is_confirming);
+        }
+        self.expected.is_running_to_stop &= !after.is_paused;
+
+        let is_step = matches!(verb, "cycle" | "phase" | "into") || action.ends_with("placement");
+        if is_step && before.is_armed && after.is_present {
             self.expected.steps.push(self.n_workloads);
-        }
-        if (runs || steps) && !after.is_confirming {
-            self.expected.n_unasked = self.n_workloads;
-        }
-        if runs && !after.is_confirming {
-            self.expected.n_unasked_running = self.n_workloads;
+            if !after.is_confirming {
+                self.expected.n_unasked = self.n_workloads;
+            }
         }
         self.check_writes();
     }
 
-    fn arm(&mut self) -> &'static str {
-        self.terminal.send(":arm\r").wait_text("Type proxy to arm");
-        self.terminal.send("proxy\r");
+    fn arm(&mut self) -> String {
+        self.request_arming();
         wait_for_with("the session to be armed", || self.header().is_armed, || self.terminal.text());
-        "arm"
+        ARM.to_owned()
+    }
+
+    fn request_arming(&mut self) {
+        let command = if self.has_met_rival { ":arm anyway\r" } else { ":arm\r" };
+        self.terminal.send(command).wait_text("Type proxy to arm");
+        self.terminal.send("proxy\r");
     }
 
     fn has_plan(&self) -> bool {
@@ -237,44 +342,71 @@ impl<'a> Operator<'a> {
         self.terminal.text().rsplit('\u{256d}').next().unwrap().to_owned()
     }
 
-    fn accept(&mut self) -> &'static str {
+    fn accept(&mut self) -> String {
         let prompt = self.review();
         self.expected.accepted += &prompt;
         self.terminal.send(if prompt.contains("E evict") { "E" } else { "y" }).escape();
-        "accept"
+        "accept".to_owned()
     }
 
-    fn decline(&mut self) -> &'static str {
+    fn decline(&mut self) -> String {
         let prompt = self.review();
         let workload = prompt.split("default/").find_map(workload_of).unwrap();
-        let name = format!("w{workload}");
 
-        // Declining the binding of a replica holds no other pod.
-        if !prompt.contains(&format!("bind default/{name}-replica")) {
-            // Real time: an earlier plan of the workload may have been accepted.
-            self.expected.declined.insert(workload, Instant::now());
+        // Real time: an earlier plan of the workload may have been accepted.
+        if prompt.contains("E evict") {
+            self.expected.protected.insert(workload, Instant::now());
+            self.terminal.send("n").escape();
+            self.create_replica(&format!("w{workload}"));
+        } else {
+            // Declining the binding of a replica holds no other pod.
+            if !prompt.contains(&format!("bind default/w{workload}-replica")) {
+                self.expected.declined.insert(workload, Instant::now());
+            }
+            self.terminal.send("n").escape();
         }
-        self.terminal.send("n").escape();
+        "decline".to_owned()
+    }
 
-        if prompt.contains("E evict") && self.cluster.pod(&format!("{name}-replica")).is_none() {
-            self.create_replica(&name);
+    fn spare(&mut self) -> String {
+        let prompt = self.review();
+        let workload = prompt.split("default/").find_map(workload_of).unwrap();
+
+        if prompt.contains("E evict") {
+            self.expected.protected.insert(workload, Instant::now());
         }
-        "decline"
+        self.terminal.escape().send(format!(":confirm spare w{workload}-victim\r"));
+        "spare".to_owned()
     }
 
     /// Types a command or another text at the prompt of a plan, which must answer nothing.
-    fn type_text(&mut self) -> &'static str {
+    fn type_text(&mut self) -> String {
         let text = TEXTS[self.rng.below(TEXTS.len())];
         self.review();
         self.terminal.send(text).escape();
-        text
+        text.to_owned()
     }
 
-    fn release(&mut self) -> &'static str {
-        let (workload, _) = self.expected.declined.pop_first().unwrap();
-        // The workload is a single pod or a gang.
-        self.terminal.send(format!(":confirm release w{workload}\r:confirm release w{workload}-0\r"));
-        "release"
+    fn release(&mut self) -> String {
+        let pods = match self.expected.declined.pop_first() {
+            // The workload is a single pod or a gang.
+            Some((workload, _)) => [format!("w{workload}"), format!("w{workload}-0")],
+            None => {
+                let (workload, _) = self.expected.protected.pop_first().unwrap();
+                [format!("w{workload}"), format!("w{workload}-victim")]
+            }
+        };
+
+        for pod in pods {
+            self.terminal.send(format!(":confirm release {pod}\r"));
+        }
+        "release".to_owned()
+    }
+
+    fn create_small_pod(&mut self) -> String {
+        let name = self.name_workload();
+        self.cluster.create_pod(&name, "default-scheduler", "10m");
+        name
     }
 
     fn name_workload(&mut self) -> String {
@@ -299,27 +431,32 @@ impl<'a> Operator<'a> {
     /// Creates a second pod that needs the victim of a preemptor to go.
     fn create_replica(&self, name: &str) {
         let spec = json!({"priorityClassName": "high", "nodeSelector": {"kubernetes.io/hostname": name}});
-        self.cluster.create_pod_with(&format!("{name}-replica"), "default-scheduler", "2", spec);
+        self.cluster.create_pod_with(
+            &format!("{name}-replica{}", self.actions.len()),
+            "default-scheduler",
+            "2",
+            spec,
+        );
     }
 
-    fn change_cluster(&mut self) -> &'static str {
+    fn change_cluster(&mut self) -> String {
         let cluster = self.cluster;
         let name = self.name_workload();
-        match self.rng.below(5) {
+        match self.rng.below(6) {
             0 => create_gang(cluster, &name),
             1 => create_pod_with_volume(cluster, &name, &["n0", "n1"]),
-            2 => self.create_preemptor(&name),
-            3 => set_cordoned(cluster, "n0", self.rng.below(2) == 0),
+            2 | 3 => self.create_preemptor(&name),
+            4 => set_cordoned(cluster, "n0", self.rng.below(2) == 0),
             _ => cluster.create_pod(&name, "default-scheduler", "10m"),
         }
-        "change"
+        "change".to_owned()
     }
 
     /// Checks that each write has started while no other scheduler could have held the Lease.
     fn check_lease(&self, writes: &[Exchange]) {
         let (renewals, others): (Vec<_>, Vec<_>) = writes.iter().partition(|it| it.path.contains("/leases"));
 
-        for write in others.into_iter().filter(|it| !it.path.contains("selfsubjectreviews")) {
+        for write in others.into_iter().filter(|it| !it.path.contains("reviews")) {
             let is_covered = renewals.iter().any(|renewal| {
                 let term = renewal.received..renewal.received + LEASE_DURATION;
                 matches!(renewal.status, 200 | 201) && term.contains(&write.received)
@@ -338,7 +475,7 @@ impl<'a> Operator<'a> {
             let object = path.split('/').find_map(|name| Some((name, workload_of(name)?)));
             let Some((name, workload)) = object else {
                 // The Lease, the review of the user's identity and new Events have no workload in their path.
-                self.require(self.actions.contains(&"arm"), &format!("{request} before arming"));
+                self.require(self.actions.iter().any(|it| it == ARM), &format!("{request} before arming"));
                 continue;
             };
             if self.expected.scheduled.insert(workload) {
@@ -348,14 +485,23 @@ impl<'a> Operator<'a> {
             }
 
             let is_binding = path.ends_with("/binding");
-            let is_eviction = exchange.method == "DELETE" || name.ends_with("-victim");
+            let is_eviction = exchange.is_eviction();
             if !is_binding && !is_eviction && !path.contains("/persistentvolume") {
                 continue;
             }
+            let is_after = |answers: &BTreeMap<usize, Instant>| {
+                answers.get(&workload).is_some_and(|at| *at < exchange.received)
+            };
             // A replica that needs no eviction is not held.
-            let is_declined = !name.ends_with("-replica")
-                && self.expected.declined.get(&workload).is_some_and(|at| *at < exchange.received);
+            let is_declined = !name.contains("-replica") && is_after(&self.expected.declined);
             self.require(!is_declined, &format!("{request} belongs to a declined plan"));
+            let is_protected = is_eviction && is_after(&self.expected.protected);
+            self.require(!is_protected, &format!("{request} evicts a pod that the operator has protected"));
+
+            // A binding that has lost its race has changed nothing.
+            if is_binding && exchange.status == 409 {
+                continue;
+            }
 
             let n_unasked =
                 if is_eviction { self.expected.n_unasked_running } else { self.expected.n_unasked };
@@ -385,7 +531,9 @@ impl<'a> Operator<'a> {
 
 fn every_write_is_expected(seed: u64) {
     let cluster = start_cluster();
-    let mut operator = Operator::start(&cluster, seed, &[]);
+    let directory = tempfile::tempdir().unwrap();
+    let recording = directory.path().join("session.rec");
+    let mut operator = Operator::start(&cluster, seed, &["--record", recording.to_str().unwrap()]);
 
     // A run without a confirmed write would show nothing about confirmation.
     while operator.actions.len() < N_ACTIONS || operator.confirmed.is_empty() {
@@ -393,6 +541,9 @@ fn every_write_is_expected(seed: u64) {
         operator.act_at_random();
     }
     operator.quit();
+
+    let replayed = Command::schedscope().args(["replay", "--check"]).arg(&recording).output().unwrap();
+    assert!(replayed.status.success(), "{replayed:?}");
 
     let n_bindings = operator.proxy.exchanges("POST", "/binding").len();
     eprintln!("seed {seed}: {n_bindings} bindings, {} confirmed writes", operator.confirmed.len());

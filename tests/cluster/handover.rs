@@ -1,4 +1,4 @@
-//! Tests that a session which disarms leaves its holds to the next leader, and writes nothing else.
+//! Tests that a session which disarms leaves its holds and protections to the next leader, and writes nothing else.
 
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use crate::support::wait::wait_for;
 
 const EVICTION: &str = "evict 1 pod for default/urgent";
 const PREEMPTOR_STATUS: &str = "/pods/urgent/status";
+const VICTIM_STATUS: &str = "/pods/bare/status";
 
 /// An armed `live` that asks before each write.
 struct Leader {
@@ -66,7 +67,7 @@ impl Leader {
         let cluster = &self.cluster;
         wait_for("the next leader holds the replica", || {
             assert!(cluster.pod("bare").is_some(), "the victim was evicted");
-            cluster.pod("replica").unwrap().to_string().contains("a plan to evict default/bare")
+            cluster.pod("replica").unwrap().to_string().contains("the operator has protected default/bare")
         });
     }
 }
@@ -93,16 +94,15 @@ fn an_eviction_is_held_if_the_console_is_suspended() {
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
-fn disarming_writes_the_hold_of_a_declined_plan_if_it_is_missing() {
+fn disarming_writes_the_protection_of_a_declined_victim_if_it_is_missing() {
     let mut leader = Leader::start(&[]);
     leader.review_eviction();
 
-    // The first write reports the aborted cycle, and the second the hold.
-    leader.proxy.fault("PATCH", &[PREEMPTOR_STATUS], Fault::Respond(403, None), 2);
+    leader.proxy.fault("PATCH", &[VICTIM_STATUS], Fault::Respond(403, None), 1);
     leader.terminal.send("n").escape();
-    wait_for("both writes fail", || leader.proxy.exchanges("PATCH", PREEMPTOR_STATUS).len() >= 2);
+    wait_for("the write fails", || !leader.proxy.exchanges("PATCH", VICTIM_STATUS).is_empty());
 
-    leader.terminal.send(":disarm\r").wait_text("kube-scheduler ignores the hold on 1 pod");
+    leader.terminal.send(":disarm\r").wait_text("kube-scheduler ignores the protection of 1 pod");
     leader.assert_next_leader_spares_the_victim();
 }
 
@@ -113,7 +113,10 @@ fn a_hold_that_cannot_be_written_is_reported_and_does_not_keep_the_lease() {
     leader.review_eviction();
     leader.proxy.fault("PATCH", &[PREEMPTOR_STATUS], Fault::Held, 1);
 
-    leader.terminal.send(":disarm\r").wait_text("the hold on 1 pod is not written");
+    leader
+        .terminal
+        .send(":disarm\r")
+        .wait_text("every scheduler ignores the hold on 1 pod: the write failed");
     wait_for("the Lease is released", || holder(&leader.cluster, "kube-scheduler").is_none());
 }
 
@@ -145,7 +148,7 @@ fn disarming_at_an_eviction_writes_its_hold_but_not_a_queued_binding() {
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
-fn a_standby_continues_a_hold_that_its_watch_has_not_delivered() {
+fn a_standby_evicts_no_victim_whose_protection_its_watch_has_not_delivered() {
     let mut leader = Leader::start(&[]);
     leader.review_eviction();
     leader.create_preemptor("replica");
@@ -161,5 +164,37 @@ fn a_standby_continues_a_hold_that_its_watch_has_not_delivered() {
     });
 
     leader.terminal.send(":disarm\r");
+    wait_for("the standby's eviction is rejected", || {
+        assert!(leader.cluster.pod("bare").is_some(), "the victim was evicted");
+        proxy.exchanges("PATCH", VICTIM_STATUS).iter().filter(|it| it.status == 409).count() > 8
+    });
+    assert!(!leader.cluster.pod("bare").unwrap().to_string().contains("DisruptionTarget"));
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_hold_that_names_its_victims_only_in_its_message_protects_them_beyond_its_pod() {
+    let mut leader = Leader::start(&[]);
+    leader.terminal.send(":disarm\r").wait_text("observes only");
+    leader.create_preemptor("urgent");
+    let message = "ann@pc declined a plan to evict default/bare";
+    let condition =
+        json!({"type": "PodScheduled", "status": "False", "reason": "HeldByOperator", "message": message});
+    let path = format!("/api/v1/namespaces/default{PREEMPTOR_STATUS}");
+    let patch = json!({"status": {"conditions": [condition]}});
+    leader.cluster.send("PATCH", &path, "application/merge-patch+json", &patch).unwrap();
+
+    let _next = ServeProcess::spawn(program(), &["serve"], &leader.cluster.kubeconfig(), &[]);
+    wait_for("the victim is marked", || {
+        leader.cluster.pod("bare").unwrap().to_string().contains("ProtectedByOperator")
+    });
+    leader.cluster.delete_pod("urgent");
+    leader.create_preemptor("replica");
     leader.assert_replica_is_held();
+
+    // The command of the manual.
+    let path = format!("/api/v1/namespaces/default{VICTIM_STATUS}");
+    let patch = json!({"status": {"conditions": [{"type": "ProtectedByOperator", "$patch": "delete"}]}});
+    leader.cluster.send("PATCH", &path, "application/strategic-merge-patch+json", &patch).unwrap();
+    wait_for("the victim is evicted", || leader.cluster.pod("bare").is_none());
 }

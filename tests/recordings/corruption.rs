@@ -159,7 +159,7 @@ fn other_formats_and_unrelated_files_are_distinguished_from_corruption() {
         let error = RecordingReader::new(line.as_bytes()).unwrap_err();
         assert_eq!(
             error.to_string(),
-            format!("its format version is {format}, but this binary supports only 4 to 6")
+            format!("its format version is {format}, but this binary supports only 4 to 7")
         );
     }
     for text in [

@@ -53,6 +53,20 @@ fn recording_of_the_sample_cluster_is_replayed() {
     assert!(records(&bytes).len() > 100);
 }
 
+/// A live session in which the operator declined an eviction, and then released the preemptor.
+#[test]
+fn recording_with_a_hold_of_format_6_is_replayed() {
+    let bytes = fs::read(directory().join("format-6.rec.zst")).unwrap();
+    let (report, outcome) = checked(&bytes);
+
+    assert!(outcome.is_ok(), "{}", outcome.unwrap_err());
+    assert!(report.end.is_some());
+    let text = String::from_utf8(zstd::decode_all(&bytes[..]).unwrap()).unwrap();
+    assert!(
+        ["\"format\":6,", "\"in\":\"hold\"", "\"in\":\"release\""].iter().all(|part| text.contains(part))
+    );
+}
+
 const GANG_AND_VOLUME: &str = "
 apiVersion: scheduling.k8s.io/v1alpha2
 kind: PodGroup

@@ -251,7 +251,8 @@ impl Terminal {
         for (name, value) in env {
             command.env(name, value);
         }
-        command.cwd(std::env::temp_dir());
+        let directory = env.iter().find(|(name, _)| name == "PWD");
+        command.cwd(directory.map_or_else(std::env::temp_dir, |(_, path)| path.into()));
         let (rows, columns) = (emulated(size.1), emulated(size.0));
         let emulator = vt100::Parser::new_with_callbacks(rows, columns, 100, Requests::default());
         let shared = Shared {

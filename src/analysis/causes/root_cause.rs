@@ -213,7 +213,8 @@ pub(crate) fn causes_from(
     mark_unknown(cluster, pod, &mut causes);
 
     let fits = matches!(causes.outcome, DiagnosisOutcome::Fits { .. });
-    if let Some(cause) = outside::find(cluster, pod) {
+    let protected_victim = || outside::protected_victim(cluster, pod, &evaluation?.trace);
+    if let Some(cause) = outside::find(cluster, pod).or_else(protected_victim) {
         let previous = causes.replace_root(Cause::Outside(cause));
         if evaluation.is_some() {
             causes.further.splice(..0, previous);

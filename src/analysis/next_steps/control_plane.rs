@@ -78,7 +78,12 @@ pub(super) fn for_gates(gates: &[Gate]) -> Instruction {
 /// Returns what to do if `cause` is that a scheduler or a controller does not act on `pod`.
 pub(super) fn for_inaction(cause: &OutsideCause, pod: &NamespacedName) -> Option<Instruction> {
     let text = match cause {
-        OutsideCause::Held { .. } => format!(
+        OutsideCause::Held { victim: Some(victim), .. } => format!(
+            "Check with that operator, or make room elsewhere. To allow the eviction, enter \
+             \":confirm release {victim}\" in the console of the armed scheduler, or remove that pod's \
+             ProtectedByOperator condition."
+        ),
+        OutsideCause::Held { victim: None, .. } => format!(
             "Check with that operator: scheduling the pod may evict others. To release it, enter \
              \":confirm release {pod}\" in the console of the armed scheduler, or remove the pod's PodScheduled \
              condition."

@@ -216,7 +216,9 @@ impl Scan {
             Command::SelectNode { .. }
             | Command::Abort { .. }
             | Command::Hold { .. }
-            | Command::Release(_) => {
+            | Command::Release(_)
+            | Command::Protect { .. }
+            | Command::Unprotect(_) => {
                 return self.limits.omit(Omission::Operator);
             }
             other => return self.push(Entry::Command(other)),

@@ -300,6 +300,26 @@ fn held_pod_names_its_operator_until_it_is_released() {
 }
 
 #[test]
+fn pod_whose_victim_is_protected_names_it() {
+    let condition = |type_, status, reason| json!([{"type": type_, "status": status, "reason": reason, "message": "ann@pc declined"}]);
+    let victim = json!({
+        "spec": {"nodeName": "a"},
+        "status": {"phase": "Running", "conditions": condition("ProtectedByOperator", "True", "EvictionDeclined")},
+    });
+    let other = json!({"spec": {"nodeName": "b", "priority": 9}, "status": {"phase": "Running"}});
+    let preemptor = json!({
+        "spec": {"priority": 9, "containers": [{"name": "c", "image": "app:1", "resources": {"requests": {"cpu": "2"}}}]},
+        "status": {"conditions": condition("PodScheduled", "False", "Unschedulable")},
+    });
+
+    assert_cause(
+        &[pod("low", &victim), pod("other", &other), pod("p", &preemptor)],
+        "held",
+        "Held in schedscope, because its victim default/low is protected: ann@pc declined",
+    );
+}
+
+#[test]
 fn pod_whose_binding_has_failed_is_stuck_although_it_fits() {
     let failure = event("Pod", "p", "FailedScheduling", "running Bind plugin \"DefaultBinder\": denied");
     let sentence = "The pod fits, but default-scheduler has failed to bind it";

@@ -189,7 +189,7 @@ mod tests {
             candidates,
             selected: Some(Str::from("a")),
             criterion: Some(Criterion::MinHighestPriority),
-            rejected: Vec::new(),
+            ..PreemptionEvidence::default()
         };
         let results = criterion_results(&evidence);
         let reported: Vec<(CriterionRole, &str)> =

@@ -66,7 +66,7 @@ const KEYWORDS: &[(&str, &str)] = &[
          ContainerCreating ContainerStatusUnknown ContainersNotInitialized ContainersNotReady CrashLoopBackOff \
          CreateContainerConfigError CreateContainerError DeadlineExceeded Deferred DeferredPodResize DeletionByDeviceTaintManager \
          DeletionByPodGC DeletionByTaintManager DeploymentPaused DeploymentResumed ErrImageNeverPull ErrImagePull \
-         Error Evicted EvictionByEvictionAPI Failed FailedAttachVolume FailedBinding FailedCreate \
+         Error Evicted EvictionByEvictionAPI EvictionDeclined Failed FailedAttachVolume FailedBinding FailedCreate \
          FailedCreatePodSandBox FailedDelete FailedMapVolume FailedMount FailedScheduling FoundNewReplicaSet HeldByOperator \
          ImageInspectError ImagePullBackOff Infeasible InsufficientPods InvalidImageName JobResumed JobSuspended Killing \
          KubeletHasDiskPressure KubeletHasInsufficientMemory KubeletHasInsufficientPID KubeletHasNoDiskPressure \
@@ -99,7 +99,7 @@ const KEYWORDS: &[(&str, &str)] = &[
         "bindingConditions bindingFailureConditions type",
         "AllContainersRestarting Available Complete ContainersReady DiskPressure DisruptionAllowed DisruptionTarget \
          Failed FailureTarget Initialized MemoryPressure NetworkUnavailable PIDPressure PodGroupScheduled \
-         PodReadyToStartContainers PodResizeInProgress PodResizePending PodScheduled Progressing Ready \
+         PodReadyToStartContainers PodResizeInProgress PodResizePending PodScheduled Progressing ProtectedByOperator Ready \
          ReplicaFailure SchedulerEvaluationCompleted SuccessCriteriaMet Suspended",
     ),
     (

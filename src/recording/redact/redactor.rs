@@ -230,6 +230,10 @@ impl Redactor {
                 Command::Hold { uid: uid(pod), message: self.names.message(message) }
             }
             Command::Release(pod) => Command::Release(uid(pod)),
+            Command::Protect { uid: pod, message } => {
+                Command::Protect { uid: uid(pod), message: self.names.message(message) }
+            }
+            Command::Unprotect(pod) => Command::Unprotect(uid(pod)),
             Command::Observe => Command::Observe,
             Command::Operate => Command::Operate,
             Command::Pop(pod) => Command::Pop(uid(pod)),

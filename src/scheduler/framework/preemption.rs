@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::framework::saved::saved_struct;
-use schedscope_api::{Str, Uid};
+use schedscope_api::{NamespacedName, Str, Uid};
 
 use super::pod_info::PodInfo;
 use super::status::Status;
@@ -92,6 +92,8 @@ pub struct PreemptionEvidence {
     pub criterion: Option<Criterion>,
     /// Nodes that were evaluated and are not candidates, with the reason. Empty if the cycle is not traced.
     pub rejected: Vec<(Str, Str)>,
+    /// If there is no candidate only because the operator has protected pods, those of them that would be evicted.
+    pub protected: Vec<NamespacedName>,
 }
 
 impl PreemptionEvidence {
@@ -113,6 +115,29 @@ pub struct PreemptionState {
     pub preempting: BTreeSet<Uid>,
     /// The last victim that each preemptor waits for, keyed by the preemptor's UID.
     pub last_victims_pending_preemption: BTreeMap<Uid, PendingVictim>,
+    /// The pods that must not become victims. kube-scheduler has no counterpart.
+    pub protected: BTreeMap<Uid, Protection>,
+}
+
+impl PreemptionState {
+    /// Returns whether the operator has protected a pod.
+    pub fn is_protected(&self, uid: &Uid) -> bool {
+        self.protected.contains_key(uid)
+    }
+
+    /// Returns whether a candidate has no protected victim.
+    pub fn allows(&self, candidate: &Candidate) -> bool {
+        !candidate.victims.pods.iter().any(|victim| self.is_protected(victim.uid()))
+    }
+}
+
+/// The operator's refusal to have a pod evicted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Protection {
+    /// The pod.
+    pub pod: NamespacedName,
+    /// Who has refused what.
+    pub message: Str,
 }
 
 /// A victim that a preemptor waits for.
@@ -126,5 +151,6 @@ pub struct PendingVictim {
     pub uid: Uid,
 }
 
-saved_struct!(PreemptionState { preempting => Uid, last_victims_pending_preemption => Uid });
+saved_struct!(PreemptionState { preempting => Uid, last_victims_pending_preemption => Uid; protected: BTreeMap::new() });
+saved_struct!(Protection { pod, message => Message });
 saved_struct!(PendingVictim { namespace, name, uid => Uid });

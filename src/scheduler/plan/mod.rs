@@ -81,15 +81,6 @@ impl Plan {
         (!changes.is_empty()).then_some(Self { cycle, pods, operation, group, changes, is_partial })
     }
 
-    /// Returns whether the cycle that the next step starts or continues can still come to evict a pod.
-    pub fn may_evict(scheduler: &Scheduler) -> bool {
-        match &scheduler.cycle {
-            _ if scheduler.group.is_some() => true,
-            Some(cycle) => cycle.next <= Phase::PostFilter,
-            None => !scheduler.has_stepped_binding_cycle(),
-        }
-    }
-
     /// Returns whether the next phase can bind or evict a pod. A preview costs a copy of the scheduler, and this does not.
     pub fn may_write_next(scheduler: &Scheduler) -> bool {
         scheduler.group.is_some()
@@ -137,9 +128,17 @@ impl Plan {
         Ok(())
     }
 
+    /// Returns the pods that the plan evicts.
+    pub fn victims(&self) -> impl Iterator<Item = (&NamespacedName, &Uid)> {
+        self.changes.iter().filter_map(|change| match change {
+            PlannedChange::Evict { pod, uid, .. } => Some((pod, uid)),
+            _ => None,
+        })
+    }
+
     /// Returns the number of pods that the plan evicts.
     pub fn n_evictions(&self) -> usize {
-        self.changes.iter().filter(|change| matches!(change, PlannedChange::Evict { .. })).count()
+        self.victims().count()
     }
 
     /// Returns whether the scheduler may still emit effects of this plan.

@@ -85,8 +85,9 @@ impl Scheduler {
         }
 
         let priority = object.priority();
-        let units: Vec<EvictionUnit> =
-            self.units().into_iter().filter(|unit| unit.priority < priority).collect();
+        let is_protected = |info: &Arc<PodInfo>| self.shared.preemption.is_protected(info.uid());
+        let mut units = self.units();
+        units.retain(|unit| unit.priority < priority && !unit.pods.iter().any(is_protected));
         if units.is_empty() {
             return Err(Status::unresolvable("No preemption victims found for incoming preemptor"));
         }

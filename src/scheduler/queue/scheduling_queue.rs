@@ -293,6 +293,11 @@ impl SchedulingQueue {
         self.unschedulable.iter().filter(|(_, info)| info.is_held()).map(|(key, _)| key)
     }
 
+    /// Returns the pods in unschedulablePods that are not held, sorted by name.
+    pub(crate) fn unschedulable_pods(&self) -> impl Iterator<Item = &Arc<Pod>> {
+        self.unschedulable.iter().filter(|(_, info)| !info.is_held()).map(|(_, info)| info.pod())
+    }
+
     /// Activates a held pod. Returns the pod, unless it is not held.
     pub(crate) fn release(&mut self, env: &QueueEnv<'_>, uid: &Uid) -> Option<Arc<Pod>> {
         let (held, _) = self.get(uid).filter(|(info, _)| info.is_held())?;

@@ -16,11 +16,10 @@ use schedscope_cluster::absence::{AbsenceTimer, GiveWay};
 use schedscope_cluster::agreement::Decision;
 use schedscope_cluster::cache_dump::{self, DumpSignal};
 use schedscope_cluster::clock::now;
-use schedscope_cluster::confirmation::Resolution;
+use schedscope_cluster::confirmation::{Refusal, Resolution};
 use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::control::DisarmReason;
 use schedscope_cluster::engine::Engine;
-use schedscope_cluster::holds::{self, Protection};
 use schedscope_cluster::informers::Report;
 use schedscope_cluster::login::Login;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
@@ -112,6 +111,8 @@ pub(super) struct LiveBackend {
     last_history_notice: u64,
     /// The number of forwarded commands whose results have been taken over from the history thread.
     n_history_replies: u64,
+    /// The last cycle that was reported as held by a protection.
+    last_held_cycle: Option<u64>,
     review: Review,
     notices: Notices,
     inspector: Inspector,
@@ -218,6 +219,7 @@ impl LiveBackend {
             history: None,
             last_history_notice: 0,
             n_history_replies: 0,
+            last_held_cycle: None,
             review,
             notices: Notices::default(),
             inspector: Inspector::default(),
@@ -369,21 +371,26 @@ impl LiveBackend {
         self.notices.reply(&self.stepping.take_stop());
         for (plan, resolution) in self.engine.take_resolved() {
             self.effects.log.record_resolution(&plan, &resolution, self.engine.informers().objects(), now());
-            match (resolution, plan.pods.first()) {
-                (Resolution::Outdated(reason), _) => self.notices.reply(&Reply::PlanOutdated(reason)),
-                (Resolution::Declined, Some((pod, _))) => self.notices.reply(&Reply::Held(pod.clone())),
-                (Resolution::Protected(Protection { victim, .. }), Some((pod, _))) => {
-                    let reply = Reply::HeldForVictim { pod: pod.clone(), victim };
-                    tracing::info!(target: "live", "{reply}");
-                    self.notices.reply(&reply);
-                }
-                _ => {}
+            if let Resolution::Outdated(reason) = resolution {
+                self.notices.reply(&Reply::PlanOutdated(reason));
             }
         }
+        self.report_protected_victim();
 
         self.effects.dispatch(&mut self.engine);
         if let Ok(arming) = &self.arming {
             arming.set_paused(self.engine.control().is_paused);
+        }
+    }
+
+    /// Reports a cycle that has found no candidate because its victims are protected. Only a console has traces.
+    fn report_protected_victim(&mut self) {
+        let Some(trace) = self.engine.scheduler().newest_trace() else { return };
+        if let Some(victim) = trace.preemption().and_then(|evidence| evidence.protected.first())
+            && self.engine.control().is_armed()
+            && self.last_held_cycle.replace(trace.number) != Some(trace.number)
+        {
+            self.notices.reply(&Reply::HeldForVictim { pod: trace.pod_key(), victim: victim.clone() });
         }
     }
 
@@ -501,7 +508,11 @@ impl LiveBackend {
                 let ends_on_detach = self.headless.is_some();
                 Ok(if is_confirming { Reply::Confirming { ends_on_detach } } else { Reply::NotConfirming })
             }
-            LiveCommand::Confirm { number, is_approved } => self.answer(number, is_approved),
+            LiveCommand::Accept(number) => {
+                self.prepare_write()?;
+                self.engine.accept(number, now()).then_some(Reply::Done).ok_or(CommandError::PlanNotWaiting)
+            }
+            LiveCommand::Refuse(number, refusal) => self.refuse(number, &refusal),
             LiveCommand::AbortCycle => {
                 engine.abort_cycle(now()).then_some(Reply::CycleAborted).ok_or(CommandError::NoCycleToAbort)
             }
@@ -516,29 +527,30 @@ impl LiveBackend {
         }
     }
 
-    fn answer(&mut self, number: u64, is_approved: bool) -> Result<Reply, CommandError> {
-        let was_waiting = if is_approved {
-            self.prepare_write()?;
-            self.engine.accept(number, now())
-        } else {
-            self.engine.decline(number, &self.effects.log.settings().operator, now())
+    fn refuse(&mut self, number: u64, refusal: &Refusal) -> Result<Reply, CommandError> {
+        let proposal = self.engine.proposal().filter(|proposal| proposal.number == number);
+        let plan = &proposal.ok_or(CommandError::PlanNotWaiting)?.plan;
+        let (preemptor, _) = plan.pods.first().cloned().ok_or(CommandError::PlanNotWaiting)?;
+        let victims: Vec<NamespacedName> = plan.victims().map(|(victim, _)| victim.clone()).collect();
+
+        let reply = match refusal.clone() {
+            Refusal::Spare(pod) if !victims.contains(&pod) => return Err(CommandError::NotAVictim(pod)),
+            Refusal::Spare(pod) => Reply::Protected { victims: vec![pod], preemptor },
+            Refusal::Decline if !victims.is_empty() => Reply::Protected { victims, preemptor },
+            Refusal::Decline | Refusal::Hold => Reply::Held(preemptor),
         };
-        if was_waiting { Ok(Reply::Done) } else { Err(CommandError::PlanNotWaiting) }
+        self.engine.refuse(number, refusal, &self.effects.log.settings().operator, now());
+        Ok(reply)
     }
 
     fn release(&mut self, pod: NamespacedName) -> Result<Reply, CommandError> {
-        // The hold would return with the next leader unless the pod's condition is written.
+        // It would return with the next leader unless the pod's condition is written.
         self.effects.gate.check()?;
 
-        let commands = holds::release(self.engine.scheduler(), &pod);
-        if commands.is_empty() {
+        let Some(unprotected) = self.engine.release(&pod, now()) else {
             return Err(CommandError::NotHeld(pod));
-        }
-        for command in commands {
-            self.engine.input(Input::Command(command), now());
-        }
-
-        let reply = Reply::Released(pod);
+        };
+        let reply = Reply::Released { pod, unprotected };
         self.effects.log.record_session_event("release", "done", &reply.to_string(), now());
         Ok(reply)
     }

@@ -24,6 +24,7 @@ use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::hold::held_pods;
 use schedscope_scheduler::input::Input;
+use schedscope_scheduler::protection;
 
 use crate::reply::Reply;
 
@@ -103,8 +104,8 @@ impl EffectExecutor {
         }
     }
 
-    /// Stops all other writes, and blocks until the holds that the next leader needs are written. Returns the pod that is
-    /// held because its evictions were not confirmed.
+    /// Stops all other writes, and blocks until the holds and protections that the next leader needs are written. Returns
+    /// the pod that is held because its evictions were not confirmed.
     pub fn hand_over_holds(&mut self, engine: &mut Engine) -> Option<NamespacedName> {
         let revoked = self.gate.pass();
         self.gate.revoke_passes();
@@ -116,7 +117,10 @@ impl EffectExecutor {
         for effect in engine.take_cluster_effects() {
             // The end of a pod group's cycle also resumes the binding cycles that have waited for it.
             let reports_hold = match &effect.kind {
-                EffectKind::PatchPodStatus { pod, .. } => held.contains(pod),
+                EffectKind::PatchPodStatus { pod, condition, .. } => {
+                    held.contains(pod)
+                        || condition.as_ref().is_some_and(|it| it.type_ == protection::CONDITION)
+                }
                 EffectKind::Event(event) => held.contains(&event.regarding),
                 _ => false,
             };
@@ -157,8 +161,12 @@ impl EffectExecutor {
             EffectKind::Event(event) => EffectContext {
                 regarding: pods.get(&event.regarding).cloned(),
                 related: event.related.as_ref().and_then(|key| pods.get(key)).cloned(),
+                expected_version: None,
             },
-            _ => EffectContext::default(),
+            kind => EffectContext {
+                expected_version: engine.eviction_precondition(kind),
+                ..EffectContext::default()
+            },
         };
         let writer = self.writer.clone()?.with_tally(engine.request_tally(effect.id));
         // The ticket is held until the write has completed.

@@ -279,7 +279,15 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::Workload => controllers::workload_names(cx.view),
         Arg::WaitingPod => cx.view.scheduler.waiting.iter().map(|row| row.pod.key().to_string()).collect(),
         Arg::HeldPod => match (&cx.view.live, previous) {
-            (Some(live), ["release"]) => live.held.iter().map(ToString::to_string).collect(),
+            (Some(live), ["release"]) => {
+                live.protected.iter().map(|it| &it.pod).chain(&live.held).map(ToString::to_string).collect()
+            }
+            (Some(live), ["spare"]) => live
+                .proposal
+                .iter()
+                .flat_map(|it| it.plan.victims())
+                .map(|(pod, _)| pod.to_string())
+                .collect(),
             _ => Vec::new(),
         },
         Arg::Pod => best_pods(&cx.view.scheduler, typed),

@@ -87,6 +87,9 @@ pub enum CommandLineError {
     NoControllers,
     #[error("this requires a live cluster: run schedscope live")]
     NotLive,
+    /// An answer was given although no plan waits.
+    #[error("no plan is awaiting confirmation")]
+    NoPlan,
     /// There is no cycle in which a node could be picked.
     #[error(transparent)]
     NodeRefused(#[from] NodeRefusal),

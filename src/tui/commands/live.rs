@@ -1,5 +1,6 @@
 //! Commands for a live cluster.
 
+use schedscope_cluster::confirmation::Refusal;
 use schedscope_cluster::view::LiveView;
 use schedscope_session::LiveCommand;
 
@@ -37,9 +38,20 @@ pub(super) fn login(call: &Invocation<'_>) -> ParseResult {
 }
 
 pub(super) fn confirm(call: &Invocation<'_>) -> ParseResult {
-    require_live(call)?;
+    let live = require_live(call)?;
+    let proposal = live.proposal.as_ref().ok_or(CommandLineError::NoPlan);
     match call.args {
         [] => Ok(ParsedCommand::Action(Action::ReviewPlan)),
+        ["hold"] => session(LiveCommand::Refuse(proposal?.number, Refusal::Hold)),
+        ["spare", pod @ ..] => {
+            let proposal = proposal?;
+            let victims: Vec<_> = proposal.plan.victims().collect();
+            let victim = match (pod, victims.as_slice()) {
+                ([], [(only, _)]) => (*only).clone(),
+                _ => call.pod_or_selected(pod)?,
+            };
+            session(LiveCommand::Refuse(proposal.number, Refusal::Spare(victim)))
+        }
         ["on"] => session(LiveCommand::SetConfirming(true)),
         ["off"] => session(LiveCommand::SetConfirming(false)),
         ["release", pod @ ..] => session(LiveCommand::ReleasePod(call.pod_or_selected(pod)?)),

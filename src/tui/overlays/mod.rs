@@ -123,6 +123,8 @@ pub enum OverlayOutcome {
     Warn(String),
     /// Close the overlay and run a command line.
     Command(String),
+    /// Close the overlay and open the command line with this text.
+    StartCommand(String),
     /// Close the overlay and send a command to the session.
     Session(SessionCommand),
     /// Close the overlay and navigate to a subject.
@@ -153,7 +155,7 @@ pub struct Contents {
 }
 
 impl Contents {
-    fn new(title: impl Into<String>, write: impl FnOnce(&mut Document)) -> Self {
+    pub(crate) fn new(title: impl Into<String>, write: impl FnOnce(&mut Document)) -> Self {
         Self {
             title: title.into(),
             body: Document::build(Detail::Full, write),

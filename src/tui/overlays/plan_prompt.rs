@@ -13,7 +13,7 @@ use schedscope_analysis::traces;
 use schedscope_api::Duration;
 use schedscope_api::summary::counted;
 use schedscope_api::time::human_duration;
-use schedscope_cluster::confirmation::Proposal;
+use schedscope_cluster::confirmation::{Proposal, Refusal};
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::plan::{OtherNode, Plan, PlannedChange};
 use schedscope_scheduler::trace::CycleOutcome;
@@ -36,13 +36,16 @@ const ANSWER_PAUSE: Duration = Duration::from_millis(400);
 /// Maximum number of other nodes on the screen.
 const MAX_OTHER_NODES: usize = 4;
 
-const HELP: [(Action, &str); 7] = [
+const HELP: [(Action, &str); 9] = [
     (Action::Accept, "accept a plan without evictions."),
     (Action::Evict, "accept a plan that evicts pods. An eviction cannot be undone."),
     (
         Action::Decline,
-        "decline the plan. Until :confirm release POD, its pods are held and its victims are not evicted.",
+        "decline the plan. Its victims are protected until :confirm release POD, and its pod can preempt others. \
+         Without victims, its pods are held.",
     ),
+    (Action::Spare, "protect one victim, and show the next plan."),
+    (Action::Hold, "protect the victims, and hold the plan's pods until :confirm release POD."),
     (Action::SelectNext, "select one of the other nodes."),
     (Action::Pick, "show the plan for the selected node. :cycle pick NODE does so for any node."),
     (Action::Close, "leave the plan waiting. :confirm shows it again."),
@@ -132,7 +135,16 @@ impl DisplayedPlan {
             Some(_) => vec![(Action::Pick, "pick this node"), (Action::SelectPrevious, "back up")],
             None => vec![(self.accepting_action(), accept)],
         };
-        hints.extend([(Action::Decline, "decline and hold"), (Action::Close, "later")]);
+        if self.evicts {
+            hints.extend([
+                (Action::Decline, "decline"),
+                (Action::Spare, "spare one"),
+                (Action::Hold, "hold"),
+            ]);
+        } else {
+            hints.push((Action::Decline, "decline and hold"));
+        }
+        hints.push((Action::Close, "later"));
         hints
             .extend((has_others && self.other_node.is_none()).then_some((Action::SelectNext, "other nodes")));
         hints.push((Action::OpenHelp, "help"));
@@ -320,14 +332,22 @@ impl Overlay for PlanPrompt {
             (Action::Pick, ..) if n_others > 0 => displayed.other_node = Some(0),
             (Action::Pick, ..) => return OverlayOutcome::Command(action.name().to_owned()),
 
-            (Action::Accept | Action::Evict | Action::Decline, ..) if displayed.locked_until.is_some() => {}
+            (Action::Accept | Action::Evict | Action::Decline | Action::Hold, ..)
+                if displayed.locked_until.is_some() => {}
+            (Action::Spare, ..) if displayed.evicts && !follows_key => {
+                return OverlayOutcome::StartCommand("confirm spare ".to_owned());
+            }
+            (Action::Spare, ..) => {}
             (Action::Accept | Action::Evict, ..) if action != displayed.accepting_action() => {}
             (Action::Accept | Action::Evict | Action::PageDown, Some(next_page), _) => {
                 displayed.top = next_page
             }
-            (Action::Accept | Action::Evict | Action::Decline, ..) => {
-                let answer =
-                    LiveCommand::Confirm { number: displayed.number, is_approved: action != Action::Decline };
+            (Action::Accept | Action::Evict | Action::Decline | Action::Hold, ..) => {
+                let answer = match action {
+                    Action::Decline => LiveCommand::Refuse(displayed.number, Refusal::Decline),
+                    Action::Hold => LiveCommand::Refuse(displayed.number, Refusal::Hold),
+                    _ => LiveCommand::Accept(displayed.number),
+                };
                 self.answer = (!follows_key).then_some(answer);
             }
             (Action::PageUp, ..) if displayed.top > 0 => displayed.top = 0,
@@ -390,6 +410,12 @@ impl Overlay for PlanPrompt {
                 out.paragraph(sentence);
             }
 
+            if proposal.plan.n_evictions() > 0 {
+                out.paragraph(
+                    "Declining protects the victims, and the pod can preempt others. To protect one victim, enter \
+                     confirm spare POD. To keep the pod Pending, enter confirm hold.",
+                );
+            }
             if !proposal.other_nodes.is_empty() {
                 out.paragraph(format!("{}, for cycle pick NODE:", other_nodes_heading(proposal)));
                 proposal.other_nodes.iter().for_each(|other| out.paragraph(describe_other_node(other)));

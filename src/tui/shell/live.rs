@@ -4,6 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use schedscope_api::summary::counted;
+use schedscope_cluster::view::LiveView;
 use schedscope_session::SessionView;
 
 use super::appearance::ActiveAppearance;
@@ -11,6 +12,7 @@ use crate::action::{Action, Context};
 use crate::keymap::Keymap;
 use crate::login;
 use crate::mode::{absence_warning, why_disarmed};
+use crate::overlays::Contents;
 use crate::overlays::plan_prompt::summary;
 use crate::theme::Role;
 use crate::widgets::text;
@@ -51,16 +53,45 @@ pub(super) fn banners(view: &SessionView, keymap: &Keymap, is_plan_shown: bool, 
         let key = key.unwrap_or_else(|| format!(":{}", Action::ReviewPlan));
         banners.push(format!("A plan waits, {key} to review: {}", summary(&proposal.plan)));
     }
-    if !live.held.is_empty() && !live.control.is_armed() {
-        banners.push(match live.n_unreported_holds {
-            0 => format!("Not armed: kube-scheduler ignores the hold on {}", counted(live.held.len(), "pod")),
-            n => format!(
-                "Not armed: the hold on {} is not written, so any scheduler ignores it",
-                counted(n, "pod")
-            ),
-        });
-    }
+    banners.extend(ignored_refusals(live));
     banners
+}
+
+/// Returns the warning for the holds and protections of a session that is no longer armed.
+fn ignored_refusals(live: &LiveView) -> Option<String> {
+    if live.control.is_armed() {
+        return None;
+    }
+
+    let describe = |n_held: usize, n_protected: usize| {
+        let parts = [("the hold on", n_held), ("the protection of", n_protected)].into_iter();
+        let parts = parts.filter(|(_, n)| *n > 0).map(|(what, n)| format!("{what} {}", counted(n, "pod")));
+        Some(parts.collect::<Vec<_>>().join(" and ")).filter(|text| !text.is_empty())
+    };
+    let own = || live.protected.iter().filter(|it| it.is_own);
+
+    match describe(live.n_unreported_holds, own().filter(|it| !it.is_reported).count()) {
+        Some(unwritten) => Some(format!("Not armed: every scheduler ignores {unwritten}: the write failed")),
+        None => {
+            Some(format!("Not armed: kube-scheduler ignores {}", describe(live.held.len(), own().count())?))
+        }
+    }
+}
+
+/// Returns the list of the protected and the held pods, if there are any.
+pub(super) fn refusals(view: &SessionView) -> Option<Contents> {
+    let live = view.live.as_ref().filter(|live| !live.protected.is_empty() || !live.held.is_empty())?;
+
+    Some(Contents::new("protected and held pods", |out| {
+        for protected in &live.protected {
+            let unwritten = if protected.is_reported { "" } else { " (not written yet)" };
+            out.paragraph(format!("{} is protected: {}{unwritten}", protected.pod, protected.message));
+        }
+        for pod in &live.held {
+            out.paragraph(format!("{pod} is held"));
+        }
+        out.paragraph("To end either, enter :confirm release POD.");
+    }))
 }
 
 pub(super) fn draw_banners(area: Rect, buf: &mut Buffer, banners: &[String], appearance: &ActiveAppearance) {

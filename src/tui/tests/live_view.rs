@@ -63,6 +63,7 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
         n_unscheduled: 4,
         held: Vec::new(),
         n_unreported_holds: 0,
+        protected: Vec::new(),
         absence: None,
         login_problem: None,
         proposal: is_armed.then(|| {

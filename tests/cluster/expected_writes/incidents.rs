@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::{LEASE_DURATION, Operator, seeds, start_cluster};
+use super::{ARM, LEASE_DURATION, Operator, seeds, start_cluster};
 use crate::cluster::arming::{holder, kube_scheduler};
 use crate::cluster::harness::is_bound;
 use crate::support::pty::state;
@@ -30,22 +30,23 @@ fn between_random_actions(flags: &[&str], incident: impl FnOnce(&mut Operator<'_
 }
 
 fn run_until_idle(operator: &mut Operator<'_>) {
-    operator.enter(":branch 0\r");
-    operator.enter(":confirm off\r");
+    operator.enter("branch 0");
+    operator.enter("confirm off");
+    operator.enter("break delete all");
     if operator.has_plan() {
         operator.act(Operator::accept);
     }
 
     if !operator.header().is_armed {
         // A rival that has exited may not have released the Lease.
-        operator.terminal.send(":arm\r").wait_text("Type proxy to arm");
-        operator.terminal.send("proxy\r:run\r");
-        operator.actions.push("arm");
+        operator.request_arming();
+        operator.terminal.send(":run\r");
+        operator.actions.push(ARM.to_owned());
         wait_for("the session to be armed", || operator.header().is_armed);
     }
 
     let sentinel = create_pod(operator);
-    operator.enter(":run\r");
+    operator.enter("run");
     wait_for("the last pod in the queue to be bound", || {
         // A cycle that was stepped asks before it evicts.
         if operator.has_plan() {
@@ -56,9 +57,7 @@ fn run_until_idle(operator: &mut Operator<'_>) {
 }
 
 fn create_pod(operator: &mut Operator<'_>) -> String {
-    let name = operator.name_workload();
-    operator.cluster.create_pod(&name, "default-scheduler", "10m");
-    name
+    operator.create_small_pod()
 }
 
 fn create_preemptor(operator: &mut Operator<'_>) -> String {
@@ -69,9 +68,9 @@ fn create_preemptor(operator: &mut Operator<'_>) -> String {
 
 /// Creates a workload while decisions require confirmation, and waits for its plan.
 fn wait_for_plan(operator: &mut Operator<'_>, create: fn(&mut Operator<'_>) -> String) -> String {
-    operator.enter(":confirm on\r");
+    operator.enter("confirm on");
     let name = create(operator);
-    operator.enter(":run\r");
+    operator.enter("run");
 
     loop {
         let prompt = operator.review();
@@ -154,7 +153,7 @@ fn ctrl_z_gives_up_the_lease() {
 fn a_frozen_terminal_does_not_keep_a_rival_out() {
     between_random_actions(&["--operator-timeout=15s"], |operator| {
         let mut rival = kube_scheduler(operator.cluster);
-        operator.enter(":pause\r");
+        operator.enter("pause");
 
         operator.terminal.hold(true);
         for _ in 0..50 {
@@ -175,12 +174,12 @@ fn a_frozen_terminal_does_not_keep_a_rival_out() {
 #[ignore = "needs a real control plane, built with Go"]
 fn a_paused_standby_lets_a_rival_restart() {
     between_random_actions(&[], |operator| {
-        operator.enter(":disarm\r");
+        operator.enter("disarm");
         let mut rival = kube_scheduler(operator.cluster);
         let pod = create_pod(operator);
         wait_for("the rival to take over", || is_bound(operator.cluster, &pod));
-        operator.terminal.send(":arm\r").wait_text("Type proxy to arm");
-        operator.terminal.send("proxy\r").wait_text("standing by");
+        operator.request_arming();
+        operator.terminal.wait_text("standing by");
 
         rival.end();
         wait_for("the standby to find the Lease free", || {
@@ -192,7 +191,7 @@ fn a_paused_standby_lets_a_rival_restart() {
         let pod = create_pod(operator);
         wait_for("the rival to lead again", || is_bound(operator.cluster, &pod));
 
-        operator.enter(":run\r");
+        operator.enter("run");
         rival.end();
         wait_for("the running standby to take over", || operator.header().is_armed);
     });
@@ -258,7 +257,7 @@ fn a_key_for_one_plan_does_not_accept_its_replacement() {
 
             // A wrong write needs time to arrive, and would be expected once confirmation is off.
             holds_within(Duration::from_secs(1), || is_bound(operator.cluster, &replacement));
-            operator.enter(":run\r");
+            operator.enter("run");
             run_until_idle(operator);
         }
     });

@@ -25,8 +25,10 @@ pub enum OutsideCause {
     },
     /// The operator of a schedscope scheduler holds the pod.
     Held {
-        /// The message of the pod's condition, which names the operator.
+        /// The message of the condition, which names the operator.
         message: String,
+        /// The protected pod that it would have to evict, if the condition is that pod's.
+        victim: Option<NamespacedName>,
     },
     /// The input has no sign of the scheduler that the pod names.
     SchedulerMissing {

@@ -23,6 +23,7 @@ use crate::cluster::recorded::RecordedVerdict;
 use preemption_loop::PreemptionLoop;
 use queue::Starvation;
 
+pub(crate) use self::schedulers::protected_victim;
 pub(crate) use cause::CreateFailureKind;
 pub(crate) use cause::PERIODIC_RETRY;
 pub use cause::{CreateFailure, Gate, GateOwner, KnownGate, OutsideCause, TerminationBlock, Unreadiness};

@@ -7,7 +7,8 @@ use schedscope_api::control_plane::{Component, OWN_HOLDER_PREFIX};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Node, Pod, PodReadiness};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
-use schedscope_scheduler::hold;
+use schedscope_scheduler::trace::CycleTrace;
+use schedscope_scheduler::{hold, protection};
 
 use super::cause::{OutsideCause, PERIODIC_RETRY};
 use super::provisioner::{is_driver_missing, provisioner_of};
@@ -30,7 +31,7 @@ pub(crate) const MAX_EVALUATIONS: usize = 8;
 /// Returns the cause for an ungated pod without a node, if it lies with the pod's scheduler or provisioner.
 pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
     if let Some(message) = hold::reported(pod) {
-        return Some(OutsideCause::Held { message: message.to_owned() });
+        return Some(OutsideCause::Held { message: message.to_owned(), victim: None });
     }
 
     let objects = cluster.objects();
@@ -50,6 +51,25 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     // A pod that fits nowhere would stay Pending anyway, which is the better answer.
     let evaluation = cluster.scheduler.evaluate_fully(&Arc::new(pod.clone()), None)?;
     (evaluation.n_feasible > 0).then_some(cause)
+}
+
+/// Returns the cause for a pod that was rejected without a nomination, if its preemption needs a protected victim.
+pub(crate) fn protected_victim(
+    cluster: ClusterState<'_>,
+    pod: &Pod,
+    trace: &CycleTrace,
+) -> Option<OutsideCause> {
+    if pod.condition("PodScheduled").is_none() || !pod.status.nominated_node_name.is_empty() {
+        return None;
+    }
+
+    let evidence = trace.preemption()?;
+    let selected = evidence.selected_candidate().into_iter().flat_map(|it| &it.victims.pods);
+    let mut victims = selected.map(|victim| victim.pod.key()).chain(evidence.protected.iter().cloned());
+    victims.find_map(|victim| {
+        let message = protection::reported(cluster.objects().pods.get(&victim)?)?.to_owned();
+        Some(OutsideCause::Held { message, victim: Some(victim) })
+    })
 }
 
 fn not_retried(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {

@@ -20,7 +20,10 @@ impl Display for OutsideCause {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Gated { gates } => gated(f, gates),
-            Self::Held { message } => {
+            Self::Held { message, victim: Some(victim) } => {
+                write!(f, "Held in schedscope, because its victim {victim} is protected: {}", clause(message))
+            }
+            Self::Held { message, victim: None } => {
                 write!(f, "Held in schedscope, according to its condition: {}", clause(message))
             }
             Self::SchedulerMissing { name, nearest } => {

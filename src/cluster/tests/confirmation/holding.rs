@@ -6,19 +6,19 @@ use schedscope_scheduler::hold;
 use super::*;
 use crate::takeover::Backlog;
 
-fn ask_to_evict(mut cluster: Cluster) -> Cluster {
+pub(super) fn ask_to_evict(mut cluster: Cluster) -> Cluster {
     cluster.fill();
     cluster.pod("urgent", "3", json!({"priority": 9}));
     cluster.ask();
     cluster
 }
 
-fn held(cluster: &Cluster) -> Vec<String> {
+pub(super) fn held(cluster: &Cluster) -> Vec<String> {
     let pods = hold::held_pods(cluster.engine.scheduler());
     pods.map(|(pod, message)| format!("{}: {message}", pod.metadata.name)).collect()
 }
 
-fn arm_again(cluster: &mut Cluster) {
+pub(super) fn arm_again(cluster: &mut Cluster) {
     cluster.engine.set_leadership(Leadership::Lost, cluster.now);
     cluster.engine.set_leadership(Leadership::Leading, cluster.now);
 }
@@ -44,7 +44,7 @@ fn only_a_release_ends_a_hold_and_other_pods_go_on() {
         for (i, event) in events.iter().enumerate() {
             event(&mut cluster);
             assert!(!cluster.engine.can_run(), "event {i} in {release}");
-            assert_eq!(held(&cluster), ["urgent: ann declined a plan to evict ns/low-a"]);
+            assert_eq!(held(&cluster), ["urgent: ann declined the eviction of ns/low-a"]);
         }
 
         cluster.pod("web", "1", json!({}));
@@ -100,15 +100,16 @@ fn an_inherited_hold_protects_its_victim_before_the_watch_delivers_its_pod() {
     cluster.engine.inherit(Backlog { held: held_pods, ..Backlog::default() }, cluster.now);
     arm_again(&mut cluster);
 
-    cluster.pod("replica", "3", json!({"priority": 9}));
+    cluster.pod("replica", "3", json!({"priority": 9, "nodeSelector": {"name": "a"}}));
     cluster.step(Command::ScheduleOne);
     cluster.pod("urgent", "3", json!({"priority": 9}));
-    assert_eq!(held(&cluster), [format!("replica: {message}"), format!("urgent: {message}")]);
+    assert_eq!(held(&cluster), ["urgent: bob declined the eviction of ns/low-a"]);
     assert!(cluster.writes.is_empty());
 
     cluster.release("urgent");
     cluster.step(Command::ScheduleOne);
     assert!(held(&cluster).is_empty());
+    assert_eq!(cluster.writes, ["mark low-a", "delete low-a"]);
 }
 
 #[test]
@@ -147,10 +148,11 @@ fn a_missing_condition_is_written_again() {
     assert_eq!(cluster.engine.take_cluster_effects().count(), 0, "the first patch may still be in flight");
 
     cluster.engine.retry_holds(cluster.now + Duration::from_secs(5));
-    let effect = cluster.engine.take_cluster_effects().next().unwrap();
-    assert!(
-        matches!(effect.kind, EffectKind::PatchPodStatus { condition: Some(it), .. } if it.reason == "HeldByOperator")
-    );
+    let reasons = cluster.engine.take_cluster_effects().filter_map(|effect| match effect.kind {
+        EffectKind::PatchPodStatus { condition, .. } => Some(condition?.reason),
+        _ => None,
+    });
+    assert_eq!(reasons.collect::<Vec<_>>(), ["EvictionDeclined", "HeldByOperator"]);
 }
 
 #[test]
@@ -163,7 +165,7 @@ fn an_unanswered_eviction_is_held_and_an_unanswered_binding_is_retried() {
 
     cluster.wait_for_backoff();
     assert_eq!(cluster.ask(), ["bind ns/web to a"]);
-    assert_eq!(held(&cluster), ["urgent: ann did not confirm a plan to evict ns/low-a"]);
+    assert_eq!(held(&cluster), ["urgent: ann did not confirm the eviction of ns/low-a"]);
 }
 
 #[test]
@@ -177,7 +179,7 @@ fn declining_the_second_part_of_a_plan_holds_the_whole_gang() {
     cluster.answer(false);
     assert_eq!(
         held(&cluster),
-        ["m0", "m1"].map(|pod| format!("{pod}: ann declined a plan to evict ns/low-b"))
+        ["m0", "m1"].map(|pod| format!("{pod}: ann declined the eviction of ns/low-b"))
     );
     assert_eq!(cluster.writes, ["mark low-a", "delete low-a"]);
 }
@@ -205,7 +207,7 @@ fn a_plan_and_a_paused_queue_wait_for_the_operator_but_a_held_pod_does_not() {
 }
 
 /// Runs cycles until the scheduler is idle.
-fn run(cluster: &mut Cluster) {
+pub(super) fn run(cluster: &mut Cluster) {
     for _ in 0..20 {
         if !cluster.engine.can_run() {
             return;
@@ -213,40 +215,6 @@ fn run(cluster: &mut Cluster) {
         cluster.step(Command::ScheduleOne);
     }
     panic!("the scheduler stays busy: {:?}", cluster.writes);
-}
-
-#[test]
-fn no_plan_evicts_the_victim_of_a_declined_one_until_that_is_released() {
-    let rivals: [fn(&mut Cluster); 3] = [
-        |cluster| cluster.pod("replica", "3", json!({"priority": 9})),
-        |cluster| cluster.pod("critical", "3", json!({"priority": 99})),
-        |cluster| cluster.gang(2, "3"),
-    ];
-    let whole = "WorkloadAwarePreemption=true";
-    for gates in [vec![GANGS], vec![GANGS, SYNCHRONOUS], vec![GANGS, whole]] {
-        for (add_rival, is_confirming) in rivals.into_iter().flat_map(|it| [(it, false), (it, true)]) {
-            let mut cluster = ask_to_evict(Cluster::new(&gates.join(",")));
-            cluster.answer(false);
-            cluster.engine.set_confirming(is_confirming);
-
-            add_rival(&mut cluster);
-            run(&mut cluster);
-            assert!(cluster.engine.proposal().is_none() && held(&cluster).len() > 1, "{gates:?}");
-
-            cluster.delete_pod("urgent");
-            cluster.wait_for_backoff();
-            cluster.engine.retry_holds(cluster.now);
-            cluster.pod("late", "3", json!({"priority": 9}));
-            run(&mut cluster);
-            assert_eq!(cluster.writes, [""; 0], "{gates:?}");
-
-            cluster.engine.set_confirming(false);
-            cluster.release("late");
-            assert_eq!(held(&cluster), [""; 0]);
-            cluster.step(Command::ScheduleOne);
-            assert!(cluster.writes.contains(&"delete low-a".to_owned()), "{gates:?}");
-        }
-    }
 }
 
 #[test]
@@ -264,7 +232,7 @@ fn a_hold_does_not_stop_other_bindings_and_evictions() {
 
 #[test]
 fn a_new_leader_protects_only_victims_of_lower_priority_than_the_held_pod() {
-    for (priority, writes) in [(9, &[][..]), (0, &["mark low-a", "delete low-a"])] {
+    for (priority, writes) in [(9, ["mark low-b", "delete low-b"]), (0, ["mark low-a", "delete low-a"])] {
         let mut cluster = Cluster::new("");
         cluster.fill();
         let message = "bob declined a plan to evict other/gone, ns/low-a";
@@ -275,7 +243,7 @@ fn a_new_leader_protects_only_victims_of_lower_priority_than_the_held_pod() {
 
         cluster.engine.set_confirming(false);
         cluster.pod("replica", "3", json!({"priority": 9}));
-        run(&mut cluster);
+        cluster.step(Command::ScheduleOne);
         assert_eq!(cluster.writes, writes);
     }
 }

@@ -3,6 +3,7 @@
 #![expect(clippy::panic, reason = "tests")]
 
 mod holding;
+mod protecting;
 mod resizing;
 mod rivals;
 mod stepping;
@@ -22,10 +23,9 @@ use schedscope_scheduler::plan::Outdated;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_scheduler::{SchedulerOptions, TieBreak};
 
-use super::Resolution;
+use super::{Refusal, Resolution};
 use crate::control::Leadership;
 use crate::engine::Engine;
-use crate::holds;
 use crate::informers::Report;
 use crate::supervision::Pace;
 
@@ -207,15 +207,19 @@ impl Cluster {
         self.engine.proposal().expect("a proposal").plan.changes.iter().map(ToString::to_string).collect()
     }
 
+    /// Accepts the plan, or holds its pods.
     fn answer(&mut self, is_approved: bool) -> Resolution {
-        let number = self.engine.proposal().unwrap().number;
-        let was_waiting = if is_approved {
-            self.engine.accept(number, self.now)
-        } else {
-            self.engine.decline(number, "ann", self.now)
-        };
-        assert!(was_waiting);
+        if !is_approved {
+            return self.refuse(&Refusal::Hold);
+        }
 
+        assert!(self.engine.accept(self.engine.proposal().unwrap().number, self.now));
+        self.settle();
+        self.engine.take_resolved().pop().unwrap().1
+    }
+
+    fn refuse(&mut self, refusal: &Refusal) -> Resolution {
+        assert!(self.engine.refuse(self.engine.proposal().unwrap().number, refusal, "ann", self.now));
         self.settle();
         self.engine.take_resolved().pop().unwrap().1
     }
@@ -238,9 +242,7 @@ impl Cluster {
     }
 
     fn release(&mut self, pod: &str) {
-        for command in holds::release(self.engine.scheduler(), &NamespacedName::new("ns", pod)) {
-            self.engine.input(Input::Command(command), self.now);
-        }
+        self.engine.release(&NamespacedName::new("ns", pod), self.now);
         self.settle();
     }
 

@@ -42,8 +42,11 @@ fn a_declined_resize_is_held_and_its_pod_remains_scheduled() {
     let mut cluster = ask_to_evict();
     let number = cluster.engine.proposal().unwrap().number;
 
-    cluster.engine.decline(number, "ann", cluster.now);
-    assert!(cluster.engine.take_cluster_effects().all(|effect| matches!(effect.kind, EffectKind::Event(_))));
+    cluster.engine.refuse(number, &Refusal::Hold, "ann", cluster.now);
+    assert!(cluster.engine.take_cluster_effects().all(|effect| match effect.kind {
+        EffectKind::PatchPodStatus { pod, .. } => &*pod.name == "low-a",
+        kind => matches!(kind, EffectKind::Event(_)),
+    }));
     cluster.wait_for_backoff();
     assert!(!cluster.engine.can_run());
 

@@ -37,17 +37,17 @@ use indexmap::IndexSet;
 
 use super::DefaultPreemption;
 use super::extenders::may_add_victims;
-use super::victims::{no_victims, select_victims_on_node};
+use super::victims::{default_start_time, no_victims, select_victims_on_node};
 use crate::config::Behavior;
 use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::framework::index::NodeColumn;
-use crate::framework::preemption::{Candidate, Criterion, Victims};
+use crate::framework::preemption::{Candidate, Criterion, PreemptionState, Victims};
 use crate::framework::runtime::DryRun;
 use crate::framework::{
     Code, CycleState, Evaluation, Handle, NodeSet, NodeToStatus, PodInfo, Rejections, SchedulingOperation,
     Snapshot, Status, TieBreak,
 };
-use schedscope_api::{Rng, Str, Time};
+use schedscope_api::{NamespacedName, Rng, Str, Time};
 
 /// The result of the preemption dry runs.
 #[derive(Default)]
@@ -130,6 +130,32 @@ pub(super) fn find_candidates(
 
     dry_runs.rejections.add_all(&nodes, no_victims(handle.framework.operation));
     Ok(dry_runs)
+}
+
+/// Returns the protected pods among the victims that would be selected if no pod were protected.
+pub(super) fn protected_victims(
+    plugin: &DefaultPreemption,
+    handle: &Handle<'_>,
+    state: &CycleState,
+    pod: &PodInfo,
+    node_to_status: &NodeToStatus,
+) -> Vec<NamespacedName> {
+    if handle.preemption.protected.is_empty() {
+        return Vec::new();
+    }
+
+    // Without randomness, the result is the same in each attempt.
+    let preemption = &PreemptionState::default();
+    let unprotected = Handle { preemption, tie_break: TieBreak::ByName, ..*handle };
+    let candidates =
+        find_candidates(plugin, &unprotected, state, pod, node_to_status).unwrap_or_default().candidates;
+    let default_start = default_start_time(&handle.framework.gates, handle.now);
+    let Some((best, _)) = pick_candidate(&candidates, default_start, TieBreak::ByName, handle.rng) else {
+        return Vec::new();
+    };
+
+    let victims = candidates[best].victims.pods.iter();
+    victims.filter(|victim| handle.preemption.is_protected(victim.uid())).map(|it| it.pod.key()).collect()
 }
 
 /// Selects the victims on each of the nodes until there are `limit` candidates. Returns the position of the last node
@@ -230,7 +256,7 @@ pub fn pick_candidate(
 }
 
 /// Returns the indices of the best candidates, which tie on all criteria, and the deciding criterion.
-/// `default_start` is the [`default_start_time`](super::default_start_time).
+/// `default_start` is the [`default_start_time`].
 pub fn best_candidates(candidates: &[Candidate], default_start: Time) -> (Vec<usize>, Criterion) {
     let mut remaining: Vec<usize> = (0..candidates.len()).collect();
     if remaining.len() < 2 {

@@ -178,14 +178,23 @@ impl DefaultPreemption {
 
         if evidence.candidates.is_empty() {
             if self.clears_nomination && dry_runs.rejections.is_empty() {
-                handle.request(HandleRequest::ClearNomination(preemptor.pod));
+                handle.request(HandleRequest::ClearNomination(Arc::clone(&preemptor.pod)));
             }
+
+            evidence.protected =
+                candidates::protected_victims(self, handle, state, &preemptor, node_to_status);
+            let protected: Vec<String> = evidence.protected.iter().map(ToString::to_string).collect();
+            let message = if protected.is_empty() {
+                no_candidate_message(handle, dry_runs.rejections)
+            } else {
+                format!("held, because the operator has protected {}", protected.join(", "))
+            };
 
             let result = PostFilterResult {
                 nominating_info: NominatingInfo::clear(),
                 evidence: Some(Arc::new(evidence)),
             };
-            return (Some(result), Status::unschedulable(no_candidate_message(handle, dry_runs.rejections)));
+            return (Some(result), Status::unschedulable(message));
         }
 
         evidence.candidates = match call_extenders(handle, latest, evidence.candidates) {
@@ -193,6 +202,8 @@ impl DefaultPreemption {
             Some(Err(status)) => return (None, status),
             None => return (None, Status::error("an extender has not answered yet")),
         };
+        // An extender can add victims.
+        evidence.candidates.retain(|candidate| handle.preemption.allows(candidate));
 
         let default_start = default_start_time(&self.gates, handle.now);
         let is_picked = |it: &Candidate| state.picked_candidate.as_ref() == Some(&it.node_name);

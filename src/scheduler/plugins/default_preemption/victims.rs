@@ -172,6 +172,9 @@ pub fn select_victims_on_node(
     let mut preemptible = Vec::with_capacity(node.pods().len());
     let lower = node.summarized_pods().filter(|(summary, _)| summary.priority < priority);
     preemptible.extend(lower.map(|(summary, info)| Preemptible { summary, info, violates_budget: false }));
+    if !handle.preemption.protected.is_empty() {
+        preemptible.retain(|pod| !handle.preemption.is_protected(pod.info.uid()));
+    }
     if preemptible.is_empty() {
         return Err(no_victims(dry_run.handle().framework.operation));
     }

@@ -4,7 +4,7 @@ use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Kind, Time};
 use schedscope_cluster::agreement::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::alternatives::{BestMatch, ProfileChoice};
-use schedscope_cluster::confirmation::Proposal;
+use schedscope_cluster::confirmation::{Proposal, Refusal};
 use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::control::{Control, Leadership};
 use schedscope_cluster::informers::InformerState;
@@ -45,6 +45,7 @@ fn live() -> LiveView {
         n_unscheduled: 0,
         held: Vec::new(),
         n_unreported_holds: 0,
+        protected: Vec::new(),
         absence: None,
         login_problem: None,
         proposal: None,
@@ -162,7 +163,11 @@ impl Console {
 }
 
 fn answered(number: u64, is_approved: bool) -> Vec<ShellEffect> {
-    live_command(LiveCommand::Confirm { number, is_approved })
+    live_command(if is_approved {
+        LiveCommand::Accept(number)
+    } else {
+        LiveCommand::Refuse(number, Refusal::Decline)
+    })
 }
 
 #[test]
@@ -176,7 +181,7 @@ fn a_long_plan_is_accepted_only_after_all_of_it_was_shown() {
         shown += &console.screen(80, 24);
         Some(console.answer("y")).filter(|effects| !effects.is_empty())
     });
-    assert_eq!(answer, Some(live_command(LiveCommand::Confirm { number: 7, is_approved: true })));
+    assert_eq!(answer, Some(live_command(LiveCommand::Accept(7))));
     assert!((0..30).all(|i| shown.contains(&format!("bind shop/p{i} to n1"))), "{shown}");
 }
 
@@ -264,9 +269,12 @@ fn reviewing(view: SessionView) -> Console {
 }
 
 fn has_answer(effects: &[ShellEffect]) -> bool {
-    effects
-        .iter()
-        .any(|it| matches!(it, ShellEffect::Session(SessionCommand::Live(LiveCommand::Confirm { .. }))))
+    effects.iter().any(|it| {
+        matches!(
+            it,
+            ShellEffect::Session(SessionCommand::Live(LiveCommand::Accept(_) | LiveCommand::Refuse(..)))
+        )
+    })
 }
 
 #[test]
