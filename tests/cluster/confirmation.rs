@@ -360,8 +360,8 @@ fn a_declined_victim_stays_protected_after_the_console_is_lost_and_the_scheduler
     let mut served = ServeProcess::start(&cluster, &[]);
     let mut terminal = attach_and_review_eviction(&cluster, &served);
     terminal.send("n").wait_text("is held, because it would evict default/bare");
-    wait_for("pending names the operator", || {
-        pending(&cluster).contains("victim default/bare is protected: ann@")
+    wait_for("pending names the victim", || {
+        pending(&cluster).contains("the operator has protected default/bare")
     });
 
     terminal.signal("KILL");

@@ -5,8 +5,8 @@ use schedscope_tui::action::{Action, Context};
 use schedscope_tui::commands::COMMANDS;
 use schedscope_tui::keymap::{KeyTarget, load};
 
-/// These leave the console. The incidents have them.
-const LEAVING: [&str; 3] = ["quit", "suspend", "login"];
+/// These leave the console or the cluster.
+const LEAVING: [&str; 4] = ["quit", "suspend", "login", "lesson"];
 
 pub const EVICTION_CONDITIONS: [&str; 2] = ["preemption", "victim ~ \"*victim\""];
 const OTHER_CONDITIONS: [&str; 4] =
@@ -40,7 +40,7 @@ pub fn shuffled(rng: &mut Rng, pod: &str) -> Vec<Entry> {
         entries.push(Entry::command(line.trim()));
     }
 
-    entries.retain(|entry| !LEAVING.contains(&entry.line.as_str()));
+    entries.retain(|entry| !LEAVING.contains(&entry.line.split(' ').next().unwrap()));
     for end in (1..entries.len()).rev() {
         entries.swap(end, rng.below(end + 1));
     }
