@@ -376,8 +376,9 @@ fn scheduling_pauses_while_too_many_writes_are_pending_and_then_resumes() {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn pod_bound_first_by_another_scheduler_stays_on_its_node() {
-    let mut fixture = FaultFixture::new(&["n0", "n1"]);
-    fixture.start();
+    let fixture = FaultFixture::new(&["n0", "n1"]);
+    // `live` would disarm.
+    let mut served = ServeProcess::start_as(&fixture.cluster, fixture.proxy.kubeconfig(), &[]);
     fixture.proxy.fault("POST", &[&binding("wanted")], Fault::Held, 1);
     // The pod fits only on n0.
     fixture.cluster.create_pod_with(
@@ -399,7 +400,7 @@ fn pod_bound_first_by_another_scheduler_stays_on_its_node() {
     fixture.pod("next", "3");
     fixture.wait_bound("next");
     assert_eq!(fixture.node_of("next").as_deref(), Some("n0"));
-    fixture.end();
+    assert_eq!(served.end(), Some(0));
 }
 
 #[test]

@@ -226,9 +226,14 @@ fn a_declined_plan_is_not_carried_out_after_the_connection_was_cut() {
         operator.proxy.set_offline(false);
         operator.terminal.wait_gone("stale");
         run_until_idle(operator);
-        wait_for("the condition to report the hold", || {
+        wait_for("the condition to report the protection", || {
             operator.check_writes();
-            operator.cluster.pod(&preemptor).unwrap().to_string().contains("HeldByOperator")
+            operator
+                .cluster
+                .pod(&format!("{preemptor}-victim"))
+                .unwrap()
+                .to_string()
+                .contains("ProtectedByOperator")
         });
     });
 }
