@@ -37,6 +37,13 @@ pub enum Refusal {
     Hold,
 }
 
+impl Refusal {
+    /// Returns whether the pods of the plan stay Pending. Otherwise they are scheduled again.
+    pub fn holds_pods_of(&self, plan: &Plan) -> bool {
+        *self == Self::Hold || plan.n_evictions() == 0
+    }
+}
+
 /// How a proposal ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resolution {

@@ -30,10 +30,10 @@ use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::foreign_bindings::{ForeignBinding, ForeignBindings, RequestTally};
 use crate::heartbeat::Heartbeat;
-use crate::holds::{self, Holds};
 use crate::informers::{Informers, Report};
 use crate::outage_reporter::OutageReporter;
-use crate::protections::{self, ProtectedPod, Protections};
+use crate::protections::ProtectedPod;
+use crate::refusals::Refusals;
 use crate::supervision::{Pace, StopConditions, Supervision};
 use crate::takeover::{Backlog, Takeover};
 use crate::write_gate::WriteDenied;
@@ -54,8 +54,7 @@ pub struct Engine {
     control: Control,
     confirmations: Confirmations,
     supervision: Supervision,
-    holds: Holds,
-    protections: Protections,
+    refusals: Refusals,
     foreign_bindings: ForeignBindings,
     takeover: Takeover,
     /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be stopped.
@@ -103,8 +102,7 @@ impl Engine {
             control: Control::default(),
             confirmations: Confirmations::default(),
             supervision: Supervision::default(),
-            holds: Holds::default(),
-            protections: Protections::default(),
+            refusals: Refusals::default(),
             foreign_bindings: ForeignBindings::default(),
             takeover: Takeover::default(),
             finishes_cycle: false,
@@ -273,14 +271,14 @@ impl Engine {
 
     /// Returns the pods that an operator has protected from preemption.
     pub fn protected_pods(&self) -> Vec<ProtectedPod> {
-        self.protections.list(&self.scheduler)
+        self.refusals.protected_pods(&self.scheduler)
     }
 
     /// Sets what earlier leaders have left. Call it just before this scheduler starts to lead.
     pub fn inherit(&mut self, mut backlog: Backlog, now: Time) {
         let mut held = std::mem::take(&mut backlog.held);
         held.retain(|pod| self.is_ours(pod));
-        self.holds.inherit(held);
+        self.refusals.inherit(held);
 
         let has_seen_holder =
             matches!(&self.control.leadership, Leadership::Waiting { holder } if !holder.is_empty());
@@ -306,8 +304,7 @@ impl Engine {
             (true, true) if self.informers.has_started() => {
                 self.predicted_binds.clear();
 
-                let mut commands = self.protections.take_over(&self.scheduler);
-                commands.extend(self.holds.take_over(&self.scheduler, now));
+                let commands = self.refusals.take_over(&self.scheduler, now);
                 self.input(Input::Command(Command::Operate), now);
                 self.execute(commands);
             }
@@ -357,16 +354,17 @@ impl Engine {
         else {
             return false;
         };
-        let commands = self.refusal_commands(&plan, refusal, &format!("{operator} declined"), now);
+        let commands =
+            self.refusals.start(&self.scheduler, &plan, refusal, &format!("{operator} declined"), now);
 
         self.resolve(Resolution::Declined, now);
         self.execute(commands);
-        if *refusal == Refusal::Hold || plan.n_evictions() == 0 {
+        if refusal.holds_pods_of(&plan) {
             return true;
         }
-
-        // A scheduler that runs would otherwise answer the refusal with another eviction.
         self.activate(&plan);
+
+        // The next cycle is stepped, or a scheduler that runs would answer the refusal with another eviction.
         if (*refusal != Refusal::Decline || !self.control.is_paused)
             && let Some((_, uid)) = plan.pods.first()
         {
@@ -379,37 +377,17 @@ impl Engine {
         true
     }
 
-    /// Returns the protections and the holds for a refused plan. `who` says who has refused it, such as `ann declined`.
-    fn refusal_commands(&mut self, plan: &Plan, refusal: &Refusal, who: &str, now: Time) -> Vec<Command> {
-        let victims =
-            || plan.victims().filter(|(pod, _)| !matches!(refusal, Refusal::Spare(spared) if spared != *pod));
-        let message = holds::message(who, victims().map(|(pod, _)| pod));
-        self.holds.record_refusal(&self.scheduler, plan, &message);
-
-        let mut commands: Vec<Command> =
-            victims().map(|(_, uid)| protections::command(uid, &message)).collect();
-        if *refusal == Refusal::Hold || plan.n_evictions() == 0 {
-            commands.extend(self.holds.start(&self.scheduler, plan, &message, now));
-        }
-        commands
-    }
-
     /// Ends the hold or the protection of a pod, and the protections that keep it from preempting. Returns the pods that
     /// are no longer protected, or `None` if there was nothing to release.
     pub fn release(&mut self, key: &NamespacedName, now: Time) -> Option<Vec<NamespacedName>> {
-        let pod = self.scheduler.objects().pods.get(key)?;
-        let mut victims = vec![key.clone()];
-        if self.scheduler.is_queued(pod.uid()) {
-            victims.extend(protection::victims_in_the_way(&self.scheduler, pod));
-        }
-
-        let commands = self.holds.release(&self.scheduler, key, &victims);
-        let is_released = |pod: &Pod| commands.contains(&Command::Unprotect(pod.uid().clone()));
-        let protected = protection::protected_pods(&self.scheduler).map(|(pod, _)| pod);
-        let released = protected.filter(|pod| is_released(pod)).map(|pod| pod.key()).collect();
+        let commands = self.refusals.release(&self.scheduler, key, now);
         if commands.is_empty() {
             return None;
         }
+
+        let mut protected: Vec<_> = protection::protected_pods(&self.scheduler).map(|(pod, _)| pod).collect();
+        protected.retain(|pod| commands.contains(&Command::Unprotect(pod.uid().clone())));
+        let released = protected.iter().map(|pod| pod.key()).collect();
 
         self.now = self.now.max(now);
         self.supervision.defers_writes = false;
@@ -425,7 +403,8 @@ impl Engine {
 
         let eviction = self.proposal().map(|it| Arc::clone(&it.plan)).filter(|plan| plan.n_evictions() > 0);
         let who = format!("{operator} did not confirm");
-        let commands = eviction.map(|plan| self.refusal_commands(&plan, &Refusal::Hold, &who, now));
+        let commands =
+            eviction.map(|plan| self.refusals.start(&self.scheduler, &plan, &Refusal::Hold, &who, now));
 
         self.resolve(Resolution::Unanswered, now);
         self.execute(commands.unwrap_or_default());
@@ -439,8 +418,7 @@ impl Engine {
         }
 
         self.now = self.now.max(now);
-        self.execute(self.protections.unreported(&self.scheduler));
-        self.execute(holds::unreported(&self.scheduler).collect());
+        self.execute(self.refusals.unreported(&self.scheduler));
 
         let eviction = self.proposal().filter(|proposal| proposal.plan.n_evictions() > 0);
         let pod = eviction.and_then(|proposal| proposal.plan.pods.first()).map(|(pod, _)| pod.clone());
@@ -478,14 +456,12 @@ impl Engine {
         }
 
         self.now = self.now.max(now);
-        let mut commands = self.protections.retry(&self.scheduler, now);
-        commands.extend(self.holds.retry(&self.scheduler, now));
+        let commands = self.refusals.retry(&self.scheduler, now);
         self.execute(commands);
     }
 
     fn execute(&mut self, commands: Vec<Command>) {
         for command in commands {
-            self.protections.record(&command, self.now);
             self.input(Input::Command(command), self.now);
         }
     }
@@ -561,13 +537,9 @@ impl Engine {
             self.analyzer.record(&input, delivery, &self.verifier, now);
             self.verifier.handle(now, input.clone());
 
-            let protection = self.protections.follow(&self.scheduler, &input);
-            let holds = self.holds.follow(&self.scheduler, &input, now);
+            let commands = self.refusals.follow(&self.scheduler, &input, now);
             self.input(input, now);
-            if let Some(command) = protection {
-                self.input(Input::Command(command), now);
-            }
-            self.execute(holds);
+            self.execute(commands);
         }
 
         if self.capture.is_some() && self.informers.has_started() {
@@ -817,11 +789,13 @@ impl Engine {
 
     /// Takes the effects to execute against the cluster, in order.
     pub fn take_cluster_effects(&mut self) -> impl Iterator<Item = Effect> + use<> {
-        let due = if self.has_deferred_writes() {
-            VecDeque::new()
-        } else {
-            std::mem::take(&mut self.cluster_effects)
-        };
+        // The operator's own refusal does not wait at a breakpoint, where the session can be killed.
+        let is_deferring = self.has_deferred_writes();
+        let effects = std::mem::take(&mut self.cluster_effects).into_iter();
+        let (due, deferred): (VecDeque<_>, _) =
+            effects.partition(|it| !is_deferring || protection::is_written_by(&it.kind));
+
+        self.cluster_effects = deferred;
         due.into_iter()
     }
 

@@ -95,6 +95,7 @@ pub mod protections;
 pub mod rbac;
 pub mod read_only;
 pub mod reflector;
+mod refusals;
 pub mod reload;
 pub mod requests;
 mod rotating_client;

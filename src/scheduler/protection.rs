@@ -9,12 +9,13 @@ use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{NamespacedName, Str, Uid};
 
 use crate::Scheduler;
+use crate::effect::EffectKind;
 use crate::framework::NominatingInfo;
 use crate::framework::preemption::Protection;
 use crate::hold::RELEASED;
 
 /// The type of the condition.
-pub const CONDITION: &str = "ProtectedByOperator";
+const CONDITION: &str = "ProtectedByOperator";
 /// Its reason while the pod is protected.
 const DECLINED: &str = "EvictionDeclined";
 
@@ -22,6 +23,11 @@ const DECLINED: &str = "EvictionDeclined";
 pub fn reported(pod: &Pod) -> Option<&str> {
     let condition = pod.condition(CONDITION)?;
     (condition.status == "True").then_some(&condition.message)
+}
+
+/// Returns whether an effect writes the condition.
+pub fn is_written_by(effect: &EffectKind) -> bool {
+    matches!(effect, EffectKind::PatchPodStatus { condition: Some(condition), .. } if condition.type_ == CONDITION)
 }
 
 /// Returns the pods that a scheduler protects, each with the message of its protection.

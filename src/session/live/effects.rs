@@ -117,10 +117,8 @@ impl EffectExecutor {
         for effect in engine.take_cluster_effects() {
             // The end of a pod group's cycle also resumes the binding cycles that have waited for it.
             let reports_hold = match &effect.kind {
-                EffectKind::PatchPodStatus { pod, condition, .. } => {
-                    held.contains(pod)
-                        || condition.as_ref().is_some_and(|it| it.type_ == protection::CONDITION)
-                }
+                kind if protection::is_written_by(kind) => true,
+                EffectKind::PatchPodStatus { pod, .. } => held.contains(pod),
                 EffectKind::Event(event) => held.contains(&event.regarding),
                 _ => false,
             };

@@ -239,6 +239,23 @@ fn evicting(number: u64) -> SessionView {
 }
 
 #[test]
+fn a_victim_is_spared_or_a_plan_is_held_only_by_a_key_that_is_not_part_of_a_word() {
+    let spare = Refusal::Spare(NamespacedName::new("shop", "bare"));
+    for (keys, refusal) in [("v enter", spare), ("H", Refusal::Hold)] {
+        let mut console = Console::with_view(evicting(7));
+        console.command("confirm").screen(80, 24);
+        assert_eq!(console.answer(keys), live_command(LiveCommand::Refuse(7, refusal)));
+    }
+
+    let mut console = Console::with_view(evicting(7));
+    console.command("confirm").screen(80, 24);
+    for key in ["y", "v", "H", "v"] {
+        console.press(key);
+    }
+    assert_eq!(console.answer("enter"), []);
+}
+
+#[test]
 fn the_prompt_closes_if_an_eviction_replaces_an_unanswered_one() {
     for (key, stays_open) in [("E", true), ("n", true), ("y", false)] {
         let mut console = Console::with_view(evicting(7));
