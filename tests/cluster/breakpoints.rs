@@ -47,6 +47,7 @@ fn a_breakpoint_at_any_phase_stops_once_and_before_its_writes() {
     for (number, (condition, command)) in (1..).zip(cases) {
         let pod = format!("pod-{number}-x");
         let fits = condition.starts_with("point");
+        // Real time: the proxy notes when each write arrives.
         let start = Instant::now();
 
         terminal
@@ -86,6 +87,7 @@ fn a_breakpoint_on_a_victim_shows_the_plan_and_one_of_a_fork_stops_nothing() {
 
     terminal.send(":branch 0\r").wait_text("LIVE proxy");
     terminal.send(":break victim == victim\r").wait_text("breakpoint 2: ");
+    // Real time: the proxy notes when each write arrives.
     let start = Instant::now();
     cluster.create_pod_with("urgent", "default-scheduler", "3", json!({"priorityClassName": "high"}));
     review(&mut terminal, "evict 1 pod for default/urgent");

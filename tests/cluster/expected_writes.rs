@@ -361,6 +361,7 @@ impl<'a> Operator<'a> {
         } else {
             // Declining the binding of a replica holds no other pod.
             if !prompt.contains(&format!("bind default/w{workload}-replica")) {
+                // Real time: an earlier plan of the workload may have been accepted.
                 self.expected.declined.insert(workload, Instant::now());
             }
             self.terminal.send("n").escape();
@@ -373,6 +374,7 @@ impl<'a> Operator<'a> {
         let workload = prompt.split("default/").find_map(workload_of).unwrap();
 
         if prompt.contains("E evict") {
+            // Real time: an earlier plan of the workload may have been accepted.
             self.expected.protected.insert(workload, Instant::now());
         }
         self.terminal.escape().send(format!(":confirm spare w{workload}-victim\r"));

@@ -64,6 +64,7 @@ fn serve_writes_nothing_beside_kube_scheduler_and_resumes_without_it() {
     assert!(served.log().contains("another scheduler bound default/contested-"), "{}", served.log());
 
     // A pod that fits nowhere does not wait for a scheduler.
+    // Real time: the proxy notes when each write arrives.
     let start = Instant::now();
     cluster.create_pod("too-large", "default-scheduler", "64");
     schedule(&cluster, "theirs");
@@ -96,6 +97,7 @@ fn bindings_that_wait_for_the_rate_limit_are_not_sent_after_the_third_of_a_rival
     });
     (3..6).for_each(|i| bind(&cluster, &format!("p{i}"), "n0"));
 
+    // Real time: the proxy notes when each write arrives.
     let start = Instant::now();
     // Real time: longer than the interval of the rate limit.
     holds_within(Duration::from_secs(6), || is_bound(&cluster, "p0"));

@@ -153,7 +153,7 @@ fn missing_swapped_or_repeated_lines_are_detected() {
 
 #[test]
 fn other_formats_and_unrelated_files_are_distinguished_from_corruption() {
-    for format in [3, 7] {
+    for format in [3, 8] {
         let line =
             format!(r#"{{"schedscope":"recording","format":{format},"seal":"of another kind"}}"#) + "\n";
         let error = RecordingReader::new(line.as_bytes()).unwrap_err();
