@@ -115,19 +115,29 @@ impl Protections {
 
     fn follow_pod(&mut self, scheduler: &Scheduler, pod: &Pod) -> Option<Command> {
         let uid = pod.uid();
-        let Some(message) = protection::reported(pod).filter(|_| !pod.is_terminal()) else {
-            self.reported.remove(uid)?;
-            // The event of an own release can arrive after the pod was protected again.
-            let is_own_release = self.released.remove(uid);
-            return (!is_own_release && protection::is_protected(scheduler, uid))
-                .then(|| Command::Unprotect(uid.clone()));
-        };
+        if pod.is_terminal() {
+            self.forget(uid);
+            return None;
+        }
+        let Some(message) = protection::reported(pod) else { return self.follow_release(scheduler, uid) };
 
         self.reported.insert(uid.clone(), (pod.key(), message.into()));
 
         // kube-scheduler ignores the condition, so predictions do too.
         let is_operating = !scheduler.observed_periods().is_observing();
         (is_operating && self.is_unknown(scheduler, uid)).then(|| command(uid, message))
+    }
+
+    /// Handles a pod whose condition reports no protection.
+    fn follow_release(&mut self, scheduler: &Scheduler, uid: &Uid) -> Option<Command> {
+        self.reported.remove(uid)?;
+
+        // The event of an own release can arrive after the pod was protected again.
+        let is_own_release = self.released.remove(uid);
+        if is_own_release || !protection::is_protected(scheduler, uid) {
+            return None;
+        }
+        Some(Command::Unprotect(uid.clone()))
     }
 
     fn is_unknown(&self, scheduler: &Scheduler, uid: &Uid) -> bool {

@@ -97,6 +97,7 @@ pub enum Reply {
     Disarmed { reason: DisarmReason, held: Option<NamespacedName>, released: Option<String> },
     WaitingForLease { lease: String },
     StandingBy { holder: String },
+    StandingDown,
     LeaseVacant,
     LeaseFailing { error: String },
     LeaseLost { reason: String },
@@ -136,6 +137,7 @@ impl Reply {
             | Self::NotFound(_)
             | Self::ConditionNeverTrue(_)
             | Self::FixApplied { is_bound: false, .. }
+            | Self::StandingDown
             | Self::LeaseVacant
             | Self::LeaseFailing { .. } => NoticeLevel::Warning,
             Self::Edited { outcome, .. } | Self::EditedOnBranch { outcome, .. } if matches!(outcome, EditOutcome::Drained { blocked, lost, .. } if blocked + lost > 0) => {
@@ -353,6 +355,7 @@ impl fmt::Display for Reply {
             }
             Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
             Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),
+            Self::StandingDown => f.write_str("writes are disabled while another scheduler binds these pods"),
             Self::LeaseVacant => {
                 f.write_str("the lease is free, but a paused standby does not take over: enter :run")
             }

@@ -197,7 +197,7 @@ impl Arming {
                 );
                 self.enter(Leadership::StandingDown(latest.clone()), engine, effects);
                 self.stand_down = Some(StandDown::start(engine, now()));
-                Reply::Done
+                Reply::StandingDown
             }
         }
     }
