@@ -35,6 +35,7 @@ mod history;
 mod lists;
 mod manifests;
 mod metrics;
+mod network;
 mod observe;
 mod observer;
 mod openapi_fields;

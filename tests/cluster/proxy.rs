@@ -16,6 +16,8 @@ use hyper::body::{Bytes, Incoming};
 use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use k8s_openapi::jiff::fmt::rfc2822::DateTimePrinter;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use serde_json::{Value, json};
@@ -86,6 +88,9 @@ struct State {
     held: Vec<oneshot::Sender<()>>,
     delay: Duration,
     is_offline: bool,
+    idle_timeout: Option<Duration>,
+    /// The seconds that are added to every time in a response.
+    clock_shift: i64,
 }
 
 /// A running proxy, stopped on drop.
@@ -155,6 +160,16 @@ impl Proxy {
     /// Delays each new request by this time.
     pub fn set_delay(&self, delay: Duration) {
         self.state.lock().unwrap().delay = delay;
+    }
+
+    /// Resets each new response that is silent for this time, as a load balancer does.
+    pub fn set_idle_timeout(&self, timeout: Duration) {
+        self.state.lock().unwrap().idle_timeout = Some(timeout);
+    }
+
+    /// Makes the cluster's clock appear this many seconds ahead, in the `Date` header and in every JSON body.
+    pub fn shift_clock(&self, seconds: i64) {
+        self.state.lock().unwrap().clock_shift = seconds;
     }
 
     /// Sets whether every connection breaks, including new ones.
@@ -351,7 +366,19 @@ async fn handle_request(
         Some(Fault::Slow(pause)) => slow(body, pause),
         _ => body.boxed_unsync(),
     };
-    let mut response = Response::builder().status(parts.status);
+    let (idle_timeout, clock_shift) = {
+        let state = state.lock().unwrap();
+        (state.idle_timeout, SignedDuration::from_secs(state.clock_shift))
+    };
+    let body = if clock_shift.is_zero() { body } else { shifted(body, clock_shift) };
+    let body = match idle_timeout {
+        Some(timeout) => reset_when_idle(body, timeout),
+        None => body,
+    };
+
+    // Real time: the clock is the injected fault.
+    let date = DateTimePrinter::new().timestamp_to_rfc9110_string(&(Timestamp::now() + clock_shift)).unwrap();
+    let mut response = Response::builder().status(parts.status).header("Date", date);
     for name in ["content-type", "retry-after"] {
         if let Some(value) = parts.headers.get(name) {
             response = response.header(name, value);
@@ -373,6 +400,34 @@ fn slow(body: kube::client::Body, pause: Duration) -> Body {
         Some((frame, body))
     });
     StreamBody::new(frames.boxed()).boxed_unsync()
+}
+
+fn reset_when_idle(body: Body, timeout: Duration) -> Body {
+    let frames = stream::unfold(body, move |mut body| async move {
+        let frame = tokio::time::timeout(timeout, body.frame()).await;
+        Some((frame.unwrap_or_else(|_| Some(Err(kube::Error::Service(Box::new(Break)))))?, body))
+    });
+    StreamBody::new(frames).boxed_unsync()
+}
+
+/// Shifts every string that is a time. None has a brace or a line break, so a frame is cut after the last of these.
+fn shifted(body: Body, shift: SignedDuration) -> Body {
+    let shift_text = move |text: &str| match text.parse::<Timestamp>() {
+        Ok(time) if text.contains('.') => format!("{:.6}", time + shift),
+        Ok(time) => (time + shift).to_string(),
+        Err(_) => text.to_owned(),
+    };
+
+    let mut unsent = Vec::new();
+    let frames = body.map_frame(move |frame| {
+        frame.map_data(|data| {
+            unsent.extend_from_slice(&data);
+            let end = unsent.iter().rposition(|byte| matches!(byte, b'\n' | b'}')).map_or(0, |at| at + 1);
+            let text = String::from_utf8(unsent.drain(..end).collect()).unwrap();
+            Bytes::from(text.split('"').map(shift_text).collect::<Vec<_>>().join("\""))
+        })
+    });
+    frames.boxed_unsync()
 }
 
 /// Returns the path suffix of a pod's `binding` subresource.
