@@ -102,16 +102,22 @@ fn where_kubectl_survives_a_fault_an_analysis_gives_the_same_answer() {
     let owner =
         json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "1", "controller": true});
     cluster.patch("v1", "Pod", "pods", ("default", "web"), json!({"metadata": {"ownerReferences": [owner]}}));
-    // A clock that is behind hides that this controller manager is down, and one that is ahead doubts the scheduler.
-    create_lease(&cluster, "kube-controller-manager", 240);
-    create_lease(&cluster, "kube-scheduler", -120);
+    let status = json!({"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}});
+    let path = "/api/v1/namespaces/default/pods/web/status";
+    cluster.send("PATCH", path, "application/merge-patch+json", &status).unwrap();
+    // A clock that is behind hides that this scheduler is down, and one that is ahead doubts the controller manager.
+    create_lease(&cluster, "kube-scheduler", 240);
+    create_lease(&cluster, "kube-controller-manager", -120);
 
     let kubectl = kubectl();
     let commands =
         [(&*kubectl, "get pods -A -o name"), (program(), "pending"), (program(), "whatif drain n0")];
     // Ages grow during the test.
-    let without_numbers = |(code, text): (_, String)| (code, text.replace(|c: char| c.is_ascii_digit(), ""));
-    let answers = |row| commands.map(|(program, line)| without_numbers(answer(&cluster, row, program, line)));
+    let is_age = |word: &&str| word.starts_with(|c: char| c.is_ascii_digit()) && word.ends_with(['m', 's']);
+    let without_ages = |(code, text): (_, String)| {
+        (code, Vec::from_iter(text.split(' ').filter(|it| !is_age(it))).join(" "))
+    };
+    let answers = |row| commands.map(|(program, line)| without_ages(answer(&cluster, row, program, line)));
 
     let expected = answers(("none", |_| {}));
     assert_eq!(expected[0], (Some(0), "pod/web\n".to_owned()));
