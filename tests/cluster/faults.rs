@@ -113,8 +113,9 @@ fn streaming_list_that_does_not_complete_falls_back_to_list() {
         let count = |part: &str| requests.iter().filter(|request| request.path.contains(part)).count();
         (count("sendInitialEvents=true"), requests.len() - count("watch=true"))
     };
-    // A closed stream is detected when the watcher has opened the next one.
-    assert_eq!(faults.map(|(path, _)| streams_and_lists(path)), [(1, 1), (2, 1), (1, 1), (1, 1), (1, 1)]);
+    // A closed stream or connection is tried again, once a second for three seconds.
+    let counts = faults.map(|(path, _)| streams_and_lists(path));
+    assert!(matches!(counts, [(1, 1), (1..=3, 1), (1, 1), (1, 1), (1..=3, 1)]), "{counts:?}");
     assert_eq!(streams_and_lists("/csinodes?"), (1, 0), "other kinds are still streamed");
     fixture.end();
 }
