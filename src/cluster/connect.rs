@@ -17,7 +17,10 @@ use schedscope_api::url::mask_urls;
 use crate::exec_auth::CredentialError;
 use crate::login::Login;
 pub use crate::transport::proxy::{InvalidProxy, ProxyVariables};
-use crate::{kubeconfig, rotating_client};
+use crate::{kubeconfig, retry, rotating_client};
+
+/// Ends a request that never gets a response. Twice the default timeout of kube-apiserver.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// kubectl's connection flags, and the environment variables that it reads.
 #[derive(Clone, Default)]
@@ -230,8 +233,8 @@ fn apply_flags(
         config.proxy_url = connection.proxies.proxy_for(&config.cluster_url)?;
     }
 
-    // Retry-After is handled where requests are made, as in client-go.
-    config.default_retry = false;
+    config.read_timeout =
+        Some(connection.request_timeout.unwrap_or(REQUEST_TIMEOUT)).filter(|it| !it.is_zero());
 
     target.server = display_url(&config.cluster_url);
     // The client does not send credentials from the URL, but its libraries would log them.
@@ -312,11 +315,9 @@ pub fn host_name() -> String {
 ///
 /// # Errors
 /// Returns an error if the credentials are missing or unusable.
-pub async fn client(config: Config, connection: &Connection, login: &Login) -> Result<Client, ConnectError> {
-    let timeout = connection.request_timeout.filter(|timeout| !timeout.is_zero());
-    rotating_client::client(config, login, timeout)
-        .await
-        .map_err(|error| ConnectError::Client(describe_error(&*error)))
+pub async fn client(config: Config, login: &Login) -> Result<Client, ConnectError> {
+    let client = rotating_client::client(config, login).await;
+    client.map(retry::retrying).map_err(|error| ConnectError::Client(describe_error(&*error)))
 }
 
 pub(crate) fn parse_server(text: &str) -> Result<http::Uri, http::uri::InvalidUri> {
@@ -352,6 +353,15 @@ pub fn describe_error(error: &(dyn std::error::Error + 'static)) -> String {
 
     // Libraries and the API server quote URLs.
     mask_urls(&text).into_owned()
+}
+
+/// Returns the message of an unsuccessful response. A proxy may respond without a `Status`.
+pub(crate) fn status_message(status: http::StatusCode, body: &[u8]) -> String {
+    let document = serde_json::from_slice::<serde_json::Value>(body).unwrap_or_default();
+    match document["message"].as_str().unwrap_or(String::from_utf8_lossy(body).trim()) {
+        "" => status.to_string(),
+        message => mask_urls(message).into_owned(),
+    }
 }
 
 /// Returns a replacement message for errors whose own message may contain secrets.

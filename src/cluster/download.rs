@@ -10,6 +10,7 @@ use serde_json::Value;
 use tokio::runtime::Runtime;
 
 use crate::connect::describe_error;
+use crate::transport::Streamed;
 
 const MAX_ERROR_BYTES: u64 = 4 << 10;
 
@@ -43,7 +44,7 @@ impl Download {
     /// # Errors
     /// Returns an error if the request fails or the response is not successful.
     pub fn start(runtime: Runtime, client: &Client, path: &str) -> Result<Self, DownloadError> {
-        let request = Request::get(path).body(Body::empty());
+        let request = Request::get(path).extension(Streamed).body(Body::empty());
         let request = request.map_err(|error| DownloadError::Request(describe_error(&error)))?;
         let response = runtime.block_on(client.send(request));
         let response = response.map_err(|error| DownloadError::Request(describe_error(&error)))?;

@@ -19,16 +19,18 @@ use tokio::time::{sleep, timeout};
 
 use schedscope_api::Time;
 
-use crate::clock::{Stopwatch, now};
+use crate::clock::{Stopwatch, local_now, now};
 use crate::connect::describe_error;
 use crate::heartbeat::Heartbeat;
 use crate::lease::{Election, ElectionOptions, LeaseRecord, LeaseStep, Watchdog};
+use crate::list::RequestError;
 use crate::reflector::list_backlog;
 use crate::takeover::Backlog;
 use crate::write_gate::WriteGate;
 
 /// Maximum jitter added to the retry period (`JitterFactor`), in percent.
 const JITTER_PERCENT: u32 = 120;
+const NO_RESPONSE: &str = "the API server did not respond in time";
 
 /// The Lease used for the election.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -197,14 +199,16 @@ impl Elector {
             }
 
             let deadline = self.election.options().renew_deadline;
-            let mut last_error = "the API server did not respond in time".to_owned();
+            let mut last_error = NO_RESPONSE.to_owned();
             let renewed = timeout(deadline, async {
                 loop {
+                    // After a request that has timed out, there is no time to wait.
+                    let pause = sleep(period);
                     match self.try_once().await {
                         Ok(attempt) => return attempt == Attempt::Leading,
                         Err(error) => last_error = self.lease.describe_error(&error),
                     }
-                    sleep(period).await;
+                    pause.await;
                 }
             });
 
@@ -227,11 +231,11 @@ impl Elector {
     }
 
     async fn try_acquire_or_renew(&mut self) -> Result<Attempt, kube::Error> {
-        let existing = self.api.get_opt(&self.lease.name).await?;
+        let existing = self.in_time(self.api.get_opt(&self.lease.name)).await?;
         let record = existing.as_ref().map(record_of);
 
         let renewal = Stopwatch::start();
-        let record = match self.election.step(record.as_ref(), now()) {
+        let record = match self.election.step(record.as_ref(), local_now()) {
             LeaseStep::Held { .. } => {
                 self.is_standby = true;
                 return Ok(Attempt::HeldByOther);
@@ -239,22 +243,27 @@ impl Elector {
             // It would schedule nothing, and keep out a leader that is only restarting.
             _ if self.is_standby && self.is_paused.load(Ordering::Relaxed) => return Ok(Attempt::LeftVacant),
             LeaseStep::Create(record) => {
-                self.api
-                    .create(&PostParams::default(), &self.updated_lease(Lease::default(), &record))
-                    .await?;
+                let lease = self.updated_lease(Lease::default(), &record);
+                self.in_time(self.api.create(&PostParams::default(), &lease)).await?;
                 record
             }
             LeaseStep::Update(record) => {
                 let lease = self.updated_lease(existing.unwrap_or_default(), &record);
-                self.api.replace(&self.lease.name, &PostParams::default(), &lease).await?;
+                self.in_time(self.api.replace(&self.lease.name, &PostParams::default(), &lease)).await?;
                 record
             }
         };
 
-        self.election.written(record, now());
+        self.election.written(record, local_now());
         self.gate.set_renewal(Some(renewal));
         self.is_standby = false;
         Ok(Attempt::Leading)
+    }
+
+    /// Gives up on a request early enough that another can still renew the Lease, as kube-scheduler does.
+    async fn in_time<T>(&self, request: impl Future<Output = kube::Result<T>>) -> kube::Result<T> {
+        let limit = (self.election.options().renew_deadline / 2).max(Duration::from_secs(1));
+        timeout(limit, request).await.map_err(|_| kube::Error::Service(NO_RESPONSE.into()))?
     }
 
     /// Releases the Lease, so that other instances need not wait for it to expire.
@@ -262,7 +271,7 @@ impl Elector {
         self.watchdog.record_release();
         let released = timeout(self.election.options().renew_deadline, async {
             let existing = self.api.get(&self.lease.name).await?;
-            if let Some(record) = self.election.release(&record_of(&existing), now()) {
+            if let Some(record) = self.election.release(&record_of(&existing), local_now()) {
                 let lease = self.updated_lease(existing, &record);
                 self.api.replace(&self.lease.name, &PostParams::default(), &lease).await?;
             }
@@ -284,9 +293,13 @@ impl Elector {
         let spec = lease.spec.get_or_insert_with(LeaseSpec::default);
         spec.holder_identity = Some(record.holder.clone());
         spec.lease_duration_seconds = Some(record.duration_secs);
-        spec.acquire_time = record.acquired.and_then(micro_time);
-        spec.renew_time = record.renewed.and_then(micro_time);
         spec.lease_transitions = Some(record.transitions);
+
+        // The election measures on the local clock, but readers compare these times with the server's.
+        let now = Some(now());
+        let is_new = record.acquired == record.renewed;
+        spec.acquire_time = if is_new { now } else { record.acquired }.and_then(micro_time);
+        spec.renew_time = now.and_then(micro_time);
         lease
     }
 }
@@ -299,14 +312,12 @@ async fn announce(client: Client, options: ElectionOptions, events: &UnboundedSe
         let error = match timeout(patience, list_backlog(&client)).await {
             Ok(Ok(backlog)) => break backlog,
             // The informer reports this with the missing permission.
-            Ok(Err(kube::Error::Api(status))) if status.code == http::StatusCode::FORBIDDEN => {
-                break Backlog::default();
-            }
-            Ok(Err(error)) => describe_error(&error),
+            Ok(Err(RequestError::Forbidden { .. })) => break Backlog::default(),
+            Ok(Err(error)) => error.to_string(),
             Err(_) => {
                 // The list of a large backlog may need that long.
                 patience *= 2;
-                "the API server did not respond in time".to_owned()
+                NO_RESPONSE.to_owned()
             }
         };
 
@@ -338,6 +349,6 @@ fn micro_time(at: Time) -> Option<MicroTime> {
 
 /// Adds random jitter to a period, so that instances do not all retry at once.
 fn jittered(period: Duration) -> Duration {
-    let nanos = u32::try_from(now().as_nanos() % 1_000_000_000).unwrap_or_default();
+    let nanos = u32::try_from(local_now().as_nanos() % 1_000_000_000).unwrap_or_default();
     period + period * JITTER_PERCENT / 100 * (nanos / 1_000_000) / 1_000
 }

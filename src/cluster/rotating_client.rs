@@ -37,15 +37,11 @@ use crate::transport;
 /// Minimum interval between checks of the certificate and token files. Checks are triggered by requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Creates a client. `call_timeout` is the timeout of all requests except watches.
+/// Creates a client.
 ///
 /// # Errors
 /// Returns an error if the credential files cannot be read or the plugin returns no credential.
-pub async fn client(
-    mut config: Config,
-    login: &Login,
-    call_timeout: Option<Duration>,
-) -> Result<Client, BoxError> {
+pub async fn client(mut config: Config, login: &Login) -> Result<Client, BoxError> {
     let auth = &mut config.auth_info;
     let files: Vec<PathBuf> =
         [&auth.client_certificate, &auth.client_key].into_iter().flatten().map(PathBuf::from).collect();
@@ -54,7 +50,7 @@ pub async fn client(
     let exec = auth.exec.take();
     let plugin = if has_credential(auth) { None } else { exec };
     let token_file = auth.token_file.take().map(PathBuf::from);
-    if files.is_empty() && plugin.is_none() && token_file.is_none() && call_timeout.is_none() {
+    if files.is_empty() && plugin.is_none() && token_file.is_none() {
         return transport::client(&config);
     }
 
@@ -78,7 +74,7 @@ pub async fn client(
     let client = build_client(&config, credential.as_deref())?;
 
     let state = State { client, fingerprint, checked_at: Instant::now(), credential, file_token };
-    let shared = Shared { config, files, token_file, login, call_timeout, state: Mutex::new(state) };
+    let shared = Shared { config, files, token_file, login, state: Mutex::new(state) };
     Ok(ClientBuilder::new(RotatingService(Arc::new(shared)), namespace).build())
 }
 
@@ -98,7 +94,6 @@ struct Shared {
     token_file: Option<PathBuf>,
     /// Set if the credential comes from a plugin.
     login: Option<Login>,
-    call_timeout: Option<Duration>,
     state: Mutex<State>,
 }
 
@@ -199,14 +194,6 @@ impl Shared {
     }
 }
 
-#[derive(Debug, thiserror::Error)]
-#[error("the API server did not respond within {0:?} (--request-timeout)")]
-struct RequestTimedOut(Duration);
-
-fn is_watch(uri: &http::Uri) -> bool {
-    uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "watch=true" || pair == "watch=1"))
-}
-
 #[derive(Clone)]
 struct RotatingService(Arc<Shared>);
 
@@ -233,15 +220,7 @@ impl Service<Request<Body>> for RotatingService {
                 request.headers_mut().insert(AUTHORIZATION, value);
             }
 
-            let response = match shared.call_timeout {
-                Some(call_timeout) if !is_watch(request.uri()) => {
-                    let timed_out =
-                        |_| std::io::Error::new(std::io::ErrorKind::TimedOut, RequestTimedOut(call_timeout));
-                    tokio::time::timeout(call_timeout, client.send(request)).await.map_err(timed_out)??
-                }
-                _ => client.send(request).await?,
-            };
-
+            let response = client.send(request).await?;
             match (&credential, &shared.login) {
                 (Some(credential), _) if response.status() == StatusCode::UNAUTHORIZED => {
                     shared.renew_rejected(credential).await;

@@ -3,12 +3,8 @@
 //! kube's `DynamicObject` buffers an object before it builds the JSON value, and decodes `managedFields`, which is often
 //! half of the text.
 
-use std::borrow::Cow;
 use std::fmt;
 
-use kube::Resource;
-use kube::api::{ApiResource, DynamicObject, ObjectMeta};
-use kube::core::DynamicResourceScope;
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
@@ -17,32 +13,26 @@ use schedscope_api::NamespacedName;
 
 #[derive(Clone, Debug)]
 pub(crate) struct WatchedObject {
-    /// Only the name, the namespace and the resource version.
-    identity: ObjectMeta,
     pub fields: Map<String, Value>,
 }
 
 impl WatchedObject {
     pub fn key(&self) -> NamespacedName {
-        let name = self.identity.name.as_deref().unwrap_or_default();
-        match self.identity.namespace.as_deref() {
-            Some(namespace) => NamespacedName::new(namespace, name),
-            None => NamespacedName::cluster(name),
-        }
+        NamespacedName::new(self.metadata("namespace"), self.metadata("name"))
+    }
+
+    pub fn version(&self) -> &str {
+        self.metadata("resourceVersion")
+    }
+
+    fn metadata(&self, field: &str) -> &str {
+        self.fields.get("metadata").and_then(|metadata| metadata[field].as_str()).unwrap_or_default()
     }
 }
 
 impl<'de> Deserialize<'de> for WatchedObject {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let fields = Section::Object.deserialize(deserializer)?;
-        let text = |name| Some(fields.get("metadata")?.get(name)?.as_str()?.to_owned());
-        let identity = ObjectMeta {
-            name: text("name"),
-            namespace: text("namespace"),
-            resource_version: text("resourceVersion"),
-            ..ObjectMeta::default()
-        };
-        Ok(Self { identity, fields })
+        Ok(Self { fields: Section::Object.deserialize(deserializer)? })
     }
 }
 
@@ -81,34 +71,5 @@ impl<'de> Visitor<'de> for Section {
             fields.insert(name, value);
         }
         Ok(fields)
-    }
-}
-
-impl Resource for WatchedObject {
-    type DynamicType = ApiResource;
-    type Scope = DynamicResourceScope;
-
-    fn kind(resource: &ApiResource) -> Cow<'_, str> {
-        DynamicObject::kind(resource)
-    }
-
-    fn group(resource: &ApiResource) -> Cow<'_, str> {
-        DynamicObject::group(resource)
-    }
-
-    fn version(resource: &ApiResource) -> Cow<'_, str> {
-        DynamicObject::version(resource)
-    }
-
-    fn plural(resource: &ApiResource) -> Cow<'_, str> {
-        DynamicObject::plural(resource)
-    }
-
-    fn meta(&self) -> &ObjectMeta {
-        &self.identity
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.identity
     }
 }

@@ -2,25 +2,24 @@
 //!
 //! Requests pass through a limiter of their rate (`clientConnection.qps` and `burst`) and their concurrency; Events use a
 //! separate one.
-//! Requests honor `Retry-After` after a 429 and are retried where kube-scheduler retries them. Each one carries
-//! the [`WritePass`] of its write.
+//! Beyond the policy of all requests, they are retried where kube-scheduler retries them. Each one carries the
+//! [`WritePass`] of its write.
 
 use std::io::ErrorKind;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use http::StatusCode;
-use http::header::{CONTENT_TYPE, RETRY_AFTER};
+use http::header::CONTENT_TYPE;
+use http::{Response, StatusCode};
 use hyper::body::Bytes;
 use kube::Client;
 use kube::client::Body;
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use schedscope_api::objects::Pod;
-use schedscope_api::url::mask_urls;
 use schedscope_api::{Object, Str, Time};
 use schedscope_scheduler::config::{Behavior, FeatureGates};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectKind, RETRY_DELAYS};
@@ -28,17 +27,16 @@ use schedscope_scheduler::event_recorder::{EventRecorder, EventWrite};
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 use schedscope_scheduler::input::Input;
 
-use crate::connect::describe_error;
+use crate::connect::{describe_error, status_message};
 use crate::foreign_bindings::RequestTally;
 use crate::metrics::families::Metric;
 use crate::metrics::registry::Registry;
 use crate::requests;
 use crate::requests::{ApiRequest, EventRequests};
-use crate::transport::TransportError;
-use crate::write_gate::{WriteDenied, WritePass};
+use crate::retry::{self, Attempt, SingleAttempt};
+use crate::transport::{TransportError, find_cause};
+use crate::write_gate::WritePass;
 
-/// Maximum number of retries in response to `Retry-After` (client-go's `maxRetries`).
-const MAX_RETRIES: usize = 10;
 /// Maximum number of times that an Event is sent, `EVENT_RETRY_DELAY` apart.
 const MAX_EVENT_ATTEMPTS: usize = 12;
 const EVENT_RETRY_DELAY: Duration = Duration::from_secs(10);
@@ -49,8 +47,6 @@ const MAX_CONCURRENT_WRITES: usize = 64;
 const MAX_CONCURRENT_EVENTS: usize = 8;
 /// Maximum number of Events that are in flight or waiting. Further ones are dropped.
 const MAX_PENDING_EVENTS: usize = 16_384;
-/// Frees the slot of a request that never gets a response. Twice the default timeout of kube-apiserver.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The pseudo HTTP status of a request that was not sent because its pass is not valid.
 const NOT_SENT: u16 = 1;
@@ -147,24 +143,13 @@ struct RequestError {
     /// The HTTP status. 0 if there was no response, and [`NOT_SENT`] if the request was not sent.
     code: u16,
     message: String,
-    /// The delay from the `Retry-After` header.
-    retry_after: Option<Duration>,
-    connection: ConnectionFailure,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ConnectionFailure {
-    /// The connection was refused, so the server did not receive the request.
-    Refused,
-    /// The connection broke, so the server may or may not have processed the request.
-    Broken,
-    /// Any other failure, including an error response.
-    None,
+    /// Whether the connection was refused, so that the server did not receive the request.
+    is_refused: bool,
 }
 
 impl RequestError {
-    fn new(code: u16, message: String) -> Self {
-        Self { code, message, retry_after: None, connection: ConnectionFailure::None }
+    const fn new(code: u16, message: String) -> Self {
+        Self { code, message, is_refused: false }
     }
 
     /// Creates an error that has no HTTP status.
@@ -173,34 +158,8 @@ impl RequestError {
     }
 
     /// Returns whether the error is an internal error, service unavailable or a refused connection.
-    fn is_transient(&self) -> bool {
-        matches!(self.code, 500 | 503) || self.connection == ConnectionFailure::Refused
-    }
-
-    /// Returns whether the request has certainly changed nothing.
-    fn is_rejection(&self) -> bool {
-        matches!(self.code, NOT_SENT | 400..500) || self.connection == ConnectionFailure::Refused
-    }
-
-    /// Returns the `code` label, as in client-go's metrics.
-    fn code_text(&self) -> String {
-        if matches!(self.code, 0 | NOT_SENT) { "<error>".to_owned() } else { self.code.to_string() }
-    }
-
-    /// Returns the delay before an automatic retry (client-go's `withRetry`): the `Retry-After` value, or one
-    /// second for a GET whose connection broke. `None` means no retry.
-    fn retry_delay(&self, method: &str) -> Option<Duration> {
-        match self.connection {
-            ConnectionFailure::Broken if method == "GET" => Some(Duration::from_secs(1)),
-            _ if self.code == 429 || self.code >= 500 => self.retry_after,
-            _ => None,
-        }
-    }
-}
-
-impl From<WriteDenied> for RequestError {
-    fn from(denied: WriteDenied) -> Self {
-        Self::new(NOT_SENT, denied.to_string())
+    const fn is_transient(&self) -> bool {
+        matches!(self.code, 500 | 503) || self.is_refused
     }
 }
 
@@ -441,59 +400,56 @@ impl Writer {
         limiter: &Limiter,
         request: &ApiRequest,
     ) -> Result<Bytes, RequestError> {
-        let mut n_retries = 0;
-        loop {
-            let start = Instant::now();
-            let permit = limiter.wait().await;
-            if let Some((registry, host)) = &self.metrics {
-                let waited = start.elapsed().as_secs_f64();
-                let labels = [host, request.method];
-                registry.observe(Metric::RestClientRateLimiterDurationSeconds, &labels, waited);
-            }
+        let send = || self.send_when_admitted(pass, limiter, request);
+        let count_retry = |attempt: &Attempt<Bytes>| {
+            self.count_attempt(Metric::RestClientRequestRetriesTotal, request.method, attempt);
+        };
 
-            // The transport checks again, but would first wait for a connection.
-            pass.check()?;
-            self.tally.iter().for_each(RequestTally::record_sent);
-            // Boxed, so that a waiting write takes little memory.
-            let result = Box::pin(self.send_once(pass, request)).await;
-            drop(permit);
-            if result.as_ref().is_err_and(RequestError::is_rejection) {
-                self.tally.iter().for_each(RequestTally::record_rejected);
-            }
-
-            match result.as_ref().err().and_then(|error| error.retry_delay(request.method)) {
-                Some(delay) if n_retries < MAX_RETRIES => {
-                    n_retries += 1;
-                    if let Some((registry, host)) = &self.metrics
-                        && let Err(error) = &result
-                    {
-                        let code = error.code_text();
-                        let labels = [code.as_str(), host, request.method];
-                        registry.add(Metric::RestClientRequestRetriesTotal, &labels, 1.0);
-                    }
-                    sleep(delay).await;
-                }
-                _ => return result,
-            }
+        match retry::until_final(request.method, send, count_retry).await {
+            Ok(response) if response.status().is_success() => Ok(response.into_body()),
+            Ok(response) => Err(response_error(request, &response)),
+            Err(error) => Err(connection_error(&error)),
         }
     }
 
-    async fn send_once(&self, pass: &WritePass, request: &ApiRequest) -> Result<Bytes, RequestError> {
+    /// Waits for the limiter, and sends a request once.
+    async fn send_when_admitted(
+        &self,
+        pass: &WritePass,
+        limiter: &Limiter,
+        request: &ApiRequest,
+    ) -> Attempt<Bytes> {
         let start = Instant::now();
-        let result = timeout(REQUEST_TIMEOUT, self.round_trip(pass, request)).await;
-        let result =
-            result.unwrap_or_else(|_| Err(RequestError::local("the API server did not respond in time")));
-        if let Some((registry, host)) = &self.metrics {
-            let code = match &result {
-                Ok(_) if request.method == "POST" => "201".to_owned(),
-                Ok(_) => "200".to_owned(),
-                Err(error) => error.code_text(),
-            };
-            registry.add(Metric::RestClientRequestsTotal, &[&code, host, request.method], 1.0);
-            let seconds = start.elapsed().as_secs_f64();
-            registry.observe(Metric::RestClientRequestDurationSeconds, &[host, request.method], seconds);
+        let _permit = limiter.wait().await;
+        self.observe_duration(Metric::RestClientRateLimiterDurationSeconds, request.method, start);
+
+        // The transport checks again, but would first wait for a connection.
+        pass.check().map_err(|denied| kube::Error::Service(TransportError::from(denied).into()))?;
+        self.tally.iter().for_each(RequestTally::record_sent);
+
+        let start = Instant::now();
+        // Boxed, so that a waiting write takes little memory.
+        let attempt = Box::pin(self.round_trip(pass, request)).await;
+        self.count_attempt(Metric::RestClientRequestsTotal, request.method, &attempt);
+        self.observe_duration(Metric::RestClientRequestDurationSeconds, request.method, start);
+
+        if has_changed_nothing(&attempt) {
+            self.tally.iter().for_each(RequestTally::record_rejected);
         }
-        result
+        attempt
+    }
+
+    fn count_attempt(&self, metric: Metric, method: &str, attempt: &Attempt<Bytes>) {
+        if let Some((registry, host)) = &self.metrics {
+            let status = attempt.as_ref().ok().map(Response::status);
+            registry.add(metric, &[status.as_ref().map_or("<error>", StatusCode::as_str), host, method], 1.0);
+        }
+    }
+
+    fn observe_duration(&self, metric: Metric, method: &str, start: Instant) {
+        if let Some((registry, host)) = &self.metrics {
+            registry.observe(metric, &[host, method], start.elapsed().as_secs_f64());
+        }
     }
 
     fn count_bytes(&self, metric: Metric, method: &str, n: usize) {
@@ -503,64 +459,61 @@ impl Writer {
         }
     }
 
-    async fn round_trip(&self, pass: &WritePass, request: &ApiRequest) -> Result<Bytes, RequestError> {
+    async fn round_trip(&self, pass: &WritePass, request: &ApiRequest) -> Attempt<Bytes> {
         let body = if request.body.is_null() {
             Vec::new()
         } else {
-            serde_json::to_vec(&request.body).map_err(RequestError::local)?
+            serde_json::to_vec(&request.body).map_err(kube::Error::SerdeError)?
         };
         self.count_bytes(Metric::RestClientRequestSizeBytes, request.method, body.len());
 
-        let mut builder =
-            http::Request::builder().method(request.method).uri(&request.path).extension(pass.clone());
+        let mut builder = http::Request::builder().method(request.method).uri(&request.path);
+        builder = builder.extension(pass.clone()).extension(SingleAttempt);
         if !request.content_type.is_empty() {
             builder = builder.header(CONTENT_TYPE, request.content_type);
         }
-        let http = builder.body(Body::from(body)).map_err(RequestError::local)?;
+        let http = builder.body(Body::from(body)).map_err(kube::Error::HttpError)?;
 
-        let (parts, body) =
-            self.client.0.send(http).await.map_err(|error| connection_error(&error))?.into_parts();
-        let body = body.collect_bytes().await.map_err(|error| connection_error(&error))?;
+        let (parts, body) = self.client.0.send(http).await?.into_parts();
+        let body = body.collect_bytes().await?;
         self.count_bytes(Metric::RestClientResponseSizeBytes, request.method, body.len());
-        if parts.status.is_success() {
-            return Ok(body);
-        }
-
-        // A proxy may respond without a `Status` body.
-        let status = serde_json::from_slice::<Value>(&body).ok();
-        let message = status.as_ref().and_then(|status| status.get("message")?.as_str());
-        let message = mask_urls(message.unwrap_or(String::from_utf8_lossy(&body).trim())).into_owned();
-        let cause = status.as_ref().and_then(|status| status.pointer("/details/causes/0/reason")?.as_str());
-
-        match parts.status {
-            // Admission, not RBAC, rejects the Events of pods whose namespace is being deleted.
-            StatusCode::FORBIDDEN if cause != Some("NamespaceTerminating") => {
-                tracing::warn!(target: "live", "{message}; missing RBAC rule: {}", requests::rule(request));
-            }
-            StatusCode::UNPROCESSABLE_ENTITY => tracing::warn!(target: "live", "{message}"),
-            _ => {}
-        }
-
-        let retry_after =
-            parts.headers.get(RETRY_AFTER).and_then(|seconds| seconds.to_str().ok()?.parse().ok());
-        let retry_after = retry_after.map(Duration::from_secs);
-        Err(RequestError { retry_after, ..RequestError::new(parts.status.as_u16(), message) })
+        Ok(Response::from_parts(parts, body))
     }
+}
+
+/// Returns whether a request has certainly had no effect.
+fn has_changed_nothing(attempt: &Attempt<Bytes>) -> bool {
+    match attempt.as_ref().map_err(connection_error) {
+        Ok(response) => response.status().is_client_error(),
+        Err(error) => error.code == NOT_SENT || error.is_refused,
+    }
+}
+
+/// Converts an unsuccessful response, and logs it if the operator has to act.
+fn response_error(request: &ApiRequest, response: &Response<Bytes>) -> RequestError {
+    let message = status_message(response.status(), response.body());
+    let status = serde_json::from_slice::<Value>(response.body()).unwrap_or_default();
+
+    match response.status() {
+        // Admission, not RBAC, rejects the Events of pods whose namespace is being deleted.
+        StatusCode::FORBIDDEN if status["details"]["causes"][0]["reason"] != "NamespaceTerminating" => {
+            tracing::warn!(target: "live", "{message}; missing RBAC rule: {}", requests::rule(request));
+        }
+        StatusCode::UNPROCESSABLE_ENTITY => tracing::warn!(target: "live", "{message}"),
+        _ => {}
+    }
+    RequestError::new(response.status().as_u16(), message)
 }
 
 /// Classifies an error for which there was no response.
 fn connection_error(error: &kube::Error) -> RequestError {
-    let causes =
-        || std::iter::successors(Some::<&(dyn std::error::Error + 'static)>(error), |&error| error.source());
-    let io_kind = causes().find_map(|cause| cause.downcast_ref().map(std::io::Error::kind));
-    let connection = match causes().find_map(|cause| cause.downcast_ref()) {
-        Some(TransportError::Denied(denied)) => return (*denied).into(),
-        Some(TransportError::NotProcessed(_)) => ConnectionFailure::Refused,
-        Some(TransportError::Broken(_)) => ConnectionFailure::Broken,
-        _ if io_kind == Some(ErrorKind::ConnectionRefused) => ConnectionFailure::Refused,
-        _ => ConnectionFailure::None,
+    let is_refused = match find_cause(error) {
+        Some(TransportError::Denied(denied)) => return RequestError::new(NOT_SENT, denied.to_string()),
+        Some(TransportError::NotProcessed(_)) => true,
+        Some(error @ TransportError::Connect(_)) => error.io_kind() == Some(ErrorKind::ConnectionRefused),
+        _ => false,
     };
-    RequestError { connection, ..RequestError::new(0, describe_error(error)) }
+    RequestError { is_refused, ..RequestError::new(0, describe_error(error)) }
 }
 
 fn parse_json(body: &[u8]) -> Result<Value, RequestError> {

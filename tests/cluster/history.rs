@@ -64,7 +64,7 @@ fn session_with(
     let (reader, client, target) = runtime.block_on(async {
         let (config, target) = connect::configure(&connection).unwrap();
         let login = Login::default();
-        let client = tokio::time::timeout(DEADLINE, connect::client(config, &connection, &login)).await;
+        let client = tokio::time::timeout(DEADLINE, connect::client(config, &login)).await;
         let client = client.unwrap().unwrap();
         (ReadOnlyClient::new(client.clone()), client, target)
     });

@@ -66,7 +66,7 @@ fn bind(sandbox: &Sandbox, pod: &str) {
 async fn client_of(sandbox: &Sandbox) -> kube::Client {
     let connection = Connection { kubeconfig: Some(sandbox.kubeconfig()), ..Connection::default() };
     let (config, _) = connect::configure(&connection).unwrap();
-    connect::client(config, &connection, &Login::default()).await.unwrap()
+    connect::client(config, &Login::default()).await.unwrap()
 }
 
 fn json_request(method: &str, path: &str, body: &Value) -> http::Request<Vec<u8>> {

@@ -18,7 +18,7 @@ use schedscope_analysis::warnings::cluster_warnings;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{KubernetesVersion, ObjectStore};
 use schedscope_cluster::absence::GiveWay;
-use schedscope_cluster::clock::now;
+use schedscope_cluster::clock::local_now;
 use schedscope_cluster::connect::{self, Connection};
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::ElectionOptions;
@@ -79,7 +79,7 @@ pub(super) fn run(
     history::validate(&args.history, &args.record)?;
     let heartbeat = args.stall.heartbeat()?;
     let absence = args.stall.absence_policy(GiveWay::Resume)?;
-    let started = now();
+    let started = local_now();
 
     let request = if args.observe {
         ConfigRequest::new(ConfigText::read(args.config.as_deref())?, &gates(args)?, &args.profiles)

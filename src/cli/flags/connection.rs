@@ -61,7 +61,7 @@ pub struct ConnectionArgs {
     /// Skip verification of the server's certificate (insecure)
     #[arg(long, conflicts_with = "certificate_authority")]
     pub insecure_skip_tls_verify: bool,
-    /// Timeout for a single request, such as 30s; 0 means no timeout
+    /// Timeout for a single request, such as 30s; defaults to 2m, and 0 means no timeout
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub request_timeout: Option<std::time::Duration>,
 }

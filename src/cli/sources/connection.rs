@@ -23,7 +23,7 @@ pub(crate) async fn open(
     login: &Login,
 ) -> anyhow::Result<(kube::Client, ConnectionInfo)> {
     let (config, target) = connect::configure(connection)?;
-    let client = connect::client(config, connection, login).await?;
+    let client = connect::client(config, login).await?;
     connect::check_connection(&client, &target).await?;
     Ok((client, target))
 }

@@ -6,7 +6,7 @@ mod discovery;
 mod owners;
 mod poller;
 mod reducer;
-mod requests;
+pub(crate) mod requests;
 mod rows;
 mod schedulers;
 
@@ -142,12 +142,14 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
         lists: Semaphore::new(MAX_CONCURRENT_LISTS),
     };
     let mut dump = ClusterDump::default();
-    dump.metadata.captured_at = Some(clock::now().truncate_to_second());
     // A user may be allowed to list objects but not to read the version.
     if let Ok(info) = client.apiserver_version().await {
         dump.metadata.emulated_version = emulated_version(&info.minor, info.emulation_minor.as_deref());
         dump.metadata.server_version = Some(info.git_version);
     }
+    // Only a response shows the server's time.
+    dump.metadata.captured_at = Some(clock::now().truncate_to_second());
+
     let mut discovery = Discovery::new(client).await;
     for listing in reader.read_built_in(&mut discovery).await? {
         listing.add_to(&mut dump);
@@ -307,7 +309,7 @@ impl Reader<'_> {
         let mut result = self.list(&resource, None).await;
 
         let is_namespace = resource.api_version == "v1" && resource.kind == "Namespace";
-        if result == Err(RequestError::Forbidden) && (is_namespaced || is_namespace) {
+        if matches!(result, Err(RequestError::Forbidden { .. })) && (is_namespaced || is_namespace) {
             result = if is_namespace {
                 let path = requests::path("v1", None, "namespaces", Some(&namespace));
                 self.get(&resource, &path).await
@@ -315,14 +317,15 @@ impl Reader<'_> {
                 self.list(&resource, Some(&namespace)).await
             };
             // The namespace may not exist.
-            result =
-                result.map_err(|it| if it == RequestError::NotFound { RequestError::Forbidden } else { it });
+            if result == Err(RequestError::NotFound) {
+                result = Err(RequestError::Forbidden { message: String::new() });
+            }
             outcome = ListOutcome::ListedInNamespace { namespace };
         }
 
         match &result {
             Ok(_) => {}
-            Err(RequestError::Forbidden) => outcome = ListOutcome::Forbidden,
+            Err(RequestError::Forbidden { .. }) => outcome = ListOutcome::Forbidden,
             Err(RequestError::NotFound) => outcome = ListOutcome::NotServed,
             Err(error) => outcome = ListOutcome::Failed { message: error.to_string() },
         }
@@ -344,10 +347,10 @@ impl Reader<'_> {
             let path = requests::path(&resource.api_version, Some(namespace), &resource.resource, Some(name));
             match self.get(&resource, &path).await {
                 Ok(object) => items.extend(object),
-                Err(RequestError::Forbidden) if required.contains(&name) => {
+                Err(RequestError::Forbidden { .. }) if required.contains(&name) => {
                     gap = Some(ListOutcome::Forbidden)
                 }
-                Err(RequestError::Forbidden | RequestError::NotFound) => {}
+                Err(RequestError::Forbidden { .. } | RequestError::NotFound) => {}
                 Err(error) => {
                     gap = Some(ListOutcome::Failed { message: error.to_string() });
                     break;
@@ -400,7 +403,7 @@ impl Reader<'_> {
                     }
                     previous = page.items;
                 }
-                Err(RequestError::Expired) if n_restarts < MAX_RESTARTS => {
+                Err(RequestError::Expired(_)) if n_restarts < MAX_RESTARTS => {
                     n_restarts += 1;
                     items.clear();
                     token.clear();

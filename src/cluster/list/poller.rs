@@ -4,14 +4,13 @@
 
 use std::time::Duration;
 
-use futures::AsyncBufReadExt as _;
 use kube::Client;
-use serde_json::Value;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use schedscope_api::dump::ClusterDump;
 
-use super::{ClusterReadError, ReadOptions, read_cluster, requests};
+use super::{ClusterReadError, ReadOptions, read_cluster};
+use crate::watch::{Collection, Event, Start, Watch};
 
 /// The resources and field selectors whose changes start a read.
 const TRIGGERS: [(&str, &str); 2] = [("pods", "status.phase=Pending"), ("events", "reason=FailedCreate")];
@@ -30,8 +29,8 @@ pub struct ClusterPoller {
     namespace: Option<String>,
     /// The earliest start of the next read.
     not_before: Option<Instant>,
-    /// The URLs of the watches that report changes since the last read began.
-    watches: Vec<String>,
+    /// The watches that report changes since the last read began.
+    watches: Vec<Watch>,
 }
 
 impl ClusterPoller {
@@ -48,7 +47,7 @@ impl ClusterPoller {
         if let Some(not_before) = self.not_before {
             sleep_until(not_before).await;
             let changes: Vec<_> =
-                self.watches.iter().map(|url| Box::pin(wait_for_event(&self.client, url))).collect();
+                self.watches.iter_mut().map(|watch| Box::pin(wait_for_change(watch))).collect();
             if changes.is_empty() {
                 sleep_until(not_before + RESYNC / 4).await;
             } else {
@@ -60,7 +59,7 @@ impl ClusterPoller {
         let start = Instant::now();
         let mut watches = Vec::new();
         for (resource, selector) in TRIGGERS {
-            watches.extend(self.watch_url(resource, selector).await);
+            watches.extend(self.watch(resource, selector).await);
         }
 
         let result = read_cluster(&self.client, &self.options).await;
@@ -69,14 +68,13 @@ impl ClusterPoller {
         result
     }
 
-    /// Returns the URL of a watch that starts at the current state, or `None` if the resource cannot be listed.
-    async fn watch_url(&self, resource: &str, selector: &str) -> Option<String> {
+    /// Returns a watch that starts at the current state, or `None` if the resource cannot be listed.
+    async fn watch(&mut self, resource: &str, selector: &str) -> Option<Watch> {
         for namespace in [self.namespace.as_deref(), Some(&*self.options.namespace)] {
-            let path = requests::path("v1", namespace, resource, None);
-            if let Ok(list) = requests::get::<Value>(&self.client, &format!("{path}?limit=1")).await {
-                let version = requests::escaped(list["metadata"]["resourceVersion"].as_str()?);
-                let selector = requests::escaped(selector);
-                return Some(format!("{path}?watch=true&resourceVersion={version}&fieldSelector={selector}"));
+            let collection = Collection::new("v1", namespace, resource, selector);
+            let mut watch = Watch::new(self.client.clone(), collection, Start::Now);
+            if let Event::ListDone = watch.next().await {
+                return Some(watch);
             }
         }
         None
@@ -85,17 +83,11 @@ impl ClusterPoller {
 
 impl std::fmt::Debug for ClusterPoller {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ClusterPoller").field("watches", &self.watches).finish_non_exhaustive()
+        f.debug_struct("ClusterPoller").field("namespace", &self.namespace).finish_non_exhaustive()
     }
 }
 
-/// Waits for the first event of a watch. If the watch fails, as it does without permission, waits forever.
-async fn wait_for_event(client: &Client, url: &str) {
-    if let Ok(request) = http::Request::get(url).body(Vec::new())
-        && let Ok(stream) = client.request_stream(request).await
-        && std::pin::pin!(stream).fill_buf().await.is_ok_and(|bytes| !bytes.is_empty())
-    {
-        return;
-    }
-    std::future::pending::<()>().await;
+/// Waits for the first change. If the watch fails, as it does without permission, waits forever.
+async fn wait_for_change(watch: &mut Watch) {
+    while let Event::Failed(_) | Event::Resumed = watch.next().await {}
 }

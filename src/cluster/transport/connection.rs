@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::future::poll_fn;
+use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,6 +22,7 @@ use tokio::time::{sleep, timeout};
 use tower::BoxError;
 
 use super::dialer::Stream;
+use super::find_cause;
 use crate::write_gate::{self, WriteDenied};
 
 /// Maximum amount of unread data per HTTP/2 response.
@@ -42,6 +44,24 @@ pub(crate) enum TransportError {
     /// The server may or may not have processed the request.
     #[error("the connection was lost")]
     Broken(#[source] Arc<dyn Error + Send + Sync>),
+    /// The server may still process the request.
+    #[error("the API server did not respond within {0:?} (--request-timeout)")]
+    TimedOut(Duration),
+}
+
+impl TransportError {
+    /// Returns the kind of the I/O error that has caused this one.
+    pub fn io_kind(&self) -> Option<io::ErrorKind> {
+        let (Self::Connect(cause) | Self::NotProcessed(cause) | Self::Broken(cause)) = self else {
+            return None;
+        };
+        let in_http2 = || find_cause::<h2::Error>(&**cause)?.get_io();
+        let error = find_cause::<io::Error>(&**cause).or_else(in_http2)?;
+
+        // The TLS connector wraps the error of its handshake.
+        let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<io::Error>());
+        Some(inner.unwrap_or(error).kind())
+    }
 }
 
 /// When an HTTP/2 connection is tested with a ping.

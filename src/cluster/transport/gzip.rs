@@ -5,30 +5,26 @@ use std::io::{self, Read as _};
 use flate2::bufread::MultiGzDecoder;
 use http::Response;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
-use http_body_util::{BodyExt as _, Full, Limited};
-use hyper::body::{Body, Bytes};
+use hyper::body::Bytes;
 use tower::BoxError;
 
-/// Maximum size of a response in bytes, compressed or not. It fits a page of 500 objects of 1 MiB.
-const MAX_SIZE: usize = 512 << 20;
+use super::MAX_RESPONSE_SIZE;
 
 /// Whether the body of a response is compressed.
 pub(super) fn is_compressed<B>(response: &Response<B>) -> bool {
     response.headers().get(CONTENT_ENCODING).is_some_and(|encoding| encoding == "gzip")
 }
 
-/// Reads a compressed response. Fails if it is damaged or too large.
-pub(super) async fn decompress<B: Body<Error: Into<BoxError>>>(
-    response: Response<B>,
-) -> Result<Response<Full<Bytes>>, BoxError> {
-    let (mut parts, body) = response.into_parts();
+/// Decompresses a response. Fails if it is damaged or too large.
+pub(super) async fn decompress(response: Response<Bytes>) -> Result<Response<Bytes>, BoxError> {
+    let (mut parts, compressed) = response.into_parts();
     parts.headers.remove(CONTENT_ENCODING);
     parts.headers.remove(CONTENT_LENGTH);
-    let compressed = Limited::new(body, MAX_SIZE).collect().await?.to_bytes();
-    let text = tokio::task::spawn_blocking(move || inflate(&compressed, MAX_SIZE)).await?.map_err(|error| {
+
+    let text = tokio::task::spawn_blocking(move || inflate(&compressed, MAX_RESPONSE_SIZE)).await?.map_err(|error| {
         format!("decompressing the response: {error}: set disable-compression for the cluster in the kubeconfig")
     })?;
-    Ok(Response::from_parts(parts, Full::from(text)))
+    Ok(Response::from_parts(parts, text.into()))
 }
 
 fn inflate(compressed: &[u8], max_size: usize) -> io::Result<Vec<u8>> {

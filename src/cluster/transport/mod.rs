@@ -14,21 +14,25 @@ pub(crate) mod proxy;
 mod tests;
 mod tls;
 
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::Request;
 use http::header::{ACCEPT_ENCODING, HeaderValue, USER_AGENT};
-use http_body_util::Either;
+use http::request::Parts;
+use http::{Request, Response};
+use http_body_util::{BodyExt as _, Either, Full, Limited};
+use hyper::body::Bytes;
 use kube::client::{Body, ConfigExt as _};
 use kube::{Client, Config};
 use tower::{BoxError, ServiceBuilder};
 
-use self::connection::HealthCheck;
 pub(crate) use self::connection::TransportError;
+use self::connection::{HealthCheck, ResponseBody};
 use self::dialer::Dialer;
 use self::pool::Pool;
 pub(crate) use self::tls::{certificates_in, decode};
+use crate::clock;
 
 /// The `User-Agent` of every request. The API server writes it to its audit log, and derives the field manager from it.
 pub(crate) const CLIENT_NAME: &str = concat!("schedscope/", env!("CARGO_PKG_VERSION"));
@@ -37,7 +41,20 @@ pub(crate) const CLIENT_NAME: &str = concat!("schedscope/", env!("CARGO_PKG_VERS
 const HEALTH_CHECK: HealthCheck =
     HealthCheck { interval: Duration::from_secs(15), timeout: Duration::from_secs(15) };
 
-/// Creates a client with its own connections.
+/// Maximum size of a response that is not streamed in bytes, compressed or not. It fits a page of 500 objects of 1 MiB.
+pub(crate) const MAX_RESPONSE_SIZE: usize = 512 << 20;
+
+/// Marks a request whose response is passed on as it arrives. The timeout covers only the headers.
+#[derive(Clone, Copy)]
+pub(crate) struct Streamed;
+
+/// Returns the first error of type `T` among an error and its causes.
+pub(crate) fn find_cause<'a, T: Error + 'static>(error: &'a (dyn Error + 'static)) -> Option<&'a T> {
+    let mut causes = std::iter::successors(Some(error), |&error| error.source());
+    causes.find_map(|cause| cause.downcast_ref())
+}
+
+/// Creates a client with its own connections. The configuration's `read_timeout` limits every request except watches.
 ///
 /// # Errors
 /// Returns an error if the credentials, the TLS settings or the proxy of the configuration are unusable.
@@ -48,6 +65,7 @@ pub(crate) fn client(config: &Config) -> Result<Client, BoxError> {
 fn client_with(config: &Config, health_check: HealthCheck) -> Result<Client, BoxError> {
     let pool = Arc::new(Pool::new(Dialer::new(config)?, health_check));
     let is_compression_disabled = config.disable_compression;
+    let limit = config.read_timeout;
     let send = move |request: Request<Body>| {
         let pool = Arc::clone(&pool);
         async move {
@@ -57,11 +75,13 @@ fn client_with(config: &Config, health_check: HealthCheck) -> Result<Client, Box
                 parts.headers.remove(ACCEPT_ENCODING);
             }
 
-            let response = pool.send(&parts, &body.collect_bytes().await?).await?;
-            if parts.headers.contains_key(ACCEPT_ENCODING) && gzip::is_compressed(&response) {
-                return Ok(gzip::decompress(response).await?.map(Either::Left));
+            let exchange = exchange(&pool, &parts, body);
+            match limit.filter(|_| !is_watch(&parts)) {
+                Some(limit) => tokio::time::timeout(limit, exchange)
+                    .await
+                    .map_err(|_| TransportError::TimedOut(limit))?,
+                None => exchange.await,
             }
-            Ok::<_, BoxError>(response.map(Either::Right))
         }
     };
 
@@ -71,4 +91,33 @@ fn client_with(config: &Config, health_check: HealthCheck) -> Result<Client, Box
         .layer(config.extra_headers_layer()?)
         .service_fn(send);
     Ok(Client::new(service, config.default_namespace.clone()))
+}
+
+/// Sends a request and reads its response, so that a connection that breaks in the body fails the attempt too.
+async fn exchange(
+    pool: &Pool,
+    parts: &Parts,
+    body: Body,
+) -> Result<Response<Either<Full<Bytes>, ResponseBody>>, BoxError> {
+    let body = body.collect_bytes().await?;
+    let sent = clock::now();
+    let response = pool.send(parts, &body).await?;
+    clock::observe(&response, sent);
+
+    let is_stream = is_watch(parts) || parts.extensions.get::<Streamed>().is_some();
+    if is_stream && response.status().is_success() {
+        return Ok(response.map(Either::Right));
+    }
+
+    let (head, body) = response.into_parts();
+    let mut response =
+        Response::from_parts(head, Limited::new(body, MAX_RESPONSE_SIZE).collect().await?.to_bytes());
+    if parts.headers.contains_key(ACCEPT_ENCODING) && gzip::is_compressed(&response) {
+        response = gzip::decompress(response).await?;
+    }
+    Ok(response.map(|body| Either::Left(Full::new(body))))
+}
+
+fn is_watch(request: &Parts) -> bool {
+    request.uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "watch=true"))
 }

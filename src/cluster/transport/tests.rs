@@ -82,7 +82,7 @@ async fn post(client: &Client, text: &str) -> kube::Result<String> {
 }
 
 async fn watch(client: &Client) -> Response<Body> {
-    let request = Request::get("/watch").body(Body::empty()).unwrap();
+    let request = Request::get("/watch?watch=true").body(Body::empty()).unwrap();
     tokio::time::timeout(DEADLINE, client.send(request)).await.unwrap().unwrap()
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use schedscope_cluster::clock::now;
+use schedscope_cluster::clock::local_now;
 use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_cluster::lease::Watchdog;
 use schedscope_cluster::metrics::families::Metric;
@@ -60,7 +60,9 @@ impl Check {
     fn run(self, state: &ProcessState) -> Result<(), CheckError> {
         let is_set = |flag: &AtomicBool| flag.load(Ordering::Relaxed);
         match self {
-            Self::LeaderElection if is_set(&state.has_lost_lease) || !state.watchdog.is_healthy(now()) => {
+            Self::LeaderElection
+                if is_set(&state.has_lost_lease) || !state.watchdog.is_healthy(local_now()) =>
+            {
                 Err(CheckError::LeaseNotRenewed)
             }
             Self::Shutdown if is_set(&state.is_shutting_down) => Err(CheckError::ShuttingDown),
@@ -246,7 +248,7 @@ mod tests {
         };
         let mut election = Election::new(options);
         let record = |holder: &str| LeaseRecord { holder: holder.to_owned(), ..LeaseRecord::default() };
-        let long_ago = schedscope_api::Time::from_nanos(now().as_nanos() - 36_000_000_000);
+        let long_ago = schedscope_api::Time::from_nanos(local_now().as_nanos() - 36_000_000_000);
         election.written(record("a"), long_ago);
         state.watchdog.record_election(&election);
         let text = "internal server error: failed election to renew leadership on lease kube-scheduler\n";
@@ -255,7 +257,7 @@ mod tests {
             "[-]leaderElection failed: reason withheld\n[+]sched-progress ok\nhealthz check failed\n";
         assert_eq!(health.respond("/healthz", ""), Some((500, withheld.to_owned())));
         assert_eq!(health.respond("/livez", ""), ok("ok"));
-        election.written(record("a"), now());
+        election.written(record("a"), local_now());
         state.watchdog.record_election(&election);
         assert_eq!(health.respond("/healthz", ""), ok("ok"));
         election.written(record("b"), long_ago);

@@ -14,7 +14,7 @@ use rustls::ServerConfig;
 use serde_json::json;
 use tokio::net::TcpListener;
 
-use schedscope_cluster::clock::now;
+use schedscope_cluster::clock::local_now;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::line_queue::{self, DroppedLines};
 use schedscope_cluster::metrics::families::Metric;
@@ -168,7 +168,7 @@ async fn handle(
 
 fn zpage(pages: &ZPages, request: &Request<()>) -> HttpResponse {
     let accept = request.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    match pages.render(request.uri().path(), accept, now()) {
+    match pages.render(request.uri().path(), accept, local_now()) {
         None => respond(404, PLAIN, "404 page not found\n".to_owned()),
         Some(Ok(Page { content_type, body })) => {
             let mut response = respond(200, PLAIN, body);

@@ -164,7 +164,7 @@ fn request_over_https(args: &SaveArgs) -> anyhow::Result<Transfer> {
     let connection = connection::from_args(&args.connection);
     let client = runtime.block_on(async {
         let (config, _) = connect::configure(&connection)?;
-        connect::client(config, &connection, &Login::default()).await
+        connect::client(config, &Login::default()).await
     })?;
     let query = args.since.map(|since| format!("?since={}ms", since.as_millis())).unwrap_or_default();
     Ok(Box::new(Download::start(runtime, &client, &format!("{RECORDING_PATH}{query}"))?))

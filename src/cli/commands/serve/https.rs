@@ -33,7 +33,7 @@ async fn review_client(kubeconfig: Option<&Path>, flag: &str) -> anyhow::Result<
             Err(_) => return Ok(None),
         },
     };
-    Ok(Some(connect::client(config, &connection, &Login::default()).await?))
+    Ok(Some(connect::client(config, &Login::default()).await?))
 }
 
 /// Starts the HTTPS server, unless `--secure-port` is 0.
