@@ -24,8 +24,8 @@ rules:
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, update]}
   # Allocate devices to claims and reserve claims for pods. Create and delete claims for extended resources.
   - {apiGroups: [resource.k8s.io], resources: [resourceclaims], verbs: [get, update, create, delete]}
-  - {apiGroups: [resource.k8s.io], resources: [resourceclaims/status], verbs: [update]}
-  - {apiGroups: [resource.k8s.io], resources: [resourceclaims/binding], verbs: [update]}
+  - {apiGroups: [resource.k8s.io], resources: [resourceclaims/status], verbs: [update, patch]}
+  - {apiGroups: [resource.k8s.io], resources: [resourceclaims/binding], verbs: [update, patch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

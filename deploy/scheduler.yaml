@@ -27,9 +27,8 @@ spec:
       # Allows enough time to finish in-flight bindings and release the Lease.
       terminationGracePeriodSeconds: 30
       securityContext:
+        # The user is that of the image, or the one that OpenShift assigns.
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
@@ -103,3 +102,16 @@ spec:
   minAvailable: 1
   selector:
     matchLabels: {app.kubernetes.io/name: schedscope}
+---
+# GKE admits a pod with this priority class only in a namespace that has a quota for it.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: schedscope-critical-pods
+  namespace: schedscope
+  labels: {app.kubernetes.io/name: schedscope}
+spec:
+  hard: {pods: "100"}
+  scopeSelector:
+    matchExpressions:
+      - {scopeName: PriorityClass, operator: In, values: [system-cluster-critical]}

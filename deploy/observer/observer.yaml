@@ -25,9 +25,8 @@ spec:
       serviceAccountName: schedscope-observe
       automountServiceAccountToken: true
       securityContext:
+        # The user is that of the image, or the one that OpenShift assigns.
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         # Otherwise, each mount makes the recordings accessible to the group.
         fsGroupChangePolicy: OnRootMismatch

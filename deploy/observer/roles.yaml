@@ -31,3 +31,23 @@ rules:
   - {apiGroups: [""], resources: [pods], resourceNames: [schedscope-observer-0], verbs: [get]}
   # A WebSocket connection starts with GET, and SPDY with POST.
   - {apiGroups: [""], resources: [pods/exec], resourceNames: [schedscope-observer-0], verbs: [get, create]}
+---
+# The observer needs an fsGroup for its volume, and OpenShift's default constraint allows no fixed one. Elsewhere, this has no effect.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: schedscope-observer:nonroot
+  namespace: schedscope
+  labels: {app.kubernetes.io/name: schedscope-observer}
+rules:
+  - {apiGroups: [security.openshift.io], resources: [securitycontextconstraints], resourceNames: [nonroot-v2], verbs: [use]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: schedscope-observer:nonroot
+  namespace: schedscope
+  labels: {app.kubernetes.io/name: schedscope-observer}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "schedscope-observer:nonroot"}
+subjects:
+  - {kind: ServiceAccount, name: schedscope-observe, namespace: schedscope}

@@ -66,3 +66,7 @@ mod tests {
         assert!(rule(Kind::Pod).starts_with("- apiGroups: [\"\"]\n"));
     }
 }
+
+#[cfg(test)]
+#[path = "tests/roles/mod.rs"]
+mod role_tests;

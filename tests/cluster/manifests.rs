@@ -56,6 +56,7 @@ fn path_of(object: &Value) -> String {
         "NetworkPolicy" => "networkpolicies",
         "ClusterRole" => "clusterroles",
         "ClusterRoleBinding" => "clusterrolebindings",
+        "ResourceQuota" => "resourcequotas",
         "Role" => "roles",
         "RoleBinding" => "rolebindings",
         other => panic!("{other}"),
@@ -86,8 +87,22 @@ pub fn apply_all(cluster: &ControlPlane) {
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
-fn manifests_apply_and_pods_meet_restricted_pod_security_standard() {
-    let cluster = ControlPlane::start(Options::default());
+fn manifests_apply_and_pods_meet_restricted_pod_security_standard_and_the_quota_rule_of_gke() {
+    // https://kubernetes.io/docs/concepts/policy/resource-quotas/#limit-priority-class-consumption-by-default
+    let scope =
+        json!({"scopeName": "PriorityClass", "operator": "In", "values": ["system-cluster-critical"]});
+    let version = "apiserver.config.k8s.io/v1";
+    let quota = json!({
+        "apiVersion": version, "kind": "ResourceQuotaConfiguration",
+        "limitedResources": [{"resource": "pods", "matchScopes": [scope]}],
+    });
+    let plugins = json!([{"name": "ResourceQuota", "configuration": quota}]);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let admission = json!({"apiVersion": version, "kind": "AdmissionConfiguration", "plugins": plugins});
+    std::fs::write(file.path(), admission.to_string()).unwrap();
+
+    let flags = format!("--admission-control-config-file={}", file.path().display());
+    let cluster = ControlPlane::start(Options { flags: &flags, ..Options::default() });
     apply_all(&cluster);
     for object in objects("groups.yaml").iter().chain(&objects("example-pod.yaml")) {
         apply(&cluster, object);
@@ -102,6 +117,17 @@ fn manifests_apply_and_pods_meet_restricted_pod_security_standard() {
         cluster.send("POST", "/api/v1/namespaces/schedscope/pods?dryRun=All", "application/json", pod)
     };
     create(&pod).unwrap();
+    let mut elsewhere = pod.clone();
+    elsewhere["spec"]["serviceAccountName"] = json!("default");
+    let refused =
+        cluster.send("POST", "/api/v1/namespaces/default/pods?dryRun=All", "application/json", &elsewhere);
+    assert!(refused.unwrap_err().contains("insufficient quota to match these scopes"));
+
+    // OpenShift's constraint restricted-v2 assigns these.
+    for field in ["runAsUser", "runAsGroup", "fsGroup"] {
+        assert!(!pod.to_string().contains(field), "{field}");
+    }
+
     pod["spec"]["containers"][0]["securityContext"]["allowPrivilegeEscalation"] = json!(true);
     let refused = create(&pod).unwrap_err();
     assert!(refused.contains("restricted"), "the namespace enforces nothing: {refused}");
@@ -229,7 +255,9 @@ fn observer_applies_alone_is_admitted_and_its_roles_allow_no_more_than_documente
         let listed = run(&format!("auth can-i --list --no-headers -n {namespace} --as {observer}")).stdout;
         let rules = String::from_utf8(listed).unwrap();
         assert!(rules.contains("tokenreviews"), "{rules}");
-        for rule in rules.lines().filter(|rule| !rule.contains("reviews.auth")) {
+        // `use` is no request: OpenShift's admission looks it up.
+        let is_constraint = |rule: &str| rule.contains("[nonroot-v2]") && rule.trim_end().ends_with("[use]");
+        for rule in rules.lines().filter(|rule| !rule.contains("reviews.auth") && !is_constraint(rule)) {
             let mut verbs = rule.trim_end().trim_end_matches(']').rsplit('[').next().unwrap().split(' ');
             assert!(verbs.all(|verb| ["get", "list", "watch"].contains(&verb)), "{rule}");
         }

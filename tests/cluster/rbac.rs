@@ -243,14 +243,16 @@ impl RequestFixture<'_> {
                 },
             }),
         );
-        cluster.create(
-            "resourceclaims",
-            json!({
-                "apiVersion": "resource.k8s.io/v1", "kind": "ResourceClaim",
-                "metadata": {"name": self.name("claim"), "namespace": "default"},
-                "spec": {"devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": self.id}}]}},
-            }),
-        );
+        for name in ["claim", "unreserved"] {
+            cluster.create(
+                "resourceclaims",
+                json!({
+                    "apiVersion": "resource.k8s.io/v1", "kind": "ResourceClaim",
+                    "metadata": {"name": self.name(name), "namespace": "default"},
+                    "spec": {"devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": self.id}}]}},
+                }),
+            );
+        }
         cluster.create(
             "persistentvolumes",
             json!({
@@ -310,6 +312,11 @@ impl RequestFixture<'_> {
         let mut both = device;
         both["volumes"] = volume("never")["volumes"].clone();
         self.pod("gives-up", "1m", both);
+
+        // Unreserve removes this pod from a claim that stays.
+        let mut reserving = volume("never");
+        reserving["resourceClaims"] = json!([{"name": "r", "resourceClaimName": self.name("unreserved")}]);
+        self.pod("unreserves", "1m", reserving);
     }
 
     fn is_bound(&self, what: &str) -> bool {
@@ -393,6 +400,8 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
     let delete =
         Rule { group: "resource.k8s.io".into(), resource: "resourceclaims".into(), verb: "delete".into() };
     wait_for("a claim is deleted", || used(&cluster, user).contains(&delete));
+    let unreserve = Rule { resource: "resourceclaims/status".into(), verb: "patch".into(), ..delete };
+    wait_for("a reservation is removed", || used(&cluster, user).contains(&unreserve));
     let output_lines = program.end();
     assert!(!output_lines.iter().any(|line| line.contains("forbidden")), "{output_lines:#?}");
     let mut allowed: BTreeSet<Rule> = rules(&role("base/observe.yaml", "ClusterRole")).into_iter().collect();
@@ -435,8 +444,8 @@ fn operate_mode_reports_each_missing_rule() {
                 fixture.preempt();
             }
             ("events", "patch") => (0..4).for_each(|i| fixture.wake(i)),
-            ("resourceclaims/binding", _) => {
-                program.wait_for_line("cannot update resource \"resourceclaims/binding\"");
+            ("resourceclaims/binding", verb) => {
+                program.wait_for_line(&format!("cannot {verb} resource \"resourceclaims/binding\""));
                 continue;
             }
             _ => {}
