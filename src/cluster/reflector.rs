@@ -13,6 +13,7 @@ use schedscope_api::manifest::read_last_status;
 use schedscope_api::{Kind, NamespacedName, Object, Str};
 use schedscope_scheduler::hold;
 
+use crate::extender::WholeObjects;
 use crate::informers::Report;
 use crate::interner::Interner;
 use crate::list::requests::{self, Form, Page};
@@ -33,6 +34,8 @@ pub struct WatchScope {
     /// Whether to request the pods that have succeeded or failed. kube-scheduler does not, and receives a deletion
     /// without the last status instead.
     pub includes_finished_pods: bool,
+    /// Receives the objects that extenders need.
+    pub whole_objects: WholeObjects,
 }
 
 /// Reports all changes to a kind until the receiver is dropped.
@@ -50,6 +53,8 @@ pub async fn reflect(client: Client, kind: Kind, scope: WatchScope, reports: Sen
     let mut watch = reflector.watch();
     loop {
         let event = watch.next().await;
+        scope.whole_objects.observe(kind, &event);
+
         let report = if let Some(namespace) = reflector.take_fallback(&event) {
             reflector.namespace = Some(namespace.clone());
             watch = reflector.watch();

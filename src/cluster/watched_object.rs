@@ -25,7 +25,7 @@ impl WatchedObject {
         self.metadata("resourceVersion")
     }
 
-    fn metadata(&self, field: &str) -> &str {
+    pub fn metadata(&self, field: &str) -> &str {
         self.fields.get("metadata").and_then(|metadata| metadata[field].as_str()).unwrap_or_default()
     }
 }

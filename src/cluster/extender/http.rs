@@ -23,6 +23,7 @@ use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, Extender
 
 use super::http_errors::{awaiting_headers, reading_body};
 use super::tls::{TlsError, tls_config};
+use super::whole_objects::{self, WholeObjects};
 use crate::transport::CLIENT_NAME;
 
 const BUFFER_BYTES: usize = 16 * 1024;
@@ -51,6 +52,7 @@ enum CallError {
 pub struct HttpTransport {
     /// One client per extender, in the scheduler's order.
     clients: Vec<Client>,
+    whole_objects: WholeObjects,
 }
 
 #[derive(Debug)]
@@ -71,16 +73,28 @@ impl HttpTransport {
     /// Returns an error if an extender's certificates cannot be read or are inconsistent.
     pub fn new(extenders: &[Extender]) -> Result<Self, TlsError> {
         let clients: Result<_, _> = extenders.iter().map(Client::new).collect();
-        Ok(Self { clients: clients? })
+        Ok(Self { clients: clients?, whole_objects: WholeObjects::for_extenders(extenders) })
+    }
+
+    /// Returns the objects that replace those in the calls, for the reflectors to fill.
+    pub const fn whole_objects(&self) -> &WholeObjects {
+        &self.whole_objects
     }
 
     /// Sends a call with any verb, and blocks until it completes. A bind call modifies the cluster.
     pub fn call(&self, call: &ExtenderCall) -> ExtenderResponse {
+        let whole = self.whole_objects.complete(&call.body);
         let result = match self.clients.get(call.extender) {
-            Some(client) => client.call(call),
+            Some(client) => client.call(call, whole.as_ref().unwrap_or(&call.body)),
             None => Err(CallError::UnknownExtender(go_quoted(call.url.redacted()))),
         };
-        result.unwrap_or_else(|error| ExtenderResponse::Failed(error.to_string()))
+
+        match result {
+            Ok(ExtenderResponse::Http { status, body }) if whole.is_some() => {
+                ExtenderResponse::Http { status, body: whole_objects::reduce(&body).unwrap_or(body) }
+            }
+            result => result.unwrap_or_else(|error| ExtenderResponse::Failed(error.to_string())),
+        }
     }
 }
 
@@ -117,7 +131,7 @@ impl Client {
         Ok(Self { agent, last_address, server_name })
     }
 
-    fn call(&self, call: &ExtenderCall) -> Result<ExtenderResponse, CallError> {
+    fn call(&self, call: &ExtenderCall, body: &str) -> Result<ExtenderResponse, CallError> {
         let quoted = || go_quoted(call.url.redacted());
         let scheme = call.url.redacted().split_once("://").map_or("", |(scheme, _)| scheme);
         if !matches!(scheme, "http" | "https") {
@@ -136,7 +150,7 @@ impl Client {
             request = request.header("Authorization", authorization);
         }
 
-        let mut response = request.send(call.body.as_bytes()).map_err(|error| {
+        let mut response = request.send(body.as_bytes()).map_err(|error| {
             let address = *self.last_address.lock().unwrap_or_else(PoisonError::into_inner);
             CallError::Request { url: quoted(), reason: awaiting_headers(&error, address, &url) }
         })?;

@@ -5,7 +5,9 @@ mod http_errors;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod whole_objects;
 
 pub use http::HttpTransport;
 
 pub use tls::{TlsError, TlsProblem};
+pub use whole_objects::WholeObjects;

@@ -179,7 +179,8 @@ impl LiveBackend {
             runtime.spawn(watch_preempted_events(client.as_client().clone(), event_sender));
         }
 
-        let scope = WatchScope { fallback_namespace, includes_finished_pods: records_facts };
+        let whole_objects = setup.transport.whole_objects().clone();
+        let scope = WatchScope { fallback_namespace, includes_finished_pods: records_facts, whole_objects };
         let (report_sender, reports) = mpsc::channel(REPORT_CHANNEL_CAPACITY);
         let start = {
             let client = client.as_client().clone();

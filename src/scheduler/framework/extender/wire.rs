@@ -1,6 +1,6 @@
 //! Encodes the bodies of extender requests as in `k8s.io/kube-scheduler/extender/v1`. Field names are
 //! capitalized, and the unused one of two alternative fields is null. Pods and nodes are in API format,
-//! limited to the fields that this scheduler models.
+//! limited to the fields that this scheduler models. A live session replaces them with whole objects.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
