@@ -62,6 +62,8 @@ pub(super) fn fields_of(id: ResourceId, object: &Value) -> Vec<(&'static str, St
         Some(Value::String(text)) => text.clone(),
         Some(value @ (Value::Bool(_) | Value::Number(_))) => value.to_string(),
         _ if pointer == "/spec/unschedulable" || pointer == "/spec/hostNetwork" => "false".to_owned(),
+        _ if id.get().kind == "Namespace" => "Active".to_owned(),
+        _ if id.get().kind == "Secret" => "Opaque".to_owned(),
         _ => String::new(),
     };
     selectable(id.get().kind).iter().map(|(field, pointer)| (*field, text(pointer))).collect()

@@ -117,9 +117,9 @@ impl Query {
         self.0.get(name).map_or("", String::as_str)
     }
 
-    /// Returns whether a parameter is `true` or `1`.
+    /// Returns whether a Boolean parameter is set. As for kube-apiserver, every value counts except `0` and `false`.
     pub(super) fn is_set(&self, name: &str) -> bool {
-        matches!(self.get(name), "true" | "1")
+        self.0.get(name).is_some_and(|value| value != "0" && !value.eq_ignore_ascii_case("false"))
     }
 
     pub(super) fn is_dry_run(&self) -> bool {
@@ -177,7 +177,9 @@ mod tests {
     fn queries_are_unescaped() {
         let query = Query::new("labelSelector=a%3Db%2Cc+in+%28d%29&watch=true&limit=5&x");
         assert_eq!(query.get("labelSelector"), "a=b,c in (d)");
-        assert!(query.is_set("watch") && !query.is_set("x"));
+        assert!(query.is_set("watch") && !query.is_set("absent"));
+        let is_set = |text| Query::new(text).is_set("watch");
+        assert_eq!(["watch=True", "watch", "watch=False", "watch=0"].map(is_set), [true, true, false, false]);
         assert_eq!(query.get("missing"), "");
         assert_eq!(Query::new("a=%zz%4").get("a"), "%zz%4");
     }

@@ -15,7 +15,11 @@ const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 pub(super) fn add(error: &mut clap::Error, command: Command, arguments: &[OsString]) {
     let rejected = error.get(ContextKind::InvalidSubcommand).or_else(|| error.get(ContextKind::InvalidArg));
     let Some(ContextValue::String(word)) = rejected else { return };
-    let tip = if error.kind() == clap::error::ErrorKind::UnknownArgument && is_connection_flag(word) {
+    let is_for_connection =
+        error.kind() == clap::error::ErrorKind::UnknownArgument && is_connection_flag(word);
+    let tip = if is_for_connection && arguments.get(1).is_some_and(|subcommand| subcommand == "serve") {
+        "like kube-scheduler, serve takes its server and its user from --kubeconfig".to_owned()
+    } else if is_for_connection {
         format!(
             "this command contacts no cluster; use 'schedscope live {word} ...' or 'schedscope pending {word} ...'"
         )
@@ -61,6 +65,12 @@ mod tests {
         let Err(mut error) = command().try_get_matches_from(&arguments) else { return String::new() };
         add(&mut error, command(), &arguments);
         error.to_string()
+    }
+
+    #[test]
+    fn only_a_simulation_is_said_to_contact_no_cluster() {
+        assert!(error_of("schedscope sandbox --as ann").contains("contacts no cluster"));
+        assert!(error_of("schedscope serve --as ann").contains("its user from --kubeconfig"));
     }
 
     #[test]

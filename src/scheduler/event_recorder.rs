@@ -16,6 +16,8 @@ use crate::view::ObjectEvent;
 const FINISH_TIME: Duration = Duration::from_secs(6 * 60);
 /// Interval at which active series are rewritten (`refreshTime`).
 const REFRESH_TIME: Duration = Duration::from_secs(30 * 60);
+/// The longest name of an object.
+const MAX_NAME_LENGTH: usize = 253;
 /// Maximum number of tracked Events. A repetition of one that is not tracked becomes a new Event.
 const MAX_RECORDED: usize = 16_384;
 
@@ -104,7 +106,11 @@ impl EventRecorder {
 
         let namespace = &event.regarding.namespace;
         let namespace: Str = if namespace.is_empty() { "default".into() } else { namespace.clone() };
-        let name = format!("{}.{:x}", event.regarding.name, now.as_nanos());
+        let mut name = format!("{}.{:x}", event.regarding.name, now.as_nanos());
+        // The API server would reject the Event of a pod with a very long name.
+        if name.len() > MAX_NAME_LENGTH {
+            name = format!("{}.{:x}", metadata.map_or("pod", |metadata| &metadata.uid), now.as_nanos());
+        }
         let mut body = json!({
             "apiVersion": "events.k8s.io/v1",
             "kind": "Event",

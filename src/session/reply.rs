@@ -356,9 +356,9 @@ impl fmt::Display for Reply {
             Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
             Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),
             Self::StandingDown => f.write_str("writes are disabled while another scheduler binds these pods"),
-            Self::LeaseVacant => {
-                f.write_str("the lease is free, but a paused standby does not take over: enter :run")
-            }
+            Self::LeaseVacant => f.write_str(
+                "the lease is free, but a paused standby does not take over: enter :confirm on and :run",
+            ),
             Self::LeaseFailing { error } => f.write_str(error),
             Self::LeaseLost { reason } => write!(f, "the lease is lost ({reason}): writes are disabled"),
         }

@@ -347,7 +347,10 @@ pub(crate) fn assemble(
         .with_extenders(extender_policy(&configuration, &request.profiles)?)
         .with_inventory(inventory)
         .with_controllers(controllers);
-    notes.extend(workload_notes(&sandbox));
+    // A live cluster has all of its pods, and the answer says why a workload has none.
+    if !matches!(source, ClusterSource::Context(_)) {
+        notes.extend(workload_notes(&sandbox));
+    }
     sandbox.api().quota.check().with_context(|| name.to_string())?;
 
     Ok(Setup {
