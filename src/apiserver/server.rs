@@ -102,7 +102,7 @@ impl BoundListener {
             let _context = runtime.enter();
             listener::bind(address).map_err(listen_error)?
         };
-        let address = listener.local_addr().map_err(listen_error)?;
+        let address = SocketAddr::new(address.ip(), listener.local_addr().map_err(listen_error)?.port());
 
         let (tls, cert) = self_signed(&address.ip().to_string())?;
         let token = credentials::token().ok_or(ServeError::NoToken)?;

@@ -4,18 +4,23 @@
 //! service account. Individual flags override the kubeconfig. No message produced here contains a secret.
 
 use std::fmt;
+use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use kube::client::AuthError;
-use kube::config::{AuthInfo, Kubeconfig, KubeconfigError};
+use kube::config::{AuthInfo, KubeconfigError};
 use kube::{Client, Config};
 
 use schedscope_api::Url;
+use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::url::mask_urls;
 
 use crate::exec_auth::CredentialError;
+pub use crate::kubeconfig::FileError;
+use crate::kubeconfig::Files;
 use crate::login::Login;
+use crate::oidc::OidcUser;
 pub use crate::transport::proxy::{InvalidProxy, ProxyVariables};
 use crate::{kubeconfig, retry, rotating_client};
 
@@ -65,6 +70,40 @@ pub struct Connection {
     pub is_insecure: bool,
     /// The timeout of a single request, except watches. Zero means no timeout.
     pub request_timeout: Option<Duration>,
+    /// Whether responses are requested without compression.
+    pub is_compression_disabled: bool,
+}
+
+impl Connection {
+    /// Returns the flags that make kubectl connect in the same way, without the token, the password and the credentials
+    /// of the server's URL.
+    pub fn kubectl_flags(&self, target: &ConnectionInfo) -> ConnectionFlags {
+        let shown = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+        let single = [
+            ("--kubeconfig", shown(&self.kubeconfig)),
+            // The kubeconfig's current context may change before the user runs the command.
+            ("--context", target.is_from_kubeconfig.then(|| target.context.clone())),
+            ("--cluster", self.cluster.clone()),
+            ("--user", self.user.clone()),
+            ("--server", self.server.as_deref().map(|server| Url::from(server).without_credentials())),
+            ("--certificate-authority", shown(&self.certificate_authority)),
+            ("--tls-server-name", self.tls_server_name.clone()),
+            ("--insecure-skip-tls-verify", self.is_insecure.then(|| "true".to_owned())),
+            ("--request-timeout", self.request_timeout.map(|timeout| format!("{timeout:?}"))),
+            ("--disable-compression", self.is_compression_disabled.then(|| "true".to_owned())),
+            ("--client-certificate", shown(&self.client_certificate)),
+            ("--client-key", shown(&self.client_key)),
+            ("--username", self.username.clone()),
+            ("--as", self.impersonate.clone()),
+            ("--as-uid", self.impersonate_uid.clone()),
+        ];
+
+        let single = single.into_iter().filter_map(|(flag, value)| Some((flag, value?)));
+        let groups = self.impersonate_groups.iter().map(|group| ("--as-group", group.clone()));
+        let extras =
+            self.impersonate_extra.iter().map(|(key, value)| ("--as-user-extra", format!("{key}={value}")));
+        ConnectionFlags(single.chain(groups).chain(extras).collect())
+    }
 }
 
 impl fmt::Debug for Connection {
@@ -86,7 +125,10 @@ impl fmt::Debug for Connection {
 /// An error connecting to a cluster.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
-    /// The kubeconfig cannot be read or lacks the requested entry.
+    /// A kubeconfig cannot be read.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// The kubeconfig lacks the requested entry, or the entry is unusable.
     #[error("{location}: {error}")]
     Kubeconfig {
         /// The kubeconfig's location.
@@ -142,41 +184,45 @@ pub struct ConnectionInfo {
     pub is_insecure: bool,
 }
 
+/// What a [`client`] is created from.
+#[derive(Debug)]
+pub struct ClientConfig {
+    pub(crate) config: Config,
+    pub(crate) oidc: Option<OidcUser>,
+}
+
+impl From<Config> for ClientConfig {
+    fn from(config: Config) -> Self {
+        Self { config, oidc: None }
+    }
+}
+
 /// Resolves the flags and the kubeconfig into a client configuration.
 ///
 /// # Errors
 /// Returns an error if the kubeconfig or `--server` is invalid, or if no cluster is configured.
-pub fn configure(connection: &Connection) -> Result<(Config, ConnectionInfo), ConnectError> {
-    let (location, kubeconfig) = match &connection.kubeconfig {
-        Some(path) => (path.display().to_string(), Kubeconfig::read_from(path)),
-        None => ("the kubeconfig".to_owned(), kubeconfig::read_default(&connection.kubeconfig_list)),
-    };
-
-    let (mut config, mut target) = match kubeconfig {
+pub fn configure(connection: &Connection) -> Result<(ClientConfig, ConnectionInfo), ConnectError> {
+    let paths = kubeconfig::paths(connection);
+    let is_required = connection.kubeconfig.is_some() || connection.context.is_some();
+    let (mut config, mut target) = match Files::read(&paths) {
         // As for kubectl, a default kubeconfig that selects nothing is the same as none.
-        Ok(kubeconfig)
-            if connection.kubeconfig.is_none()
-                && connection.context.is_none()
-                && connection.cluster.is_none()
-                && kubeconfig.current_context.as_deref().is_none_or(str::is_empty) =>
-        {
+        Ok(files) if !is_required && connection.cluster.is_none() && files.current_context().is_none() => {
             without_kubeconfig(connection, &KubeconfigError::CurrentContextNotSet)?
         }
-        Ok(kubeconfig) => kubeconfig::select(kubeconfig, connection)
-            .map_err(|error| ConnectError::Kubeconfig { location, error: describe_error(&error) })?,
-        Err(error) if connection.kubeconfig.is_some() || connection.context.is_some() => {
-            // The client library's message would repeat the file name.
-            let error = match &error {
-                KubeconfigError::ReadConfig(error, _) => error.to_string(),
-                error => describe_error(error),
-            };
-            return Err(ConnectError::Kubeconfig { location, error });
+        Err(FileError::Read(path, error)) if !is_required && error.kind() == ErrorKind::NotFound => {
+            without_kubeconfig(connection, &FileError::Read(path, error))?
         }
-        Err(error) => without_kubeconfig(connection, &error)?,
+        files => kubeconfig::select(&files?, connection)?,
     };
 
+    let oidc = OidcUser::take_from(
+        &mut config.auth_info,
+        target.user.clone(),
+        paths,
+        connection.kubectl_flags(&target),
+    );
     apply_flags(connection, &mut config, &mut target)?;
-    Ok((config, target))
+    Ok((ClientConfig { config, oidc: oidc.filter(|_| connection.token.is_none()) }, target))
 }
 
 fn without_kubeconfig(
@@ -233,6 +279,7 @@ fn apply_flags(
         config.proxy_url = connection.proxies.proxy_for(&config.cluster_url)?;
     }
 
+    config.disable_compression |= connection.is_compression_disabled;
     config.read_timeout =
         Some(connection.request_timeout.unwrap_or(REQUEST_TIMEOUT)).filter(|it| !it.is_zero());
 
@@ -315,7 +362,7 @@ pub fn host_name() -> String {
 ///
 /// # Errors
 /// Returns an error if the credentials are missing or unusable.
-pub async fn client(config: Config, login: &Login) -> Result<Client, ConnectError> {
+pub async fn client(config: ClientConfig, login: &Login) -> Result<Client, ConnectError> {
     let client = rotating_client::client(config, login).await;
     client.map(retry::retrying).map_err(|error| ConnectError::Client(describe_error(&*error)))
 }
@@ -367,9 +414,6 @@ pub(crate) fn status_message(status: http::StatusCode, body: &[u8]) -> String {
 /// Returns a replacement message for errors whose own message may contain secrets.
 fn redacted_message(error: &(dyn std::error::Error + 'static)) -> Option<String> {
     const PLUGIN: &str = "the credential plugin of the kubeconfig";
-    if let Some(KubeconfigError::Parse(error)) = error.downcast_ref() {
-        return Some(format!("not a valid kubeconfig{}", line_and_column(error.location())));
-    }
     match error.downcast_ref() {
         Some(AuthError::AuthExecRun { out, .. }) => Some(format!("{PLUGIN} has failed ({})", out.status)),
         Some(AuthError::AuthExecParse(error)) => {
@@ -421,12 +465,5 @@ mod tests {
         let auth = AuthError::AuthExecRun { cmd: "plugin --password=secret".to_owned(), out: Box::new(out) };
         let text = describe_error(&kube::Error::Auth(auth));
         assert!(text.starts_with("the credential plugin") && !text.contains("secret"), "{text}");
-    }
-
-    #[test]
-    fn invalid_kubeconfig_is_not_quoted_in_errors() {
-        let text = "users:\n- name: a\n  user: {token: [secret-token]}\n";
-        let error = Kubeconfig::from_yaml(text).err().map(|error| describe_error(&error)).unwrap_or_default();
-        assert!(error.starts_with("not a valid kubeconfig") && !error.contains("secret"), "{error}");
     }
 }

@@ -13,6 +13,10 @@ use kube::config::{ExecConfig, ExecInteractiveMode};
 use serde::Deserialize;
 use serde_json::json;
 
+use schedscope_api::objects::nullable;
+
+use crate::oidc::OidcUser;
+
 /// Maximum size of a plugin's output, in bytes.
 const MAX_OUTPUT: u64 = 1 << 20;
 
@@ -57,6 +61,12 @@ pub enum CredentialError {
         /// What is wrong with the output.
         reason: OutputError,
     },
+    /// The ID token of this user has expired, and kubectl has not saved another.
+    #[error(
+        "the ID token of user {0:?} has expired, and only kubectl renews it: run any kubectl command as this user, \
+         which needs a kubeconfig that it can write"
+    )]
+    IdTokenExpired(String),
     /// The program is exiting, or the user logs in on the terminal instead.
     #[error("the credential plugin was stopped before it returned")]
     Canceled,
@@ -89,7 +99,7 @@ pub struct Credential {
     /// A certificate and its key, as PEM.
     pub pair: Option<(String, String)>,
     /// The expiration time. If `None`, the credential is valid until the server rejects it.
-    expires: Option<Timestamp>,
+    pub(crate) expires: Option<Timestamp>,
 }
 
 impl Credential {
@@ -116,17 +126,33 @@ struct ExecCredential {
 #[serde(rename_all = "camelCase")]
 struct Status {
     expiration_timestamp: Option<Timestamp>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "nullable")]
     token: String,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "nullable")]
     client_certificate_data: String,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "nullable")]
     client_key_data: String,
 }
 
 /// An exec credential plugin.
 #[derive(Clone, Debug)]
-pub(crate) struct CredentialPlugin(pub ExecConfig);
+pub(crate) struct CredentialPlugin {
+    exec: ExecConfig,
+    /// Set if the command saves the credential in the kubeconfig instead of printing it.
+    oidc: Option<OidcUser>,
+}
+
+impl From<ExecConfig> for CredentialPlugin {
+    fn from(exec: ExecConfig) -> Self {
+        Self { exec, oidc: None }
+    }
+}
+
+impl From<OidcUser> for CredentialPlugin {
+    fn from(user: OidcUser) -> Self {
+        Self { exec: user.renewal(), oidc: Some(user) }
+    }
+}
 
 /// Who can read and write the terminal while a plugin runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -153,6 +179,11 @@ impl PluginRun {
         // It holds the pipe open.
         drop(command);
 
+        // The request of kubectl may fail although it has renewed the token.
+        if let Some(user) = &plugin.oidc {
+            return user.renewed();
+        }
+
         let status = status.map_err(|error| plugin.not_started(error))?;
         if !status.success() {
             return Err(CredentialError::Failed { command: plugin.name(), status });
@@ -173,16 +204,21 @@ fn read_all(reader: PipeReader) -> io::Result<Vec<u8>> {
 
 impl CredentialPlugin {
     pub fn name(&self) -> String {
-        self.0.command.clone().unwrap_or_default()
+        self.exec.command.clone().unwrap_or_default()
+    }
+
+    /// Returns a valid credential that needs no run.
+    pub fn saved(&self) -> Result<Option<Credential>, CredentialError> {
+        self.oidc.as_ref().map_or(Ok(None), OidcUser::unexpired)
     }
 
     fn not_started(&self, error: io::Error) -> CredentialError {
-        let hint = self.0.install_hint.as_ref().map(|hint| format!(" — {hint}")).unwrap_or_default();
+        let hint = self.exec.install_hint.as_ref().map(|hint| format!(" — {hint}")).unwrap_or_default();
         CredentialError::NotStarted { command: self.name(), error, hint }
     }
 
     fn is_interactive(&self, terminal: TerminalUse) -> Result<bool, CredentialError> {
-        match (&self.0.interactive_mode, terminal) {
+        match (&self.exec.interactive_mode, terminal) {
             (Some(ExecInteractiveMode::Never), _) => Ok(false),
             (Some(ExecInteractiveMode::Always), TerminalUse::Console) => {
                 Err(CredentialError::TerminalTaken(self.name()))
@@ -196,24 +232,25 @@ impl CredentialPlugin {
 
     /// Prepares a run, whose standard error is that of this process.
     pub fn prepare(&self, terminal: TerminalUse) -> Result<PluginRun, CredentialError> {
-        let name = self.0.command.as_deref().ok_or(CredentialError::NoCommand)?;
+        let name = self.exec.command.as_deref().ok_or(CredentialError::NoCommand)?;
         let is_interactive = self.is_interactive(terminal)?;
 
         let mut spec = json!({"interactive": is_interactive});
-        if self.0.provide_cluster_info {
-            spec["cluster"] = json!(self.0.cluster);
+        if self.exec.provide_cluster_info {
+            spec["cluster"] = json!(self.exec.cluster);
         }
-        let exec_info = json!({"apiVersion": self.0.api_version, "kind": "ExecCredential", "spec": spec});
+        let exec_info = json!({"apiVersion": self.exec.api_version, "kind": "ExecCredential", "spec": spec});
 
         let (reader, writer) = io::pipe().map_err(|error| self.not_started(error))?;
         let output =
             thread::Builder::new().spawn(|| read_all(reader)).map_err(|error| self.not_started(error))?;
 
-        let variables = self.0.env.iter().flatten();
-        let variables = variables.filter_map(|entry| Some((entry.get("name")?, entry.get("value")?)));
-        let mut command = Command::new(name);
+        let variables = self.exec.env.iter().flatten();
+        let variables = variables
+            .filter_map(|entry| Some((entry.get("name")?, entry.get("value").map_or("", String::as_str))));
+        let mut command = Command::new(schedscope_files::find_program(name));
         command
-            .args(self.0.args.iter().flatten())
+            .args(self.exec.args.iter().flatten())
             .envs(variables)
             .env("KUBERNETES_EXEC_INFO", exec_info.to_string())
             .stdin(if is_interactive { Stdio::inherit() } else { Stdio::null() })
@@ -222,8 +259,8 @@ impl CredentialPlugin {
     }
 
     fn parse(&self, output: &[u8]) -> Result<Credential, OutputError> {
-        let output: ExecCredential = serde_json::from_slice(output).map_err(|_| OutputError::Malformed)?;
-        if self.0.api_version.is_some() && output.api_version != self.0.api_version {
+        let output: ExecCredential = serde_saphyr::from_slice(output).map_err(|_| OutputError::Malformed)?;
+        if self.exec.api_version.is_some() && output.api_version != self.exec.api_version {
             return Err(OutputError::ApiVersion);
         }
         let status = output.status.ok_or(OutputError::NoStatus)?;
@@ -251,7 +288,7 @@ mod tests {
         });
         let mut exec: ExecConfig = serde_json::from_value(exec).unwrap();
         exec.interactive_mode = mode;
-        CredentialPlugin(exec)
+        exec.into()
     }
 
     fn run(script: &str) -> Result<Credential, CredentialError> {

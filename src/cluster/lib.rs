@@ -87,6 +87,7 @@ pub mod login;
 pub mod metrics;
 pub mod mutation;
 pub mod mutation_log;
+mod oidc;
 mod outage_reporter;
 pub mod pod_ordering;
 pub mod preempted_events;

@@ -161,6 +161,10 @@ impl Login {
     }
 
     fn run(&self, plugin: &CredentialPlugin, terminal: TerminalUse) -> Result<Credential, CredentialError> {
+        if let Some(credential) = plugin.saved()? {
+            return Ok(credential);
+        }
+
         let mut run = plugin.prepare(terminal)?;
         if terminal == TerminalUse::Console {
             run.command.stderr(Stdio::piped());

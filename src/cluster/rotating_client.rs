@@ -28,7 +28,7 @@ use secrecy::{ExposeSecret, SecretString};
 use tokio::sync::Mutex;
 use tower::{BoxError, Service};
 
-use crate::connect::describe_error;
+use crate::connect::{ClientConfig, describe_error};
 use crate::exec_auth::{Credential, CredentialError, CredentialPlugin};
 use crate::login::Login;
 use crate::reload::fingerprint;
@@ -41,14 +41,23 @@ const POLL_INTERVAL: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// Returns an error if the credential files cannot be read or the plugin returns no credential.
-pub async fn client(mut config: Config, login: &Login) -> Result<Client, BoxError> {
+pub async fn client(
+    ClientConfig { mut config, oidc }: ClientConfig,
+    login: &Login,
+) -> Result<Client, BoxError> {
     let auth = &mut config.auth_info;
+    if let Some(token) = &mut auth.token {
+        *token = token.expose_secret().trim().into();
+        // kube panics at such a token.
+        HeaderValue::from_str(token.expose_secret()).map_err(|_| "the token contains a control character")?;
+    }
+
     let files: Vec<PathBuf> =
         [&auth.client_certificate, &auth.client_key].into_iter().flatten().map(PathBuf::from).collect();
 
     // Credentials in the kubeconfig itself take precedence over a plugin.
     let exec = auth.exec.take();
-    let plugin = if has_credential(auth) { None } else { exec };
+    let plugin = oidc.map(CredentialPlugin::from).or(exec.filter(|_| !has_credential(auth)).map(Into::into));
     let token_file = auth.token_file.take().map(PathBuf::from);
     if files.is_empty() && plugin.is_none() && token_file.is_none() {
         return transport::client(&config);
@@ -61,8 +70,8 @@ pub async fn client(mut config: Config, login: &Login) -> Result<Client, BoxErro
         (None, _) => None,
     };
 
-    let login = plugin.map(|exec| {
-        login.set_plugin(CredentialPlugin(exec));
+    let login = plugin.map(|plugin| {
+        login.set_plugin(plugin);
         login.clone()
     });
     let namespace = config.default_namespace.clone();

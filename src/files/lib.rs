@@ -142,6 +142,15 @@ pub fn read_regular_text(path: &Path) -> io::Result<String> {
     String::from_utf8(read(path)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
+/// Returns what `Command::new` needs to start a program. On Windows, it finds no `.cmd` or `.bat` file by itself.
+pub fn find_program(name: &str) -> PathBuf {
+    #[cfg(windows)]
+    if let Ok(path) = which::which(name) {
+        return path;
+    }
+    name.into()
+}
+
 fn require_regular_file(path: &Path) -> io::Result<()> {
     if path.metadata()?.is_file() {
         return Ok(());

@@ -380,10 +380,21 @@ impl Testbed {
 
         let version = "client.authentication.k8s.io/v1";
         let credential = json!({"apiVersion": version, "kind": "ExecCredential", "status": {"token": TOKEN}});
-        let plugin = self.file("plugin", &format!("#!/bin/sh\necho '{credential}'\nexit $1\n"));
+        let plugin = self.file("plugin", "#!/bin/sh\necho \"$OUTPUT${EMPTY-unset}\"\nexit $1\n");
         std::fs::set_permissions(self.directory.join(&plugin), std::fs::Permissions::from_mode(0o755))
             .unwrap();
-        let exec = |code: &str| json!({"apiVersion": version, "command": "./plugin", "args": [code], "interactiveMode": "Never"});
+        let printing = |output: &str, code: &str| {
+            let env = json!([{"name": "OUTPUT", "value": output}, {"name": "EMPTY", "value": null}]);
+            json!({"apiVersion": version, "command": "./plugin", "args": [code], "env": env, "interactiveMode": "Never"})
+        };
+        let exec = |code: &str| printing(&credential.to_string(), code);
+        let yaml = format!("apiVersion: {version}\nkind: ExecCredential\nstatus:\n  token: {TOKEN}\n");
+        let with_nulls = credential.to_string().replace("\"token\"", "\"clientKeyData\":null,\"token\"");
+        let token = || user(json!({"token": TOKEN}));
+        let beside = |name: &str, text: &str| {
+            let other = self.file(name, &format!("apiVersion: v1\nkind: Config\n{text}\n"));
+            token().env("KUBECONFIG", format!("config:{other}"))
+        };
 
         vec![
             ("a token", true, user(json!({"token": TOKEN}))),
@@ -402,6 +413,35 @@ impl Testbed {
             ("a plugin", true, user(json!({"exec": exec("0")}))),
             ("a plugin that fails", false, user(json!({"exec": exec("1")}))),
             ("a token before a plugin", true, user(json!({"token": TOKEN, "exec": exec("1")}))),
+            ("a plugin that prints YAML", true, user(json!({"exec": printing(&yaml, "0")}))),
+            ("a plugin that prints null", true, user(json!({"exec": printing(&with_nulls, "0")}))),
+            ("a token with a control character", false, user(json!({"token": "a\nb"}))),
+            ("null fields", true, user(json!({"token": TOKEN, "exec": null, "as-groups": null}))),
+            (
+                "an unused provider",
+                true,
+                beside("a", "users: [{name: x, user: {auth-provider: {name: gcp, config: null}}}]"),
+            ),
+            (
+                "an unused context without a cluster",
+                true,
+                beside("b", "contexts: [{name: x, context: {namespace: n1}}]"),
+            ),
+            (
+                "an unused entry without fields",
+                true,
+                beside("c", "clusters: [{name: x, cluster: null}]\nusers: null"),
+            ),
+            ("a repeated key", true, beside("d", "preferences: {}\npreferences: {}")),
+            ("a boolean flag with a value", true, token().flag("--insecure-skip-tls-verify=true")),
+            (
+                "flags that only kubectl needs",
+                true,
+                token()
+                    .flag("--cache-dir=cache")
+                    .flag("--disable-compression")
+                    .flag("--match-server-version=false"),
+            ),
         ]
     }
 }
@@ -434,11 +474,11 @@ fn schedscope_connects_exactly_where_kubectl_does() {
         let mut theirs = Command::new(kubectl());
         theirs.args(["get", "--raw", "/api/v1/pods"]);
         let mut ours = Command::schedscope();
-        ours.args(["pending", "-A"]);
+        ours.args(["pending", "--all-namespaces=true"]);
 
         for (program, command) in [("kubectl", theirs), ("schedscope", ours)] {
             let (has_connected, stderr) = setup.run(command, directory.path());
-            if has_connected != connects {
+            if has_connected != connects || stderr.contains("panicked") {
                 failures.push(format!("{name}: {program} has connected: {has_connected}\n{stderr}"));
             }
         }

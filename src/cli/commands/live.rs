@@ -270,7 +270,7 @@ async fn prepare(
         Err(ReadOnly::Adapted)
     };
 
-    let kubectl = connection::kubectl_flags(&connection, &cluster.target);
+    let kubectl = connection.kubectl_flags(&cluster.target);
     let operator = connection::operator_settings(&args.audit, args.serve_anyway, config, kubectl)?;
     let path = directories::state_file("audit.jsonl", &directories::environment);
     let default_audit = Some(DefaultAudit { path, rotation: args.audit.rotation() });

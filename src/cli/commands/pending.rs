@@ -15,6 +15,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
 
 use crate::cli::exit_code;
+use crate::cli::flags::go_flags::with_optional_bool;
 use crate::cli::flags::{OutputFormat, TextFormat};
 use crate::cli::output::report::{self, Printer};
 use crate::cli::output::{data_text, end_report, print, print_notice, try_print, visible};
@@ -25,6 +26,7 @@ use crate::cli::sources::{connection, dump, setup};
 /// Arguments of `schedscope pending`.
 #[derive(Clone, Debug, Args)]
 #[command(
+    mut_arg("all_namespaces", with_optional_bool),
     mut_arg("namespace", |arg| arg.help("List only this namespace")),
     after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. Without -n, all namespaces are \
                   listed. See docs/reference/pending.md for the JSON format.\n\n\
@@ -94,7 +96,7 @@ fn watch(args: &PendingArgs, query: &PendingQuery, program: &Program) -> anyhow:
     let (client, target) = runtime
         .block_on(connection::open(&flags, &Login::default()))
         .map_err(analysis_target::name_other_sources)?;
-    let kubectl = connection::kubectl_flags(&flags, &target);
+    let kubectl = flags.kubectl_flags(&target);
     let options = dump::read_options(&client, args.target.namespace.as_deref(), true, program);
     let mut poller = ClusterPoller::new(client, options, args.target.namespace.clone());
 

@@ -158,7 +158,7 @@ pub(super) fn run(
         is_armed: true,
     };
 
-    let kubectl = connection::kubectl_flags(&connection, target);
+    let kubectl = connection.kubectl_flags(target);
     let operator = connection::operator_settings(&args.audit, args.serve_anyway, &configuration, kubectl)?;
 
     // Tracing starts disabled and is enabled only while a console is attached.

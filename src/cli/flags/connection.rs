@@ -2,12 +2,14 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{Arg, Args};
 use schedscope_tui::commands::parse_duration;
+
+use super::go_flags::with_optional_bool;
 
 /// kubectl's flags for selecting a cluster and a user.
 #[derive(Clone, Default, Args)]
-#[command(next_help_heading = "Connection")]
+#[command(next_help_heading = "Connection", mut_args = with_kubectl_syntax)]
 pub struct ConnectionArgs {
     /// Path to the kubeconfig file; defaults to KUBECONFIG, ~/.kube/config, or the service account when
     /// running in a pod
@@ -59,11 +61,20 @@ pub struct ConnectionArgs {
     #[arg(long, value_name = "NAME")]
     pub tls_server_name: Option<String>,
     /// Skip verification of the server's certificate (insecure)
-    #[arg(long, conflicts_with = "certificate_authority")]
+    #[arg(long)]
     pub insecure_skip_tls_verify: bool,
     /// Timeout for a single request, such as 30s; defaults to 2m, and 0 means no timeout
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub request_timeout: Option<std::time::Duration>,
+    /// Do not ask the server to compress responses
+    #[arg(long, hide = true)]
+    pub disable_compression: bool,
+    /// Ignored: nothing is cached
+    #[arg(long, hide = true, value_name = "DIR")]
+    pub cache_dir: Option<PathBuf>,
+    /// Ignored: the server's version is always detected
+    #[arg(long, hide = true)]
+    pub match_server_version: bool,
 }
 
 impl std::fmt::Debug for ConnectionArgs {
@@ -76,4 +87,9 @@ impl std::fmt::Debug for ConnectionArgs {
 fn key_and_value(text: &str) -> anyhow::Result<(String, String)> {
     let (key, value) = text.split_once('=').ok_or_else(|| anyhow::anyhow!("expected KEY=VALUE"))?;
     Ok((key.to_owned(), value.to_owned()))
+}
+
+/// The command passes all of its flags, and not only these.
+fn with_kubectl_syntax(flag: Arg) -> Arg {
+    if flag.get_help_heading() == Some("Connection") { with_optional_bool(flag) } else { flag }
 }

@@ -287,7 +287,7 @@ fn load_live(args: &AnalysisArgs, program: &Program) -> anyhow::Result<AnalysisT
         dump::read(&args.connection, args.namespace.as_deref(), true, false, program)
             .map_err(name_other_sources)?;
     let setup = assemble_live(&configuration, dump, &target.context, args, program)?;
-    let kubectl = connection::kubectl_flags(&connection::from_args(&args.connection), &target);
+    let kubectl = connection::from_args(&args.connection).kubectl_flags(&target);
     Ok(AnalysisTarget::from_setup(setup, Some(&namespace), kubectl))
 }
 

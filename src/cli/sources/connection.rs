@@ -1,11 +1,10 @@
 //! Settings for a session on a live cluster, shared by `live`, `serve` and the analyses with `--live`.
 
-use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use schedscope_api::Kind;
 use schedscope_api::control_plane::OWN_HOLDER_PREFIX;
 use schedscope_api::shell::ConnectionFlags;
-use schedscope_api::{Kind, Url};
 use schedscope_cluster::connect::{self, Connection, ConnectionInfo, ProxyVariables};
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::ElectionOptions;
@@ -50,30 +49,6 @@ pub(crate) fn operator_settings(
         kubectl,
         ..OperatorSettings::default()
     })
-}
-
-/// Returns the flags that make kubectl connect to the same cluster, without the token and the credentials of
-/// the server's URL.
-pub(crate) fn kubectl_flags(args: &Connection, target: &ConnectionInfo) -> ConnectionFlags {
-    let server = args.server.as_deref().map(|server| Url::from(server).without_credentials());
-    let shown = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
-    let path = shown(&args.kubeconfig);
-    let certificate = shown(&args.client_certificate);
-    let key = shown(&args.client_key);
-
-    let flags = [
-        ("--kubeconfig", path.as_ref()),
-        // The kubeconfig's current context may change before the user runs the command.
-        ("--context", target.is_from_kubeconfig.then_some(&target.context)),
-        ("--cluster", args.cluster.as_ref()),
-        ("--user", args.user.as_ref()),
-        ("--server", server.as_ref()),
-        ("--client-certificate", certificate.as_ref()),
-        ("--client-key", key.as_ref()),
-        ("--as", args.impersonate.as_ref()),
-        ("--as-uid", args.impersonate_uid.as_ref()),
-    ];
-    ConnectionFlags(flags.into_iter().filter_map(|(flag, value)| Some((flag, value?.clone()))).collect())
 }
 
 /// Returns the lease and options for leader election, or `None` if leader election is disabled.
@@ -154,6 +129,7 @@ pub(crate) fn from_args(args: &ConnectionArgs) -> Connection {
         tls_server_name: args.tls_server_name.clone(),
         is_insecure: args.insecure_skip_tls_verify,
         request_timeout: args.request_timeout,
+        is_compression_disabled: args.disable_compression,
         ..from_environment()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -79,7 +79,8 @@ impl RequestContext {
 /// # Errors
 /// Returns an error if the address is in use or not available.
 pub fn bind(address: SocketAddr) -> io::Result<TcpListener> {
-    listen(new_socket(address)?, address)
+    let (socket, address) = new_socket(address)?;
+    listen(socket, address)
 }
 
 /// Like [`bind`], but other processes of the same user can listen on the same port (`SO_REUSEPORT`).
@@ -87,14 +88,22 @@ pub fn bind(address: SocketAddr) -> io::Result<TcpListener> {
 /// # Errors
 /// Also returns an error if the platform does not support that.
 pub fn bind_shared(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = new_socket(address)?;
+    let (socket, address) = new_socket(address)?;
     #[cfg(unix)]
     socket.set_reuseport(true)?;
     if cfg!(unix) { listen(socket, address) } else { Err(io::ErrorKind::Unsupported.into()) }
 }
 
-fn new_socket(address: SocketAddr) -> io::Result<TcpSocket> {
-    if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }
+/// Returns a socket and the address to bind it to. As in Go, `0.0.0.0` and `::` each mean both families.
+fn new_socket(address: SocketAddr) -> io::Result<(TcpSocket, SocketAddr)> {
+    if address.ip().is_unspecified()
+        && let Ok(socket) = TcpSocket::new_v6()
+        && socket2::SockRef::from(&socket).set_only_v6(false).is_ok()
+    {
+        return Ok((socket, (Ipv6Addr::UNSPECIFIED, address.port()).into()));
+    }
+
+    Ok((if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?, address))
 }
 
 fn listen(socket: TcpSocket, address: SocketAddr) -> io::Result<TcpListener> {
@@ -116,7 +125,7 @@ where
 
     loop {
         let (stream, peer) = table.accept(|| listener.accept()).await;
-        let slot = table.admit(Peer::Address(peer.ip())).await;
+        let slot = table.admit(Peer::Address(peer.ip().to_canonical())).await;
         let connection = serve_connection(stream, acceptor.clone(), slot.entry(), limits, handler.clone());
         tokio::spawn(async move {
             match slot.run(connection).await {
@@ -183,4 +192,20 @@ where
         }
     }
     Err(expired.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_unspecified_address_of_ipv4_accepts_every_family_that_the_machine_has() {
+        let listener = bind("0.0.0.0:0".parse().unwrap()).unwrap();
+        let port = listener.local_addr().unwrap().port();
+
+        for host in ["127.0.0.1", "::1"] {
+            let has_family = std::net::TcpListener::bind((host, 0)).is_ok();
+            assert_eq!(std::net::TcpStream::connect((host, port)).is_ok(), has_family, "{host}");
+        }
+    }
 }

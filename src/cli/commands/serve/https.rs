@@ -29,7 +29,7 @@ async fn review_client(kubeconfig: Option<&Path>, flag: &str) -> anyhow::Result<
     let config = match kubeconfig {
         Some(_) => connect::configure(&connection).with_context(|| format!("--{flag}"))?.0,
         None => match Config::incluster() {
-            Ok(config) => config,
+            Ok(config) => config.into(),
             Err(_) => return Ok(None),
         },
     };

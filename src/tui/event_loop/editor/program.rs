@@ -61,7 +61,7 @@ impl Program {
         session: &SessionHandle,
         signals: &mut Signals,
     ) -> Result<(), ProgramError> {
-        let mut command = Command::new(&self.name);
+        let mut command = Command::new(schedscope_files::find_program(&self.name));
         command.args(&self.args).arg(path);
 
         // The editor must not consume a script or a manifest on standard input.
