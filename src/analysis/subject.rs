@@ -108,6 +108,9 @@ pub enum SubjectError {
     /// The name is that of an object of another kind.
     #[error("{0} is neither a pod nor a workload; specify one such as pod/web-0 or deploy/web")]
     OtherKind(String),
+    /// The name is that of a node.
+    #[error("{0} is neither a pod nor a workload; the events of a node are listed only by explain --rec")]
+    Node(String),
     /// The name has another namespace than the flag.
     #[error("{0:?} and --namespace {1} specify different namespaces")]
     TwoNamespaces(String, String),
@@ -206,7 +209,12 @@ impl SubjectName {
             [namespace, name] if is_pod(namespace, name) => (Some(namespace), "pod", name),
             [kind, name] if is_kind(kind, name) => (None, kind, name),
             [kind, _] if kind_named(kind).is_some() && pods.keys().all(|key| *key.namespace != *kind) => {
-                return Err(SubjectError::OtherKind(self.text.clone()));
+                let error = if kind_named(kind) == Some(Kind::Node) {
+                    SubjectError::Node
+                } else {
+                    SubjectError::OtherKind
+                };
+                return Err(error(self.text.clone()));
             }
             [namespace, name] => (Some(namespace), "pod", name),
             // This is the order of `whatif scale`, and of `KIND NAMESPACE/NAME` in the console.

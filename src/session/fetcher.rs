@@ -1,188 +1,204 @@
-//! Fetches the objects that a live console shows and the scheduler does not watch, for as long as a pane requests them.
+//! Keeps the [`Reads`] of a live console current, with one task for each [`Need`] that its panes declare.
 //!
-//! A call returns the latest result immediately, and starts a read on the runtime if one is due.
+//! Each task waits on a watch, so a cluster in which nothing changes gets no list.
 
-use std::error::Error;
-use std::sync::mpsc::RecvTimeoutError;
-use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
 
 use kube::Client;
 use tokio::runtime::Handle;
-use tokio::sync::Notify;
-use tokio::task::AbortHandle;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout_at};
 
-use schedscope_api::{Str, Time};
+use schedscope_api::{NamespacedName, Str};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::list::{
-    EventRows, PodRows, ReadOptions, ReadScope, read_cluster, read_event_rows, read_pod_rows,
+    Changes, Mirror, PodFollower, ReadOptions, RequestError, read_event_rows, read_pod_rows,
 };
 use schedscope_cluster::read_only::ReadOnlyClient;
 use schedscope_sandbox::Supplement;
-use schedscope_sandbox::job::JobHandle;
 
-use crate::causes::lock;
+use crate::reads::{Fetched, Need, ReadResult, Reads};
 
 /// Minimum pause between two reads of one list.
 const LIST_PAUSE: Duration = Duration::from_secs(3);
-/// Minimum pause between two reads of the supplement, which has a dozen lists.
+/// Minimum pause between two supplements. They are rebuilt without a change too, because silence is evidence.
 const SUPPLEMENT_PAUSE: Duration = Duration::from_secs(10);
+/// How long the watches of the supplement outlast its need, so that switching between panes lists nothing again.
+const SUPPLEMENT_LINGER: Duration = Duration::from_secs(600);
+/// The pause before each report on a pod. A pod that the cursor only passes causes no request.
+const POD_PAUSE: Duration = Duration::from_millis(200);
 /// A pause is at least this multiple of the read's duration, which bounds the load on the API server.
 const PAUSE_FACTOR: u32 = 10;
-/// Maximum duration of a read.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(300);
-/// The interval at which a blocking read checks whether its job is canceled.
-const CANCEL_INTERVAL: Duration = Duration::from_millis(50);
 
-type ReadResult<T> = Result<T, Box<dyn Error + Send + Sync>>;
+/// Stores the result of a task.
+type Update = Box<dyn FnOnce(&mut Reads) + Send>;
 
-/// A finished read.
-#[derive(Debug)]
-pub struct Fetched<T> {
-    /// When it started.
-    pub at: Time,
-    /// What it returned, or why it failed.
-    pub result: ReadResult<Arc<T>>,
-}
+/// Where the task of a need sends its results.
+struct Publisher(Need, mpsc::UnboundedSender<(Need, Update)>);
 
-#[derive(Debug)]
-struct Slot<T> {
-    namespace: Option<Str>,
-    latest: Option<Arc<Fetched<T>>>,
-    reading: Option<AbortHandle>,
-    not_before: Option<Instant>,
-}
-
-impl<T> Default for Slot<T> {
-    fn default() -> Self {
-        Self { namespace: None, latest: None, reading: None, not_before: None }
+impl Publisher {
+    fn publish(&self, update: impl FnOnce(&mut Reads) + Send + 'static) {
+        // The receiver owns the task.
+        let _ = self.1.send((self.0.clone(), Box::new(update)));
     }
 }
 
-/// The reads of one live session. Each public method returns `None` until its first read has finished.
-#[derive(Debug)]
-pub struct Fetcher {
-    client: ReadOnlyClient,
-    runtime: Handle,
-    fallback_namespace: Option<Str>,
-    supplement: Arc<Mutex<Slot<Supplement>>>,
-    pods: Arc<Mutex<Slot<PodRows>>>,
-    events: Arc<Mutex<Slot<EventRows>>>,
-    /// Notified when a read has finished.
-    pub(crate) finished: Arc<Notify>,
+/// The cluster of a session, for reads beyond its watches.
+#[derive(Clone, Debug)]
+pub struct ClusterAccess {
+    pub client: ReadOnlyClient,
+    pub runtime: Handle,
+    pub fallback_namespace: Option<Str>,
+}
+
+impl ClusterAccess {
+    pub fn options(&self, has_template_digests: bool) -> ReadOptions {
+        let namespace =
+            self.fallback_namespace.as_deref().unwrap_or(self.client.as_client().default_namespace());
+        ReadOptions {
+            namespace: namespace.to_owned(),
+            annotations: Vec::new(),
+            has_template_digests,
+            has_all_messages: true,
+        }
+    }
+}
+
+/// The reads of one live console.
+pub(crate) struct Fetcher {
+    pub cluster: ClusterAccess,
+    /// The console sets these.
+    pub needs: watch::Sender<BTreeSet<Need>>,
+    declared: watch::Receiver<BTreeSet<Need>>,
+    tasks: BTreeMap<Need, JoinSet<()>>,
+    supplement_needed_at: Instant,
+    sender: mpsc::UnboundedSender<(Need, Update)>,
+    updates: mpsc::UnboundedReceiver<(Need, Update)>,
+    reads: Arc<Reads>,
 }
 
 impl Fetcher {
-    pub(crate) fn new(client: ReadOnlyClient, runtime: Handle, fallback_namespace: Option<Str>) -> Self {
-        let (supplement, pods, events, finished) = Default::default();
-        Self { client, runtime, fallback_namespace, supplement, pods, events, finished }
+    pub fn new(cluster: ClusterAccess) -> Self {
+        let (needs, declared) = watch::channel(BTreeSet::new());
+        let (sender, updates) = mpsc::unbounded_channel();
+        let (tasks, reads) = Default::default();
+        Self { cluster, needs, declared, tasks, supplement_needed_at: Instant::now(), sender, updates, reads }
     }
 
-    /// Returns the supplement, which the session also passes to its next [`Diagnoser`](crate::Diagnoser).
-    pub fn supplement(&self) -> Option<Arc<Fetched<Supplement>>> {
-        self.fetch(
-            &self.supplement,
-            self.fallback_namespace.as_ref(),
-            SUPPLEMENT_PAUSE,
-            |client, namespace| read_supplement(client, namespace, ReadScope::Unwatched),
-        )
+    pub const fn reads(&self) -> &Arc<Reads> {
+        &self.reads
     }
 
-    /// Reads now what the command line reads. Blocks for at most `limit`, or until `job` is canceled.
-    pub(crate) fn fresh_supplement(&self, limit: Duration, job: &JobHandle) -> ReadResult<Supplement> {
-        let read = read_supplement(
-            self.client.as_client().clone(),
-            self.fallback_namespace.clone(),
-            ReadScope::Whole,
-        );
-        let (sender, receiver) = std::sync::mpsc::channel();
-        let task = self.runtime.spawn(async move {
-            // The receiver is gone if the job was canceled.
-            let _ = sender.send(tokio::time::timeout(limit, read).await);
-        });
-
+    /// Waits for the next result, and returns whose it is. Canceling it loses nothing.
+    pub async fn next(&mut self) -> Need {
         loop {
-            match receiver.recv_timeout(CANCEL_INTERVAL) {
-                Ok(result) => return result.map_err(|_| format!("it takes more than {limit:?}"))?,
-                Err(RecvTimeoutError::Timeout) => job.check().inspect_err(|_| task.abort())?,
-                Err(error) => return Err(error.into()),
+            self.follow_needs();
+            tokio::select! {
+                _ = self.declared.changed() => {}
+                Some((need, update)) = self.updates.recv() => if self.tasks.contains_key(&need) {
+                    update(Arc::make_mut(&mut self.reads));
+                    return need;
+                },
             }
         }
     }
 
-    /// Returns the last supplement without starting a read.
-    pub(crate) fn last_supplement(&self) -> Option<Arc<Supplement>> {
-        lock(&self.supplement).latest.as_ref()?.result.as_ref().ok().cloned()
-    }
-
-    /// Returns the pods of a namespace, or of all.
-    pub fn pods(&self, namespace: Option<&Str>) -> Option<Arc<Fetched<PodRows>>> {
-        self.fetch(&self.pods, namespace, LIST_PAUSE, |client, namespace| async move {
-            Ok(read_pod_rows(&client, namespace.as_deref()).await?)
-        })
-    }
-
-    /// Returns the Events of a namespace, or of all.
-    pub fn events(&self, namespace: Option<&Str>) -> Option<Arc<Fetched<EventRows>>> {
-        self.fetch(&self.events, namespace, LIST_PAUSE, |client, namespace| async move {
-            Ok(read_event_rows(&client, namespace.as_deref()).await?)
-        })
-    }
-
-    fn fetch<T: Send + Sync + 'static, F: Future<Output = ReadResult<T>> + Send + 'static>(
-        &self,
-        shared: &Arc<Mutex<Slot<T>>>,
-        namespace: Option<&Str>,
-        pause: Duration,
-        read: impl FnOnce(Client, Option<Str>) -> F,
-    ) -> Option<Arc<Fetched<T>>> {
-        let mut slot = lock(shared);
-        if slot.namespace.as_ref() != namespace {
-            slot.reading.iter().for_each(AbortHandle::abort);
-            *slot = Slot { namespace: namespace.cloned(), ..Slot::default() };
+    fn follow_needs(&mut self) {
+        let needs = self.declared.borrow_and_update();
+        if needs.contains(&Need::Supplement) {
+            self.supplement_needed_at = Instant::now();
         }
 
-        if slot.reading.is_none() && slot.not_before <= Some(Instant::now()) {
-            let namespace = namespace.cloned();
-            let read = read(self.client.as_client().clone(), namespace.clone());
-            let shared = Arc::clone(shared);
-            let finished = Arc::clone(&self.finished);
-            let task = self.runtime.spawn(async move {
-                let start = Instant::now();
-                let at = now();
-                let result =
-                    tokio::time::timeout(TIMEOUT, read).await.unwrap_or_else(|error| Err(error.into()));
-                let pause = pause.max(start.elapsed() * PAUSE_FACTOR);
-
-                let mut slot = lock(&shared);
-                if slot.namespace != namespace {
-                    return;
-                }
-                slot.latest = Some(Arc::new(Fetched { at, result: result.map(Arc::new) }));
-                slot.reading = None;
-                slot.not_before = Some(Instant::now() + pause);
-                finished.notify_one();
-            });
-            slot.reading = Some(task.abort_handle());
+        let lingers = |need: &Need| {
+            *need == Need::Supplement && self.supplement_needed_at.elapsed() < SUPPLEMENT_LINGER
+        };
+        for (need, _) in self.tasks.extract_if(.., |need, _| !needs.contains(need) && !lingers(need)) {
+            Arc::make_mut(&mut self.reads).forget(&need);
         }
 
-        slot.latest.clone()
+        for need in needs.iter() {
+            if !self.tasks.contains_key(need) {
+                let task = follow(self.cluster.clone(), Publisher(need.clone(), self.sender.clone()));
+                self.tasks.entry(need.clone()).or_default().spawn_on(task, &self.cluster.runtime);
+            }
+        }
     }
 }
 
-async fn read_supplement(
-    client: Client,
-    fallback_namespace: Option<Str>,
-    scope: ReadScope,
-) -> ReadResult<Supplement> {
-    let is_whole = scope == ReadScope::Whole;
-    let options = ReadOptions {
-        scope,
-        namespace: fallback_namespace.as_deref().unwrap_or(client.default_namespace()).to_owned(),
-        annotations: Vec::new(),
-        has_template_digests: is_whole,
-        has_all_messages: true,
+async fn follow(cluster: ClusterAccess, publisher: Publisher) {
+    let client = cluster.client.as_client();
+    match &publisher.0 {
+        Need::Supplement => {
+            follow_supplement(Mirror::new(client.clone(), cluster.options(false)), &publisher).await
+        }
+        Need::Pod(pod) => follow_pod(client, pod, &publisher).await,
+        Need::Pods(namespace) => {
+            let changes = Changes::start(client, "pods", namespace.as_deref()).await;
+            let read = || read_pod_rows(client, namespace.as_deref());
+            follow_rows(changes, read, namespace, |reads| &mut reads.pods, &publisher).await;
+        }
+        Need::Events(namespace) => {
+            let changes = Changes::start(client, "events", namespace.as_deref()).await;
+            let read = || read_event_rows(client, namespace.as_deref());
+            follow_rows(changes, read, namespace, |reads| &mut reads.events, &publisher).await;
+        }
+    }
+}
+
+async fn follow_supplement(mut mirror: Mirror, publisher: &Publisher) {
+    loop {
+        let as_of = Some(now());
+        let dump = mirror.read().await;
+
+        // The first read mostly waits for the server, so only the decoding counts.
+        let start = Instant::now();
+        let decode = move || ReadResult::Ok(Supplement::decode(dump?, false)?);
+        let result = tokio::task::spawn_blocking(decode).await.unwrap_or_else(|error| Err(error.into()));
+        publisher.publish(move |reads| reads.supplement = Some(Fetched::new(result, as_of)));
+        sleep(SUPPLEMENT_PAUSE.max(start.elapsed() * PAUSE_FACTOR)).await;
+    }
+}
+
+async fn follow_pod(client: &Client, pod: &NamespacedName, publisher: &Publisher) {
+    sleep(POD_PAUSE).await;
+    let mut follower = PodFollower::start(client, pod);
+    loop {
+        let report = Fetched::new(follower.report().await.map_err(Into::into), None);
+        let pod = pod.clone();
+        publisher.publish(move |reads| _ = reads.pod_reports.insert(pod, report));
+
+        follower.changed().await;
+        sleep(POD_PAUSE).await;
+    }
+}
+
+/// Reads a list, and again after each change.
+async fn follow_rows<T: Send + Sync + 'static, F: Future<Output = Result<T, RequestError>>>(
+    mut changes: Changes,
+    read: impl Fn() -> F,
+    namespace: &Option<Str>,
+    slot: fn(&mut Reads) -> &mut BTreeMap<Option<Str>, Fetched<T>>,
+    publisher: &Publisher,
+) {
+    let publish = |rows: Fetched<T>| {
+        let namespace = namespace.clone();
+        publisher.publish(move |reads| _ = slot(reads).insert(namespace, rows));
     };
-    let dump = read_cluster(&client, &options).await?;
-    Ok(tokio::task::spawn_blocking(move || Supplement::decode(dump, is_whole)).await??)
+
+    loop {
+        let start = Instant::now();
+        let rows = Fetched::new(read().await.map_err(Into::into), None);
+        let not_before = Instant::now() + LIST_PAUSE.max(start.elapsed() * PAUSE_FACTOR);
+        publish(rows.clone());
+
+        if rows.result.is_ok() {
+            changes.next().await;
+            publish(Fetched { as_of: Some(now()), ..rows });
+        }
+        // The next read has the changes up to then.
+        while Instant::now() < not_before && timeout_at(not_before, changes.next()).await.is_ok() {}
+    }
 }

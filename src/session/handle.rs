@@ -1,5 +1,6 @@
 //! The UI's side of a session.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -14,6 +15,7 @@ use schedscope_sandbox::job::{JobHandle, JobProgress};
 use crate::backend::{Backend, Message, Sender};
 use crate::command::{LiveCommand, SessionCommand};
 use crate::editor::Responder;
+use crate::reads::Need;
 use crate::view::SessionView;
 
 /// Maximum time for which a session that is busy, or cannot reach its cluster, delays a suspension.
@@ -35,6 +37,7 @@ pub(crate) struct LiveLink {
     pub presence: Presence,
     pub writes: Option<WriteReports>,
     pub login: Login,
+    pub needs: watch::Sender<BTreeSet<Need>>,
 }
 
 impl std::fmt::Debug for SessionHandle {
@@ -78,6 +81,13 @@ impl SessionHandle {
     /// resumes scheduling.
     pub fn record_presence(&self) {
         self.link.presence.record();
+    }
+
+    /// Sets what a live session reads for the console. It is no command, so it is no sign of an operator either.
+    pub fn set_needs(&self, needs: BTreeSet<Need>) {
+        if *self.link.needs.borrow() != needs {
+            self.link.needs.send_replace(needs);
+        }
     }
 
     /// Sends a command. Returns `false` if the session has ended. A cancellation bypasses the queue, so it

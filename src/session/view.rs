@@ -32,9 +32,9 @@ use schedscope_scheduler::view::View;
 
 use crate::causes::Diagnoser;
 use crate::command::Speed;
-use crate::fetcher::Fetcher;
 use crate::flight::OutputStatus;
 use crate::input::{InputView, LoadMessages};
+use crate::reads::Reads;
 use crate::sandbox::explained::Explained;
 
 /// A result with its sequence number, starting at 1, by which the UI recognizes a new result.
@@ -115,8 +115,8 @@ pub struct SessionView {
     pub internals: Option<Arc<Internals>>,
     /// Finds the causes for Pending pods. While the session runs, its state is up to a second older than the view.
     pub diagnoser: Option<Arc<Diagnoser>>,
-    /// Reads what is not watched. Set while `live` shows the present; a console cannot make `serve` list its cluster.
-    pub fetcher: Option<Arc<Fetcher>>,
+    /// What the panes need and is not watched. Set while `live` shows the present; a console cannot make `serve` list its cluster.
+    pub reads: Option<Arc<Reads>>,
     /// The latest branch comparison.
     pub comparison: Option<Numbered<BranchComparison>>,
     /// The result of the latest fix or capacity analysis.
@@ -171,7 +171,7 @@ impl SessionView {
             inspected: None,
             internals: None,
             diagnoser: None,
-            fetcher: None,
+            reads: None,
             comparison: None,
             analysis: None,
             what_if: None,

@@ -161,6 +161,7 @@ impl Console {
                     self.shell.draw(buf);
                     self.shell.caret()
                 })?;
+                self.session.set_needs(self.shell.needs());
                 self.is_dirty = false;
             }
 

@@ -18,7 +18,7 @@ use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_sandbox::edit::EditTarget;
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{
-    LiveCommand, NoticeLevel, RunState, SessionCommand, SessionHandle, SessionView, WhatIfStatus,
+    LiveCommand, Need, NoticeLevel, RunState, SessionCommand, SessionHandle, SessionView, WhatIfStatus,
 };
 
 use crate::action::{Action, Context};
@@ -271,7 +271,7 @@ impl Plain {
             words[..],
             ["show", "pending" | "details", ..] | ["explain" | "describe" | "select", ..]
         );
-        if shows_causes && let Some(reason) = self.wait_for_supplement().await? {
+        if shows_causes && let Some(reason) = self.wait_for_reads(vec![Need::Supplement]).await? {
             return Ok(Some(reason));
         }
 
@@ -283,29 +283,44 @@ impl Plain {
         }
         self.print_updates()?;
         self.print_overlays()?;
-        if is_command && matches!(words[..], ["show", name, ..] if PaneId::parse(name).is_some()) {
-            self.show(&words[1..])?;
+
+        let shown: &[&str] = if is_command
+            && matches!(words[..], ["show", name, ..] if PaneId::parse(name).is_some())
+        {
+            &words[1..]
         } else if is_command && is_list(line.trim_start_matches(':')) && self.shell.n_errors() == n_errors {
-            self.show(&[])?;
+            &[]
         } else if self.shell.n_details_opened() > n_opened {
-            self.show(&[PaneId::Details.as_str()])?;
+            &[PaneId::Details.as_str()]
         } else if let Some(action) =
             Action::parse(line.trim_start_matches(':')).filter(|action| action.is_pane_action())
         {
             // Print the result, which the full-screen console would have shown.
             match self.shell.selected().filter(|current| Some(*current) != selected.as_ref()) {
                 Some(current) if action.info().contexts == [Context::List] => {
-                    print(&clean(&current.title(&ASCII)))?
+                    print(&clean(&current.title(&ASCII)))?;
+                    return Ok(None);
                 }
-                _ => self.show(&[])?,
+                _ => &[],
             }
+        } else {
+            return Ok(None);
+        };
+
+        let pane = shown.first().and_then(|name| PaneId::parse(name)).unwrap_or(self.shell.focused());
+        let needs = self.shell.needs_of(pane);
+        if let Some(reason) = self.wait_for_reads(needs).await? {
+            return Ok(Some(reason));
         }
+        self.show(shown)?;
         Ok(None)
     }
 
     /// Waits for the first read of what a live session does not watch. A screen is redrawn after it, but printed text is not.
-    async fn wait_for_supplement(&mut self) -> Result<Option<ExitReason>, TuiError> {
-        let is_read = |view: &SessionView| view.fetcher.as_ref().is_none_or(|it| it.supplement().is_some());
+    async fn wait_for_reads(&mut self, needs: Vec<Need>) -> Result<Option<ExitReason>, TuiError> {
+        self.session.set_needs(needs.iter().cloned().collect());
+        let is_read =
+            |view: &SessionView| view.reads.iter().all(|reads| needs.iter().all(|need| reads.has(need)));
         if is_read(&self.session.view()) {
             return Ok(None);
         }

@@ -7,6 +7,7 @@
 //! A key resolves to an action, which goes to the top overlay, else to the focused pane, else to the shell.
 //! Each feature is a component with its own state; this file only routes between them.
 
+use std::collections::BTreeSet;
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use schedscope_recording::SavedView;
 use schedscope_sandbox::edit::{Edit, EditTarget};
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{
-    AnalysisCommand, LiveCommand, NavigateCommand, NoticeLevel, RecordCommand, RunCommand, RunState,
+    AnalysisCommand, LiveCommand, NavigateCommand, Need, NoticeLevel, RecordCommand, RunCommand, RunState,
     SessionCommand, SessionView,
 };
 
@@ -237,6 +238,19 @@ impl Shell {
 
     pub(crate) const fn theme(&self) -> &Theme {
         &self.model.appearance.theme
+    }
+
+    /// Returns what a live session has to read for the panes of the last frame.
+    pub(crate) fn needs(&mut self) -> BTreeSet<Need> {
+        self.workspace.visible.clone().into_iter().flat_map(|id| self.needs_of(id)).collect()
+    }
+
+    /// Returns what a live session has to read for a pane. The past and a fork need nothing.
+    pub(crate) fn needs_of(&mut self, id: PaneId) -> Vec<Need> {
+        if self.model.view.reads.is_none() {
+            return Vec::new();
+        }
+        self.workspace.with_pane(id, &self.model, |pane, cx| pane.needs(cx))
     }
 
     /// Calls `read` on a pane, if the last frame has it.

@@ -1,11 +1,11 @@
-//! States what a screen lacks because a scheduler does not watch it. Asking keeps the reads going.
+//! States what a screen lacks because a scheduler does not watch it.
 
 use std::sync::Arc;
 
 use schedscope_api::Duration;
 use schedscope_api::inventory::Coverage;
 use schedscope_api::time::format_age;
-use schedscope_session::{Fetched, Fetcher, SessionView};
+use schedscope_session::{Fetched, Reads, SessionView};
 
 /// The age from which a read is not presented as current.
 const STALE_FROM: Duration = Duration::from_secs(20);
@@ -16,22 +16,22 @@ pub(crate) const fn is_watched(view: &SessionView) -> bool {
 }
 
 /// Returns the result of a read, and a sentence if `subject`, a capitalized plural, is missing or old.
-pub(crate) fn fetch<T>(
+pub(crate) fn read<T>(
     view: &SessionView,
     subject: &str,
-    read: impl FnOnce(&Fetcher) -> Option<Arc<Fetched<T>>>,
+    select: impl FnOnce(&Reads) -> Option<&Fetched<T>>,
 ) -> (Option<Arc<T>>, Option<String>) {
-    let Some(fetcher) = &view.fetcher else {
+    let Some(reads) = &view.reads else {
         return (None, is_watched(view).then(|| format!("{subject} are not watched.")));
     };
 
-    match read(fetcher).as_deref() {
+    match select(reads) {
         None => (None, Some(format!("{subject} are being read."))),
         Some(Fetched { result: Err(error), .. }) => {
             (None, Some(format!("{subject} cannot be read: {error}.")))
         }
-        Some(Fetched { result: Ok(value), at }) => {
-            let age = Some(view.now.saturating_since(*at)).filter(|age| *age >= STALE_FROM);
+        Some(Fetched { result: Ok(value), as_of }) => {
+            let age = as_of.map(|at| view.now.saturating_since(at)).filter(|age| *age >= STALE_FROM);
             (Some(Arc::clone(value)), age.map(|age| format!("{subject} are as of {} ago.", format_age(age))))
         }
     }
@@ -41,12 +41,12 @@ pub(crate) fn fetch<T>(
 pub(crate) fn supplement_gap(view: &SessionView) -> Option<String> {
     let inventory = &view.input.inventory;
     // A fork has the read of its start, and a recording of files has their Events.
-    if view.fetcher.is_none() && inventory.is_snapshot && !inventory.has_only_watches {
+    if view.reads.is_none() && inventory.is_snapshot && !inventory.has_only_watches {
         let lacks_workloads = *inventory.coverage("Deployment") == Coverage::NotRead;
         return lacks_workloads.then(|| "Workloads and the messages of Events are not recorded.".to_owned());
     }
 
-    let (supplement, gap) = fetch(view, "Workloads and Events", Fetcher::supplement);
+    let (supplement, gap) = read(view, "Workloads and Events", |reads| reads.supplement.as_ref());
     let unread: Vec<&str> = supplement.iter().flat_map(|it| it.unread()).collect();
     if unread.is_empty() { gap } else { Some(format!("Cannot list all {}.", unread.join(", "))) }
 }

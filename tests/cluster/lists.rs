@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::console::open;
 use super::harness::{ControlPlane, Options, controller_manager, kubectl};
+use super::proxy::Proxy;
 use crate::support::process::Command;
 use crate::support::pty::{PtyCommand, Terminal};
 use crate::support::wait::{wait_for, wait_for_with};
@@ -222,4 +223,97 @@ fn lists_that_are_forbidden_say_so() {
     live.wait_text("Cannot list all");
     live.send(":events\r").wait_text("Events cannot be read: forbidden").wait_text("No events known");
     live.send(":deploy\r").wait_text("deployments, daemonsets").wait_text("No deployments known");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn an_idle_console_sends_no_list_and_still_shows_changes() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    cluster.create_pod("big", "default-scheduler", "64");
+    let proxy = Proxy::start(&cluster);
+    // The watches end all the time, too.
+    proxy.set_idle_timeout(std::time::Duration::from_secs(3));
+    let mut live = PtyCommand::new(&["live", "--kubeconfig", proxy.kubeconfig().to_str().unwrap()])
+        .size(240, 60)
+        .start();
+
+    let lists = || Vec::from_iter(proxy.exchanges("GET", "limit=").into_iter().map(|it| it.path));
+    // The console reads this Lease for each diagnosis of the cluster.
+    let n_rounds = || proxy.exchanges("GET", "/leases/kube-controller-manager").len();
+    let assert_idle = |live: &Terminal| {
+        live.wait_gone("being read");
+        let rounds_before = n_rounds();
+        wait_for("a round has ended", || n_rounds() > rounds_before);
+        let before = lists();
+        wait_for("another round has ended", || n_rounds() > rounds_before + 1);
+        assert_eq!(lists()[before.len()..], [""; 0]);
+    };
+
+    live.wait_text("1 pod is Pending");
+    assert_idle(&live);
+    live.send(":pods\r").wait_text("RESTARTS");
+    assert_idle(&live);
+    cluster.create_pod_with("later", "default-scheduler", "1m", json!({"nodeName": "n0"}));
+    set_status(&cluster, "later", &crashing_status());
+    live.wait_text("CrashLoopBackOff");
+
+    let template =
+        json!({"metadata": {"labels": {"app": "a"}}, "spec": {"containers": [{"name": "c", "image": "x"}]}});
+    let spec = json!({"selector": {"matchLabels": {"app": "a"}}, "template": template});
+    let metadata = json!({"name": "arrival", "namespace": "default"});
+    cluster.create(
+        "deployments",
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec}),
+    );
+    live.send(":deploy\r").wait_text("arrival");
+    assert_eq!(lists().iter().filter(|path| path.contains("/deployments")).count(), 1);
+}
+
+fn crashing_status() -> Value {
+    let container = json!({
+        "name": "c", "ready": false, "restartCount": 7,
+        "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 5m0s restarting failed container"}},
+        "lastState": {"terminated": {"reason": "OOMKilled", "exitCode": 137, "message": "password=hunter2"}},
+    });
+    json!({"phase": "Running", "conditions": [{"type": "Ready", "status": "False"}], "containerStatuses": [container]})
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn the_details_of_a_pod_have_the_states_and_events_of_kubectl_describe() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    cluster.create_pod_with("web", "default-scheduler", "1", json!({"nodeName": "n0"}));
+    set_status(&cluster, "web", &crashing_status());
+    let report = |reason: &str, uid: &Value| {
+        let pod =
+            json!({"apiVersion": "v1", "kind": "Pod", "namespace": "default", "name": "web", "uid": uid});
+        let event = json!({
+            "apiVersion": "v1", "kind": "Event", "metadata": {"name": reason.to_lowercase(), "namespace": "default"},
+            "type": "Warning", "reason": reason, "message": "on purpose", "involvedObject": pod,
+        });
+        cluster.create("events", event);
+    };
+    let uid = cluster.pod("web").unwrap()["metadata"]["uid"].clone();
+    report("Unhealthy", &uid);
+    report("OfAnEarlierPod", &json!("other"));
+
+    let mut live = open(&cluster, &[]);
+    live.send(":describe web\r").wait_text("events in the cluster");
+    report("ArrivesLater", &uid);
+    live.wait_text("ArrivesLater: on purpose");
+
+    let mut command = Command::new(kubectl());
+    command.args(["describe", "pod", "web", "--kubeconfig"]).arg(cluster.kubeconfig());
+    let described = String::from_utf8(command.output().unwrap().stdout).unwrap();
+    let shown = live.text();
+    for word in ["CrashLoopBackOff", "OOMKilled", "137", "Unhealthy", "ArrivesLater"] {
+        assert!(described.contains(word) && shown.contains(word), "{word}\n{described}\n{shown}");
+    }
+    assert!(shown.contains("7 restarts") && !shown.contains("hunter2"), "{shown}");
+    assert!(
+        !described.contains("OfAnEarlierPod") && !shown.contains("OfAnEarlierPod"),
+        "{described}\n{shown}"
+    );
 }

@@ -38,6 +38,7 @@ mod metrics;
 mod network;
 mod observe;
 mod observer;
+mod oidc;
 mod openapi_fields;
 mod operate;
 mod parity;

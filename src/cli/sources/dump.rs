@@ -4,7 +4,7 @@ use schedscope_api::dump::{ClusterDump, DumpMetadata, ListOutcome, SchedulerPod}
 use schedscope_api::inventory::UnusedSetting;
 use schedscope_api::manifest::{Loaded, Source};
 use schedscope_cluster::connect::ConnectionInfo;
-use schedscope_cluster::list::{ReadOptions, ReadScope, read_cluster};
+use schedscope_cluster::list::{ReadOptions, read_cluster};
 use schedscope_cluster::login::Login;
 use schedscope_scheduler::config::{Gate, PortedGates, Release};
 
@@ -39,7 +39,6 @@ pub(crate) fn read_options(
     program: &Program,
 ) -> ReadOptions {
     ReadOptions {
-        scope: ReadScope::Whole,
         namespace: namespace.unwrap_or(client.default_namespace()).to_owned(),
         annotations: program.registry.annotations().map(str::to_owned).collect(),
         has_template_digests: stays_in_memory,

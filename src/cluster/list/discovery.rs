@@ -20,16 +20,21 @@ pub(super) struct ServedResource {
 }
 
 /// The discovery documents of a server, requested on demand.
-pub(super) struct Discovery<'a> {
-    client: &'a Client,
+pub(super) struct Discovery {
+    client: Client,
     /// The API groups apart from the core group, or `None` if discovery failed.
     groups: Option<APIGroupList>,
     versions: BTreeMap<String, Result<APIResourceList, RequestError>>,
 }
 
-impl<'a> Discovery<'a> {
-    pub(super) async fn new(client: &'a Client) -> Self {
-        Self { client, groups: requests::get(client, "/apis").await.ok(), versions: BTreeMap::new() }
+impl Discovery {
+    pub(super) async fn new(client: &Client) -> Self {
+        let groups = requests::get(client, "/apis").await.ok();
+        Self { client: client.clone(), groups, versions: BTreeMap::new() }
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.groups.is_none() || self.versions.values().any(Result::is_err)
     }
 
     /// Returns a built-in resource in the newest supported version that the server serves, or else in any version.
@@ -63,7 +68,7 @@ impl<'a> Discovery<'a> {
 
         for version in versions {
             if !self.versions.contains_key(&version) {
-                let document = requests::get(self.client, &requests::version_path(&version)).await;
+                let document = requests::get(&self.client, &requests::version_path(&version)).await;
                 self.versions.insert(version.clone(), document);
             }
 

@@ -1,11 +1,14 @@
-//! Reads a live cluster once, without watches or writes. `schedscope dump` and `--live` both use this reader.
+//! Reads a live cluster without writes. `schedscope dump`, `--live` and the console's [`Mirror`] all use this reader.
 //!
 //! Each object is reduced to the fields that a dump may contain as soon as its page arrives.
 
 mod discovery;
+mod mirror;
 mod owners;
+mod pod_report;
 mod poller;
 mod reducer;
+mod replica;
 pub(crate) mod requests;
 mod rows;
 mod schedulers;
@@ -28,12 +31,15 @@ use schedscope_api::{Kind, autoscaling, webhooks};
 use crate::clock;
 pub(crate) use discovery::served_version;
 use discovery::{Discovery, ServedResource};
+pub use mirror::Mirror;
+use mirror::Replicas;
 use owners::group_kind;
+pub use pod_report::{ContainerReport, ContainerState, PodFollower, PodReport, Termination};
 pub use poller::ClusterPoller;
 use reducer::Reducer;
 use requests::Form;
 pub use requests::RequestError;
-pub use rows::{EventRow, EventRows, PodRows, read_event_rows, read_pod_rows};
+pub use rows::{Changes, EventRow, EventRows, PodRows, read_event_rows, read_pod_rows};
 pub use schedulers::read_schedulers;
 pub(crate) use schedulers::scheduler_without_election;
 
@@ -50,31 +56,9 @@ const MAX_CUSTOM_KINDS: usize = 100;
 /// Maximum number of kinds that are listed at a time. Lists are expensive for the API server.
 const MAX_CONCURRENT_LISTS: usize = 4;
 
-/// The kinds that a scheduler watches without the templates, conditions or container states that explain a pod.
-const PARTLY_WATCHED: [Kind; 5] =
-    [Kind::Pod, Kind::Node, Kind::ReplicaSet, Kind::StatefulSet, Kind::PersistentVolumeClaim];
-
-/// How much of a cluster is read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReadScope {
-    /// All that a dump has.
-    Whole,
-    /// What a scheduler's watches lack. Only the Pending and the failed pods are listed.
-    Unwatched,
-}
-
-impl ReadScope {
-    fn includes(self, resource: &ResourceType) -> bool {
-        let kind = Kind::ALL.iter().find(|kind| kind.as_str() == resource.kind);
-        self == Self::Whole || kind.is_none_or(|kind| !kind.is_watched() || PARTLY_WATCHED.contains(kind))
-    }
-}
-
 /// Options for reading a cluster.
 #[derive(Clone, Debug)]
 pub struct ReadOptions {
-    /// Which objects are listed.
-    pub scope: ReadScope,
     /// The namespace to list if a kind is forbidden across all namespaces.
     pub namespace: String,
     /// Annotations to retain in addition to those that schedscope reads.
@@ -135,9 +119,19 @@ fn stage(resource: &ResourceType) -> u8 {
 /// # Errors
 /// Returns an error if no pods can be listed, or if listing nodes fails for a reason other than permissions.
 pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<ClusterDump, ClusterReadError> {
+    read(client, options, &mut Discovery::new(client).await, None).await
+}
+
+async fn read(
+    client: &Client,
+    options: &ReadOptions,
+    discovery: &mut Discovery,
+    replicas: Option<&Replicas>,
+) -> Result<ClusterDump, ClusterReadError> {
     let reader = Reader {
         client,
         options,
+        replicas,
         reducer: Arc::new(Mutex::new(Reducer::new(options.clone()))),
         lists: Semaphore::new(MAX_CONCURRENT_LISTS),
     };
@@ -150,8 +144,7 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
     // Only a response shows the server's time.
     dump.metadata.captured_at = Some(clock::now().truncate_to_second());
 
-    let mut discovery = Discovery::new(client).await;
-    for listing in reader.read_built_in(&mut discovery).await? {
+    for listing in reader.read_built_in(discovery).await? {
         listing.add_to(&mut dump);
     }
 
@@ -167,10 +160,10 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
     let config_maps = ResourceType::new("v1", "ConfigMap", "configmaps");
     reader.read_named(config_maps, keys.into(), &[], &mut dump).await;
 
-    for listing in reader.read_custom(&mut discovery).await {
+    for listing in reader.read_custom(discovery).await {
         listing.add_to(&mut dump);
     }
-    if options.scope == ReadScope::Unwatched {
+    if replicas.is_some() {
         return Ok(dump);
     }
     let schedulers = std::mem::take(&mut reader.reducer.lock().await.schedulers);
@@ -220,19 +213,21 @@ impl Listing {
 struct Reader<'a> {
     client: &'a Client,
     options: &'a ReadOptions,
+    /// The watches that replace the lists, for a [`Mirror`].
+    replicas: Option<&'a Replicas>,
     reducer: Arc<Mutex<Reducer>>,
     lists: Semaphore,
 }
 
 impl Reader<'_> {
     /// Returns the listings in the order of [`built_in_resources`].
-    async fn read_built_in(&self, discovery: &mut Discovery<'_>) -> Result<Vec<Listing>, ClusterReadError> {
+    async fn read_built_in(&self, discovery: &mut Discovery) -> Result<Vec<Listing>, ClusterReadError> {
         let resources = built_in_resources();
         let mut listings = Vec::new();
         for current in resources.iter().map(stage).collect::<BTreeSet<_>>() {
             let mut reads = Vec::new();
             for resource in &resources {
-                if stage(resource) != current || !self.options.scope.includes(resource) {
+                if stage(resource) != current || self.replicas.is_some() && !Replicas::includes(resource) {
                     continue;
                 }
                 if let Some(served) = discovery.find_built_in(resource).await {
@@ -256,7 +251,7 @@ impl Reader<'_> {
     }
 
     /// Lists the custom resources that own pods or report on them, and then their owners.
-    async fn read_custom(&self, discovery: &mut Discovery<'_>) -> Vec<Listing> {
+    async fn read_custom(&self, discovery: &mut Discovery) -> Vec<Listing> {
         let owned = |(group, kind): (&str, &str)| (group.to_owned(), kind.to_owned());
         let mut known: BTreeSet<_> = built_in_resources().iter().map(group_kind).collect();
         known.insert(owned(("coordination.k8s.io", "Lease")));
@@ -375,22 +370,26 @@ impl Reader<'_> {
         /// Maximum number of times that a list starts again.
         const MAX_RESTARTS: usize = 2;
 
-        let path = requests::path(&resource.api_version, namespace, &resource.resource, None);
+        if let Some(replicas) = self.replicas {
+            let mut items = replicas.objects(self.client, self.options, resource, namespace).await?;
+            let is_kept = |reducer: &mut Reducer, resource: &ResourceType, item: &str| {
+                serde_json::from_str(item).is_ok_and(|object| reducer.keeps(resource, &object))
+            };
+            let task = move |reducer: &mut Reducer, resource: &ResourceType| {
+                items.retain(|item| is_kept(reducer, resource, item));
+                items
+            };
+            return self.with_reducer(resource, task).await;
+        }
 
+        let path = requests::path(&resource.api_version, namespace, &resource.resource, None);
         let mut items = Vec::new();
         let mut token = String::new();
         let mut n_restarts = 0;
-        let form = match (self.options.scope, resource.api_version.as_str(), resource.kind.as_str()) {
-            (ReadScope::Unwatched, "v1", "Pod") => {
-                Form::Matching("status.phase!=Running,status.phase!=Succeeded")
-            }
-            _ => Form::Objects,
-        };
-
         let mut previous = Vec::new();
         loop {
             // The previous page is reduced while the next one is requested.
-            let next = requests::page(self.client, &path, form, &token);
+            let next = requests::page(self.client, &path, Form::Objects, &token);
             let (reduced, next) = join(self.reduce(resource, std::mem::take(&mut previous)), next).await;
             items.extend(reduced?);
 
@@ -418,16 +417,26 @@ impl Reader<'_> {
         self.reduce(resource, vec![requests::get(self.client, path).await?]).await
     }
 
-    /// Reduces objects on another thread, so that this one can receive the next page.
     async fn reduce(
         &self,
         resource: &ResourceType,
         objects: Vec<Value>,
     ) -> Result<Vec<String>, RequestError> {
+        let task = |reducer: &mut Reducer, resource: &ResourceType| {
+            objects.into_iter().filter_map(|object| reducer.reduce(resource, object)).collect()
+        };
+        self.with_reducer(resource, task).await
+    }
+
+    /// Runs a task on another thread, so that this one can receive the next page.
+    async fn with_reducer(
+        &self,
+        resource: &ResourceType,
+        task: impl FnOnce(&mut Reducer, &ResourceType) -> Vec<String> + Send + 'static,
+    ) -> Result<Vec<String>, RequestError> {
         let mut reducer = Arc::clone(&self.reducer).lock_owned().await;
         let resource = resource.clone();
-        let task =
-            move || objects.into_iter().filter_map(|object| reducer.reduce(&resource, object)).collect();
-        tokio::task::spawn_blocking(task).await.map_err(|error| RequestError::Other(error.to_string()))
+        let running = tokio::task::spawn_blocking(move || task(&mut reducer, &resource));
+        running.await.map_err(|error| RequestError::other(&error))
     }
 }

@@ -42,30 +42,25 @@ impl Reducer {
 
     /// Returns an object as it is stored in the dump, or `None` if it is irrelevant.
     pub fn reduce(&mut self, resource: &ResourceType, object: Value) -> Option<String> {
-        let is_waiting = |uid: &str| self.waiting_pods.contains(uid);
-        if is_irrelevant_event(resource, &object)
-            && !object["involvedObject"]["uid"].as_str().is_some_and(is_waiting)
-        {
-            return None;
+        self.keeps(resource, &object).then(|| strip(&self.options, resource, object))
+    }
+
+    /// Returns whether an object belongs in the dump, and takes note of it. It may have been stripped.
+    pub fn keeps(&mut self, resource: &ResourceType, object: &Value) -> bool {
+        if is_irrelevant_event(resource, object) {
+            return object["involvedObject"]["uid"]
+                .as_str()
+                .is_some_and(|uid| self.waiting_pods.contains(uid));
         }
 
         let is_pod = resource.api_version == "v1" && resource.kind == "Pod";
         if is_pod {
-            self.inspect_pod(&object);
+            self.inspect_pod(object);
         }
-        let has_pod_template = object["spec"]["template"]["spec"]["containers"].is_array();
-        if is_pod || has_pod_template {
-            self.owners.add(resource, &object);
+        if is_pod || has_pod_template(object) {
+            self.owners.add(resource, object);
         }
-
-        let additions = Additions {
-            annotations: &self.options.annotations,
-            has_all_messages: self.options.has_all_messages,
-        };
-        let reduce = |object| retain_allowed_fields(&resource.api_version, &resource.kind, object, additions);
-        let has_digest = has_pod_template && self.options.has_template_digests;
-        let reduced = if has_digest { TemplateDigest::record(object, reduce) } else { reduce(object) };
-        Some(reduced.to_string())
+        true
     }
 
     fn inspect_pod(&mut self, pod: &Value) {
@@ -82,6 +77,24 @@ impl Reducer {
             self.waiting_pods.insert(uid.to_owned());
         }
     }
+}
+
+/// Returns whether [`Reducer::keeps`] can ever hold for an object.
+pub(super) fn may_keep(resource: &ResourceType, object: &Value) -> bool {
+    !is_irrelevant_event(resource, object) || object["involvedObject"]["kind"] == "Pod"
+}
+
+/// Returns the fields of an object that a dump may have.
+pub(super) fn strip(options: &ReadOptions, resource: &ResourceType, object: Value) -> String {
+    let additions =
+        Additions { annotations: &options.annotations, has_all_messages: options.has_all_messages };
+    let reduce = |object| retain_allowed_fields(&resource.api_version, &resource.kind, object, additions);
+    let has_digest = options.has_template_digests && has_pod_template(&object);
+    if has_digest { TemplateDigest::record(object, reduce) } else { reduce(object) }.to_string()
+}
+
+fn has_pod_template(object: &Value) -> bool {
+    object["spec"]["template"]["spec"]["containers"].is_array()
 }
 
 /// Returns the second scheduler that a pod waits for, if an object can have its name.

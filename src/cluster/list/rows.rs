@@ -13,6 +13,7 @@ use schedscope_api::reported::{ObjectId, normalize_message};
 use schedscope_api::{NamespacedName, Time};
 
 use super::requests::{self, Form, RequestError};
+use crate::watch::{Collection, Start, Watch};
 
 /// Maximum number of Events that are read. Any tenant can create more.
 const MAX_EVENTS: usize = 20_000;
@@ -27,7 +28,7 @@ pub struct PodRows {
 }
 
 /// An Event.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct EventRow {
     /// The object that it is about.
     pub object: ObjectId,
@@ -35,6 +36,8 @@ pub struct EventRow {
     pub at: Option<Time>,
     /// Whether its type is `Warning`.
     pub is_warning: bool,
+    /// How often it has occurred.
+    pub count: u64,
     /// Its reason, such as `FailedCreate`.
     pub reason: String,
     /// Its message, without the credentials in URLs.
@@ -50,7 +53,7 @@ pub struct EventRows {
     pub is_truncated: bool,
 }
 
-fn text(value: &Value) -> &str {
+pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
@@ -122,7 +125,7 @@ pub async fn read_event_rows(client: &Client, namespace: Option<&str>) -> Result
     }
 }
 
-fn event_row(event: &Value) -> EventRow {
+pub(super) fn event_row(event: &Value) -> EventRow {
     let object = &event["involvedObject"];
     let metadata = &event["metadata"];
     let times = [
@@ -135,7 +138,32 @@ fn event_row(event: &Value) -> EventRow {
         object: ObjectId::new(text(&object["kind"]), text(&metadata["namespace"]), text(&object["name"])),
         at: times.into_iter().find_map(|time| Time::parse_rfc3339(text(time))),
         is_warning: event["type"] == "Warning",
+        count: event["series"]["count"].as_u64().or(event["count"].as_u64()).unwrap_or(1),
         reason: text(&event["reason"]).to_owned(),
         message: normalize_message(text(&event["message"])),
+    }
+}
+
+/// Tells when the rows of a resource have to be read again. Rows are printed by the server, or too many to keep.
+pub struct Changes(Watch);
+
+impl std::fmt::Debug for Changes {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Changes")
+    }
+}
+
+impl Changes {
+    /// Starts to watch a resource of the core group, in a namespace or in all.
+    pub async fn start(client: &Client, resource: &str, namespace: Option<&str>) -> Self {
+        let mut changes =
+            Self(Watch::new(client.clone(), Collection::new("v1", namespace, resource, ""), Start::Now));
+        changes.next().await;
+        changes
+    }
+
+    /// Waits for a change. Each failure of the watch counts as one, since it may hide one.
+    pub async fn next(&mut self) {
+        self.0.next().await;
     }
 }

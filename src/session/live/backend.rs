@@ -51,9 +51,10 @@ use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
 use crate::command::{AnalysisCommand, BackTo, LiveCommand, NavigateCommand, RecordCommand, SessionCommand};
 use crate::error::CommandError;
-use crate::fetcher::Fetcher;
+use crate::fetcher::{ClusterAccess, Fetcher};
 use crate::flight::FlightRecorder;
 use crate::handle::LiveLink;
+use crate::reads::Need;
 use crate::reply::Reply;
 use crate::sandbox::{attach_meter, log_internal_errors};
 use crate::view::{NoticeLevel, RecorderView, SessionView};
@@ -72,7 +73,7 @@ pub(super) enum LiveEvent {
     EffectResult(Input),
     Arming(ArmingEvent),
     HistoryChanged,
-    Fetched,
+    Fetched(Need),
     PollRequested,
     Inspection(Inspection),
     Dump,
@@ -119,7 +120,7 @@ pub(super) struct LiveBackend {
     /// Whether views have the cycle of the latest explanation.
     shows_explained_cycle: bool,
     diagnosers: Diagnosers,
-    fetcher: Option<Arc<Fetcher>>,
+    fetcher: Option<Fetcher>,
     job: JobHandle,
     /// `None` if the scheduler collects metrics instead.
     latencies: Option<Arc<Latencies>>,
@@ -168,9 +169,14 @@ impl LiveBackend {
         }
 
         let may_be_partial = fallback_namespace.is_some();
-        let fetcher = headless
-            .is_none()
-            .then(|| Arc::new(Fetcher::new(client.clone(), runtime.clone(), fallback_namespace.clone())));
+        let fetcher = headless.is_none().then(|| {
+            let fallback_namespace = fallback_namespace.clone();
+            Fetcher::new(ClusterAccess {
+                client: client.clone(),
+                runtime: runtime.clone(),
+                fallback_namespace,
+            })
+        });
 
         // A session that starts as the scheduler requests no more than kube-scheduler does.
         let records_facts = flight.is_some() && !is_armed;
@@ -247,7 +253,8 @@ impl LiveBackend {
 
     pub(crate) fn link(&mut self) -> LiveLink {
         let writes = self.headless.is_none().then(|| self.effects.log.subscribe());
-        LiveLink { presence: self.absence_timer.presence(), writes, login: self.login.clone() }
+        let needs = self.fetcher.as_ref().map(|fetcher| fetcher.needs.clone()).unwrap_or_default();
+        LiveLink { presence: self.absence_timer.presence(), writes, login: self.login.clone(), needs }
     }
 
     pub(crate) fn election_tasks(&self) -> ElectionTasks {
@@ -293,8 +300,8 @@ impl LiveBackend {
         let Some(flight) = &self.flight else { return Ok(()) };
         let source = self.target.context.as_str().into();
         let breakpoints = self.stepping.breakpoints.lock().list.clone();
-        self.history =
-            Some(HistoryHandle::start(flight, source, breakpoints, self.fetcher.clone(), &self.job)?);
+        let cluster = self.fetcher.as_ref().map(|fetcher| fetcher.cluster.clone());
+        self.history = Some(HistoryHandle::start(flight, source, breakpoints, cluster, &self.job)?);
         self.last_history_notice = 0;
         self.n_history_replies = 0;
         Ok(())
@@ -665,7 +672,7 @@ impl LiveBackend {
     }
 
     fn supplement(&self) -> Option<Arc<Supplement>> {
-        self.fetcher.as_ref()?.last_supplement()
+        self.fetcher.as_ref()?.reads().supplement.as_ref()?.result.clone().ok()
     }
 
     fn can_run(&self) -> bool {
@@ -826,7 +833,7 @@ impl Backend for LiveBackend {
             Some(inspection) = async { self.headless.as_mut()?.inspections.recv().await } => {
                 Some(LiveEvent::Inspection(inspection))
             }
-            Some(()) = async { self.fetcher.as_ref()?.finished.notified().await; Some(()) } => Some(LiveEvent::Fetched),
+            Some(need) = async { Some(self.fetcher.as_mut()?.next().await) } => Some(LiveEvent::Fetched(need)),
             Some(()) = self.dump_signal.next() => Some(LiveEvent::Dump),
             report = self.reports.recv() => report.map(|(kind, report)| LiveEvent::Report(kind, report)),
             Some(report) = self.preempted_events.recv() => Some(LiveEvent::Preempted(report)),
@@ -871,7 +878,9 @@ impl Backend for LiveBackend {
                 }
                 Refresh::Now
             }
-            LiveEvent::Fetched => {
+            // No analysis depends on it, and it changes with the selection.
+            LiveEvent::Fetched(Need::Pod(_)) => Refresh::Now,
+            LiveEvent::Fetched(_) => {
                 self.invalidate_analyses();
                 Refresh::Now
             }
@@ -1061,7 +1070,7 @@ impl Backend for LiveBackend {
             inspected,
             internals: needs_internals.then(|| Arc::new(scheduler.internals())),
             diagnoser,
-            fetcher: self.fetcher.clone(),
+            reads: self.fetcher.as_ref().map(|fetcher| Arc::clone(fetcher.reads())),
             notice: self.notices.latest().cloned(),
             ..SessionView::new(self.target.context.as_str().into(), Arc::new(self.scheduler_view()))
         };

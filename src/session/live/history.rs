@@ -23,7 +23,7 @@ use super::cluster_reads::ClusterReads;
 use crate::backend::{Backend, Message, Notices, Refresh, Sender, SessionLoop};
 use crate::command::{RecordTo, RunCommand, SessionCommand};
 use crate::error::CommandError;
-use crate::fetcher::Fetcher;
+use crate::fetcher::ClusterAccess;
 use crate::flight::{self, FlightRecorder, Reader};
 use crate::recording::{RecordingControl, SESSION_CLOSED};
 use crate::reply::Reply;
@@ -144,7 +144,7 @@ impl HistoryHandle {
         flight: &FlightRecorder,
         source: Str,
         breakpoints: Breakpoints,
-        fetcher: Option<Arc<Fetcher>>,
+        cluster: Option<ClusterAccess>,
         job: &JobHandle,
     ) -> std::io::Result<Self> {
         let format = flight.format();
@@ -163,7 +163,7 @@ impl HistoryHandle {
 
         let mut backend = HistoryBackend {
             sandbox,
-            reads: ClusterReads::new(fetcher),
+            reads: ClusterReads::new(cluster),
             is_at_live: true,
             shown: None,
             flight: flight.clone(),

@@ -19,7 +19,7 @@ use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::trace::{CycleOutcome, Phase};
 use schedscope_scheduler::view::{CycleSummary, ObjectEvent};
 use schedscope_session::{
-    HistorySubject, NoticeLevel, RECONSTRUCTED_CYCLE, RunState, SessionCommand, SessionView,
+    HistorySubject, Need, NoticeLevel, RECONSTRUCTED_CYCLE, RunState, SessionCommand, SessionView,
 };
 
 use crate::action::{Action, Context};
@@ -511,6 +511,11 @@ pub trait Pane {
     /// the pane is hidden.
     fn content(&self, _width: u16, _cx: &Cx<'_>) -> Content {
         Content::Fill
+    }
+
+    /// Returns what a live session has to read while the pane is visible. Building a page starts no request.
+    fn needs(&self, _cx: &Cx<'_>) -> Vec<Need> {
+        Vec::new()
     }
 
     /// Returns the pane's key contexts, most specific first. The shell adds the global ones.

@@ -21,7 +21,7 @@ use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Kind, NamespacedName, Time};
 use schedscope_recording::SavedPane;
-use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView, Speed};
+use schedscope_session::{ForkView, Need, NoticeLevel, RunState, SessionView, Speed};
 
 use super::find::Find;
 use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
@@ -176,7 +176,7 @@ impl Listing {
         {
             lines.push((format!("Warning: {warning}"), Role::Warning));
         }
-        if view.fetcher.is_some()
+        if view.reads.is_some()
             && let Some(gap) = unwatched::supplement_gap(view)
         {
             lines.push((gap, Role::Muted));
@@ -395,6 +395,10 @@ impl Pane for PendingPane {
         PaneId::Pending
     }
 
+    fn needs(&self, _cx: &Cx<'_>) -> Vec<Need> {
+        vec![Need::Supplement]
+    }
+
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let Some((_, rows)) = &self.shown else { return Line::from("pending") };
 
@@ -573,7 +577,7 @@ fn footnote(view: &SessionView, width: u16) -> Vec<String> {
         let summary = view.loaded.iter().map(|loaded| loaded.headline());
         return summary.flat_map(|summary| text::wrap(&summary, usize::from(width))).collect();
     };
-    if view.fetcher.is_some() {
+    if view.reads.is_some() {
         return Vec::new();
     }
     // A watch has no container states, Events or Deployments.

@@ -163,7 +163,9 @@ fn the_roles_for_reading_allow_every_list_and_watch() {
 
     let for_analyses = granted(&["dump.yaml"]);
     for resource in built_in_resources() {
-        let needed = rule(api_group(&resource.api_version), &resource.resource, "list");
-        assert!(for_analyses.contains(&needed), "{needed}");
+        for verb in ["list", "watch"] {
+            let needed = rule(api_group(&resource.api_version), &resource.resource, verb);
+            assert!(for_analyses.contains(&needed), "{needed}");
+        }
     }
 }

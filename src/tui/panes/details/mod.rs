@@ -17,6 +17,7 @@ mod object;
 mod objects;
 mod page;
 mod pod;
+mod pod_report;
 mod preemption;
 mod search;
 mod topology;
@@ -29,7 +30,7 @@ use ratatui::text::{Line, Span};
 
 use schedscope_api::NamespacedName;
 use schedscope_recording::SavedPane;
-use schedscope_session::{HistorySubject, NoticeLevel};
+use schedscope_session::{HistorySubject, Need, NoticeLevel};
 
 use self::history::Shown;
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -249,6 +250,14 @@ impl DetailsPane {
 impl Pane for DetailsPane {
     fn id(&self) -> PaneId {
         PaneId::Details
+    }
+
+    fn needs(&self, cx: &Cx<'_>) -> Vec<Need> {
+        match self.subject(cx) {
+            Some(Subject::Pod(pod)) => vec![Need::Supplement, Need::Pod(pod.clone())],
+            Some(_) => vec![Need::Supplement],
+            None => Vec::new(),
+        }
     }
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {

@@ -15,7 +15,7 @@ use schedscope_scheduler::view::{BindingRow, QueueRow, View};
 
 use super::evaluation::open_key;
 use super::page::Page;
-use super::{input, object};
+use super::{input, object, pod_report};
 use crate::action::Action;
 use crate::panes::log::{outcome_role, outcome_text};
 use crate::panes::{Cx, predicted};
@@ -36,6 +36,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         page.item("profiles", view.listeners.keys().map(AsRef::as_ref).collect::<Vec<&str>>().join(", "));
         input::warnings(page, pod, cx);
         input::evidence(page, pod, cx);
+        pod_report::write(page, key, cx);
         return;
     }
 
@@ -43,6 +44,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         if !input::end(page, key, cx) {
             page.text(why_not_found(view, key), Role::Muted);
         }
+        pod_report::write(page, key, cx);
         events(page, key, cx);
         return;
     };
@@ -109,6 +111,12 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     }
     group(page, pod, view);
 
+    // A pod without a node is explained by the scheduler, and one with a node by its kubelet.
+    let is_assigned = matches!(location, PodLocation::Assigned(..));
+    if is_assigned {
+        pod_report::write(page, key, cx);
+    }
+
     // Plain mode has no footer that would offer these.
     if cx.shown.is_empty() && location.queue_row().is_some() {
         let key = open_key(cx);
@@ -158,6 +166,9 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         page.item("owner", format!("{} {}", owner.kind, owner.name));
     }
 
+    if !is_assigned {
+        pod_report::write(page, key, cx);
+    }
     events(page, key, cx);
 }
 
@@ -394,7 +405,7 @@ fn events(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let events: Vec<_> =
         view.events.iter().rev().filter(|event| event.regarding == *key).take(N_EVENTS).collect();
     if !events.is_empty() {
-        page.heading("events");
+        page.heading(if cx.view.reads.is_some() { "events of this scheduler" } else { "events" });
         for event in events {
             page.item(ago(view, event.at), format!("{}: {}", event.reason, predicted::note(event, cx)));
         }

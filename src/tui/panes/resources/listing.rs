@@ -199,8 +199,8 @@ pub(super) struct Unwatched {
 }
 
 impl Unwatched {
-    pub(super) fn fetch(list: &ResourceList, view: &SessionView) -> Self {
-        let namespace = list.namespace.as_ref();
+    pub(super) fn of(list: &ResourceList, view: &SessionView) -> Self {
+        let namespace = &list.namespace;
         let inventory = &view.input.inventory;
         let is_dump = inventory.is_snapshot && !unwatched::is_watched(view);
         let is_absent =
@@ -211,12 +211,12 @@ impl Unwatched {
         match list.kind {
             ResourceKind::Pods => {
                 (this.pods, this.gap) =
-                    unwatched::fetch(view, "Container states and finished pods", |it| it.pods(namespace));
+                    unwatched::read(view, "Container states and finished pods", |it| it.pods.get(namespace));
             }
             ResourceKind::Events if is_dump => this.gap = Some(OMITTED_EVENTS.to_owned()),
             ResourceKind::Events => {
                 (this.events, this.gap) =
-                    unwatched::fetch(view, "The cluster's Events", |it| it.events(namespace));
+                    unwatched::read(view, "The cluster's Events", |it| it.events.get(namespace));
                 if let Some(events) = this.events.as_ref().filter(|it| it.is_truncated) {
                     this.gap = Some(format!(
                         "Only the first {} Events are read: name a namespace.",

@@ -11,6 +11,7 @@ use ratatui::text::Line;
 
 use schedscope_api::{Kind, NamespacedName};
 use schedscope_recording::SavedPane;
+use schedscope_session::Need;
 
 use super::informers::put_details_below;
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -37,7 +38,7 @@ pub struct ResourcesPane {
 
 impl ResourcesPane {
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<(Arc<Listing>, Rows<Resource>)>> {
-        let unwatched = Unwatched::fetch(&self.list, cx.view);
+        let unwatched = Unwatched::of(&self.list, cx.view);
         if self.gap.is_some() && unwatched.gap.is_none() {
             self.rows = Prepared::default();
         }
@@ -45,7 +46,7 @@ impl ResourcesPane {
 
         // The diagnoser's copy of the cluster changes at most once a second, which limits the work for many pods.
         let is_from_view = match self.list.kind {
-            ResourceKind::Events => cx.view.fetcher.is_none(),
+            ResourceKind::Events => cx.view.reads.is_none(),
             kind => kind == ResourceKind::PodDisruptionBudgets,
         };
         let stamp = match &cx.view.diagnoser {
@@ -85,6 +86,18 @@ impl ResourcesPane {
 impl Pane for ResourcesPane {
     fn id(&self) -> PaneId {
         PaneId::Resources
+    }
+
+    fn needs(&self, _cx: &Cx<'_>) -> Vec<Need> {
+        let namespace = self.list.namespace.clone();
+        match self.list.kind {
+            ResourceKind::Pods => vec![Need::Pods(namespace)],
+            ResourceKind::Events => vec![Need::Events(namespace)],
+            ResourceKind::Workloads(_) => vec![Need::Supplement],
+            ResourceKind::PersistentVolumeClaims
+            | ResourceKind::PodDisruptionBudgets
+            | ResourceKind::Namespaces => Vec::new(),
+        }
     }
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
