@@ -17,8 +17,8 @@ use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::url::mask_urls;
 
 use crate::exec_auth::CredentialError;
-pub use crate::kubeconfig::FileError;
-use crate::kubeconfig::Files;
+pub use crate::kubeconfig::files::FileError;
+use crate::kubeconfig::files::Files;
 use crate::login::Login;
 use crate::oidc::OidcUser;
 pub use crate::transport::proxy::{InvalidProxy, ProxyVariables};
@@ -32,7 +32,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 pub struct Connection {
     /// The kubeconfig's path.
     pub kubeconfig: Option<PathBuf>,
-    /// The files in `KUBECONFIG`.
+    /// The files in `KUBECONFIG`, or else `~/.kube/config`.
     pub kubeconfig_list: Vec<PathBuf>,
     /// The proxies for a cluster without `proxy-url`.
     pub proxies: ProxyVariables,
@@ -202,7 +202,8 @@ impl From<Config> for ClientConfig {
 /// # Errors
 /// Returns an error if the kubeconfig or `--server` is invalid, or if no cluster is configured.
 pub fn configure(connection: &Connection) -> Result<(ClientConfig, ConnectionInfo), ConnectError> {
-    let paths = kubeconfig::paths(connection);
+    let paths =
+        connection.kubeconfig.clone().map_or_else(|| connection.kubeconfig_list.clone(), |path| vec![path]);
     let is_required = connection.kubeconfig.is_some() || connection.context.is_some();
     let (mut config, mut target) = match Files::read(&paths) {
         // As for kubectl, a default kubeconfig that selects nothing is the same as none.

@@ -6,10 +6,9 @@ use http::{Request, StatusCode};
 use http_body_util::BodyExt as _;
 use kube::Client;
 use kube::client::Body;
-use serde_json::Value;
 use tokio::runtime::Runtime;
 
-use crate::connect::describe_error;
+use crate::connect::{describe_error, status_message};
 use crate::transport::Streamed;
 
 const MAX_ERROR_BYTES: u64 = 4 << 10;
@@ -53,12 +52,13 @@ impl Download {
         if status == StatusCode::OK {
             return Ok(download);
         }
-        let text =
-            io::read_to_string(download.take(MAX_ERROR_BYTES)).unwrap_or_else(|error| error.to_string());
-        let document: Option<Value> = serde_json::from_str(&text).ok();
-        let message =
-            document.as_ref().and_then(|document| document.get("message")?.as_str()).unwrap_or(&text);
-        Err(DownloadError::Status { status, message: message.trim().to_owned() })
+
+        let mut body = Vec::new();
+        download
+            .take(MAX_ERROR_BYTES)
+            .read_to_end(&mut body)
+            .map_err(|error| DownloadError::Request(error.to_string()))?;
+        Err(DownloadError::Status { status, message: status_message(status, &body) })
     }
 }
 

@@ -255,7 +255,8 @@ impl CredentialPlugin {
             .env("KUBERNETES_EXEC_INFO", exec_info.to_string())
             .stdin(if is_interactive { Stdio::inherit() } else { Stdio::null() })
             .stdout(writer);
-        Ok(PluginRun { command, is_interactive, plugin: self.clone(), output })
+        let plugin = Self { exec: self.exec.clone(), oidc: self.oidc.as_ref().map(OidcUser::reloaded) };
+        Ok(PluginRun { command, is_interactive, plugin, output })
     }
 
     fn parse(&self, output: &[u8]) -> Result<Credential, OutputError> {

@@ -16,7 +16,7 @@ use serde_json::Value;
 use schedscope_api::shell::ConnectionFlags;
 
 use crate::exec_auth::{Credential, CredentialError};
-use crate::kubeconfig::{self, Files};
+use crate::kubeconfig::files::Files;
 
 /// kubectl renews a token this many seconds before it expires.
 const EXPIRY_MARGIN_SECS: i64 = 10;
@@ -55,7 +55,7 @@ pub(crate) struct OidcUser {
     name: String,
     paths: Vec<PathBuf>,
     kubectl: ConnectionFlags,
-    first_login: SavedLogin,
+    known_login: SavedLogin,
 }
 
 impl fmt::Debug for OidcUser {
@@ -72,7 +72,7 @@ impl OidcUser {
         paths: Vec<PathBuf>,
         kubectl: ConnectionFlags,
     ) -> Option<Self> {
-        Some(Self { first_login: SavedLogin::take_from(user)?, name, paths, kubectl })
+        Some(Self { known_login: SavedLogin::take_from(user)?, name, paths, kubectl })
     }
 
     /// Returns the command that renews the token.
@@ -89,7 +89,7 @@ impl OidcUser {
     /// Returns the saved token, or `None` if kubectl should renew it.
     pub fn unexpired(&self) -> Result<Option<Credential>, CredentialError> {
         let saved = self.read();
-        let credential = saved.as_ref().unwrap_or(&self.first_login).credential();
+        let credential = saved.as_ref().unwrap_or(&self.known_login).credential();
         match credential.filter(|credential| credential.is_valid(Timestamp::now())) {
             // kubectl would spend the refresh token, and could not save the next one either.
             None if saved.is_none() => Err(self.expired()),
@@ -97,22 +97,28 @@ impl OidcUser {
         }
     }
 
-    /// Returns the token that kubectl has saved.
-    pub fn renewed(&self) -> Result<Credential, CredentialError> {
-        let saved = self.read().filter(|saved| *saved != self.first_login);
-        let mut credential = saved.and_then(|saved| saved.credential()).ok_or_else(|| self.expired())?;
+    /// Returns the user as the kubeconfig has it now.
+    pub fn reloaded(&self) -> Self {
+        Self { known_login: self.read().unwrap_or_else(|| self.known_login.clone()), ..self.clone() }
+    }
 
-        // On a clock that is ahead, a new token looks expired. The server decides then.
-        credential.expires.take_if(|expires| *expires < Timestamp::now());
-        Ok(credential)
+    /// Returns the token after kubectl has run.
+    pub fn renewed(&self) -> Result<Credential, CredentialError> {
+        let saved = self.read().ok_or_else(|| self.expired())?;
+        match saved.credential() {
+            Some(credential) if credential.is_valid(Timestamp::now()) => Ok(credential),
+            // On a clock that is ahead, a new token looks expired. The server decides then.
+            Some(credential) if saved != self.known_login => Ok(Credential { expires: None, ..credential }),
+            _ => Err(self.expired()),
+        }
     }
 
     /// Reads the login again. A token for another provider must not reach this cluster.
     fn read(&self) -> Option<SavedLogin> {
         // A pipe cannot be read twice.
         let paths: Vec<PathBuf> = self.paths.iter().filter(|path| path.is_file()).cloned().collect();
-        let mut user = kubeconfig::user(&Files::read(&paths).ok()?, &self.name).ok()?;
-        SavedLogin::take_from(&mut user).filter(|saved| saved.provider == self.first_login.provider)
+        let mut user = Files::read(&paths).ok()?.entry("user", &self.name).ok()??.0;
+        SavedLogin::take_from(&mut user).filter(|saved| saved.provider == self.known_login.provider)
     }
 
     fn expired(&self) -> CredentialError {

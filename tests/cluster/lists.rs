@@ -300,7 +300,7 @@ fn the_details_of_a_pod_have_the_states_and_events_of_kubectl_describe() {
     report("OfAnEarlierPod", &json!("other"));
 
     let mut live = open(&cluster, &[]);
-    live.send(":describe web\r").wait_text("events in the cluster");
+    live.send(":describe pod/web\r").wait_text("events in the cluster");
     report("ArrivesLater", &uid);
     live.wait_text("ArrivesLater: on purpose");
 

@@ -44,6 +44,7 @@ fn for_each_fault(check: impl Fn(Row) + Sync) {
     let failed: Vec<&str> = thread::scope(|scope| {
         let check = &check;
         let threads = FAULTS.map(|row| (row.0, scope.spawn(move || check(row))));
+        // Bounded: each wait in `check` has a deadline.
         threads.into_iter().filter_map(|(name, thread)| thread.join().is_err().then_some(name)).collect()
     });
     assert!(failed.is_empty(), "{failed:?}");

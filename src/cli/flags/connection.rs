@@ -67,13 +67,13 @@ pub struct ConnectionArgs {
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub request_timeout: Option<std::time::Duration>,
     /// Do not ask the server to compress responses
-    #[arg(long, hide = true)]
+    #[arg(long)]
     pub disable_compression: bool,
-    /// Ignored: nothing is cached
-    #[arg(long, hide = true, value_name = "DIR")]
+    /// Accepted as by kubectl, and ignored: nothing is cached
+    #[arg(long, value_name = "DIR")]
     pub cache_dir: Option<PathBuf>,
-    /// Ignored: the server's version is always detected
-    #[arg(long, hide = true)]
+    /// Accepted as by kubectl, and ignored: the server's version is detected
+    #[arg(long)]
     pub match_server_version: bool,
 }
 

@@ -137,8 +137,14 @@ pub(crate) fn from_args(args: &ConnectionArgs) -> Connection {
 /// Returns the connection that the environment selects without any flag.
 pub(crate) fn from_environment() -> Connection {
     let list = std::env::var_os("KUBECONFIG").unwrap_or_default();
+    let mut paths: Vec<_> =
+        std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect();
+    if paths.is_empty() {
+        paths.extend(std::env::home_dir().map(|home| home.join(".kube").join("config")));
+    }
+
     Connection {
-        kubeconfig_list: std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect(),
+        kubeconfig_list: paths,
         proxies: ProxyVariables::read(directories::environment),
         ..Connection::default()
     }

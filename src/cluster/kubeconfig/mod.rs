@@ -1,16 +1,15 @@
 //! Selects a context's cluster and user from the kubeconfig, as kubectl does.
 
-mod files;
+pub(crate) mod files;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use kube::Config;
 use kube::config::{AuthInfo, Cluster, KubeconfigError, LoadDataError};
 use secrecy::ExposeSecret as _;
 use serde::Deserialize;
 
-pub use self::files::FileError;
-pub(crate) use self::files::Files;
+use self::files::{FileError, Files};
 use crate::connect::{ConnectError, Connection, ConnectionInfo, describe_error, parse_server};
 use crate::transport::{certificates_in, decode};
 
@@ -20,15 +19,6 @@ struct Context {
     cluster: String,
     user: String,
     namespace: String,
-}
-
-/// Returns the files to read: that of `--kubeconfig`, those in `KUBECONFIG`, or `~/.kube/config`.
-pub(crate) fn paths(flags: &Connection) -> Vec<PathBuf> {
-    match &flags.kubeconfig {
-        Some(path) => vec![path.clone()],
-        None if !flags.kubeconfig_list.is_empty() => flags.kubeconfig_list.clone(),
-        None => std::env::home_dir().iter().map(|home| home.join(".kube").join("config")).collect(),
-    }
 }
 
 /// Returns the client configuration for the context, cluster and user that the flags or the kubeconfig select.
@@ -77,7 +67,7 @@ pub(crate) fn select(files: &Files, flags: &Connection) -> Result<(Config, Conne
 }
 
 /// Returns a user. One that does not exist has no credentials.
-pub(crate) fn user(files: &Files, name: &str) -> Result<AuthInfo, FileError> {
+fn user(files: &Files, name: &str) -> Result<AuthInfo, FileError> {
     let Some((mut user, file)) = files.entry::<AuthInfo>("user", name)? else {
         return Ok(AuthInfo::default());
     };

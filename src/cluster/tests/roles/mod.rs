@@ -84,9 +84,9 @@ fn next_effect(effect: Option<&EffectKind>) -> Option<EffectKind> {
         Some(EffectKind::PatchPodGroupStatus { .. }) => EffectKind::DeletePod { pod, uid },
         Some(EffectKind::DeletePod { .. }) => EffectKind::Event(ObjectEvent {
             at: Time::ZERO,
-            type_: "Normal",
-            reason: "Scheduled",
-            action: "Binding",
+            type_: "Warning",
+            reason: "FailedScheduling",
+            action: "Scheduling",
             regarding: pod,
             related: None,
             note: String::new(),

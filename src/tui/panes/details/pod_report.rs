@@ -1,7 +1,7 @@
 //! The sections of a live pod's page that `kubectl describe` has too: its containers and its real Events.
 
 use schedscope_analysis::wording::counted;
-use schedscope_api::time::human_duration;
+use schedscope_api::time::format_age;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_cluster::list::{ContainerReport, ContainerState, Termination};
 
@@ -84,5 +84,5 @@ fn with_reason(state: &str, reason: &str) -> String {
 }
 
 fn ago(at: Time, cx: &Cx<'_>) -> String {
-    format!("{} ago", human_duration(cx.view.now.saturating_since(at)))
+    format!("{} ago", format_age(cx.view.now.saturating_since(at)))
 }
