@@ -1,7 +1,7 @@
 //! The ID token of a user with `auth-provider: oidc`.
 //!
-//! A provider may accept each refresh token only once, so whoever uses it has to save the next one. schedscope writes no
-//! kubeconfig, and never reads the refresh token. It runs kubectl, which saves both tokens, and reads the ID token again.
+//! A provider may accept each refresh token only once, so a program that uses it has to save the next one. schedscope writes
+//! no kubeconfig, and never uses the refresh token. It runs kubectl, which saves both tokens, and reads the ID token again.
 
 use std::collections::HashMap;
 use std::fmt;

@@ -312,6 +312,7 @@ impl Plain {
         if let Some(reason) = self.wait_for_reads(needs).await? {
             return Ok(Some(reason));
         }
+        self.print_updates()?;
         self.show(shown)?;
         Ok(None)
     }

@@ -316,4 +316,11 @@ fn the_details_of_a_pod_have_the_states_and_events_of_kubectl_describe() {
         !described.contains("OfAnEarlierPod") && !shown.contains("OfAnEarlierPod"),
         "{described}\n{shown}"
     );
+
+    // Printed text is not redrawn, so plain mode has to wait for the reads.
+    let mut plain = Command::schedscope();
+    plain.args(["live", "--plain", "--kubeconfig"]).arg(cluster.kubeconfig());
+    let printed =
+        String::from_utf8(plain.input("describe pod/web\nevents\nquit\n").output().unwrap().stdout).unwrap();
+    assert!(printed.contains("7 restarts") && printed.contains("OfAnEarlierPod"), "{printed}");
 }
