@@ -16,7 +16,7 @@ use crate::watch::{Collection, Event, Start, Watch};
 use crate::watched_object::WatchedObject;
 
 /// The pause between the lists of a user who may not watch.
-const POLL_INTERVAL: Duration = Duration::from_secs(20);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(20);
 /// The pause after a list that was forbidden or is not served.
 const DENIED_INTERVAL: Duration = Duration::from_secs(300);
 

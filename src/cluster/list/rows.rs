@@ -12,8 +12,9 @@ use schedscope_api::objects::{ObjectMeta, Pod};
 use schedscope_api::reported::{ObjectId, normalize_message};
 use schedscope_api::{NamespacedName, Time};
 
+use super::replica::POLL_INTERVAL;
 use super::requests::{self, Form, RequestError};
-use crate::watch::{Collection, Start, Watch};
+use crate::watch::{Collection, Event, Start, Watch};
 
 /// Maximum number of Events that are read. Any tenant can create more.
 const MAX_EVENTS: usize = 20_000;
@@ -145,7 +146,10 @@ pub(super) fn event_row(event: &Value) -> EventRow {
 }
 
 /// Tells when the rows of a resource have to be read again. Rows are printed by the server, or too many to keep.
-pub struct Changes(Watch);
+pub struct Changes {
+    watch: Watch,
+    is_failing: bool,
+}
 
 impl std::fmt::Debug for Changes {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -156,14 +160,17 @@ impl std::fmt::Debug for Changes {
 impl Changes {
     /// Starts to watch a resource of the core group, in a namespace or in all.
     pub async fn start(client: &Client, resource: &str, namespace: Option<&str>) -> Self {
-        let mut changes =
-            Self(Watch::new(client.clone(), Collection::new("v1", namespace, resource, ""), Start::Now));
+        let watch = Watch::new(client.clone(), Collection::new("v1", namespace, resource, ""), Start::Now);
+        let mut changes = Self { watch, is_failing: false };
         changes.next().await;
         changes
     }
 
-    /// Waits for a change. Each failure of the watch counts as one, since it may hide one.
+    /// Waits for a change. A watch that fails can hide one, so it is replaced by polling.
     pub async fn next(&mut self) {
-        self.0.next().await;
+        tokio::select! {
+            event = self.watch.next() => self.is_failing = matches!(event, Event::Failed(_)),
+            () = tokio::time::sleep(POLL_INTERVAL), if self.is_failing => {}
+        }
     }
 }
