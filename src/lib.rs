@@ -8,6 +8,10 @@
 //!
 //! `docs/development/architecture.md` in the repository describes the design and its invariants.
 
+// Only the benchmarks use it, but a dev-dependency cannot be optional.
+#[cfg(feature = "bench")]
+use criterion as _;
+
 // Public for the tests that check the documentation against `cli::command`.
 #[doc(hidden)]
 pub mod cli;

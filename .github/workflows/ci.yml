@@ -29,10 +29,13 @@ jobs:
           version=$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
           rustup toolchain install "$version" --profile minimal --component clippy,rustfmt --no-self-update
           rustup default "$version"
+      - uses: actions/setup-python@v5
+        with:
+          python-version-file: .python-version
       - uses: actions/setup-go@v5
         id: go
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           # The programs are cached instead of the much larger build cache.
           cache: false
       - uses: mamba-org/setup-micromamba@v2

@@ -57,6 +57,9 @@ jobs:
       - name: Install the tools for the static binary and the image
         if: runner.os == 'Linux'
         run: sudo apt-get update && sudo apt-get install -y buildah musl-tools
+      - uses: actions/setup-python@v5
+        with:
+          python-version-file: .python-version
       - name: Install Rust
         run: |
           rust=$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)

@@ -1,12 +1,13 @@
 //! Generates the bearer token and the kubeconfig for clients.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use rustls::crypto::ring;
+
+use schedscope_https::crypto;
 
 /// Returns a token of 128 secure random bits, or `None` if the system's random source fails.
 pub(super) fn token() -> Option<String> {
     let mut bytes = [0; 16];
-    ring::default_provider().secure_random.fill(&mut bytes).ok()?;
+    crypto::provider().secure_random.fill(&mut bytes).ok()?;
     Some(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 

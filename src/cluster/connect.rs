@@ -418,15 +418,12 @@ fn redacted_message(error: &(dyn std::error::Error + 'static)) -> Option<String>
     match error.downcast_ref() {
         Some(AuthError::AuthExecRun { out, .. }) => Some(format!("{PLUGIN} has failed ({})", out.status)),
         Some(AuthError::AuthExecParse(error)) => {
-            Some(format!("cannot parse the output of {PLUGIN}{}", line_and_column(error.location())))
+            let position = error.location().map(|at| format!(": line {}, column {}", at.line(), at.column()));
+            Some(format!("cannot parse the output of {PLUGIN}{}", position.unwrap_or_default()))
         }
         Some(AuthError::AuthExec(_)) => Some(format!("{PLUGIN} has failed")),
         _ => error.downcast_ref::<CredentialError>().map(ToString::to_string),
     }
-}
-
-fn line_and_column(location: Option<serde_saphyr::Location>) -> String {
-    location.map_or_else(String::new, |at| format!(": line {}, column {}", at.line(), at.column()))
 }
 
 #[cfg(test)]

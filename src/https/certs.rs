@@ -86,7 +86,7 @@ fn file_error(path: &Path, error: &dyn std::fmt::Display) -> CertError {
 }
 
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    Arc::new(crate::crypto::provider())
 }
 
 /// A reloadable serving certificate.

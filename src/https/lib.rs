@@ -14,6 +14,7 @@
 //! connections with it, within limits on their number and duration.
 
 pub mod certs;
+pub mod crypto;
 pub mod listener;
 pub mod policy;
 pub mod sni;

@@ -6,7 +6,6 @@
 use std::str::FromStr;
 
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::default_provider;
 use rustls::{CipherSuite, NamedGroup, ProtocolVersion, SupportedCipherSuite};
 
 /// The cipher suites that kube-scheduler accepts, with their values in the IANA registry.
@@ -96,7 +95,7 @@ impl TlsPolicy {
     /// Returns the algorithms that are both allowed and implemented, and logs those that are only allowed. A version
     /// without a cipher suite is not offered.
     pub(super) fn provider(&self) -> Result<CryptoProvider, PolicyError> {
-        let mut provider = default_provider();
+        let mut provider = crate::crypto::provider();
         let not_offered = |flag: &str, value: &dyn std::fmt::Display| {
             tracing::warn!(flag, %value, "The flag allows an algorithm that is not implemented, so it is not offered");
         };

@@ -397,8 +397,9 @@ impl Walker<'_> {
 
         let expansion = self.expansion;
         for index in 0..archive.len() {
-            let name = archive.name_for_index(index).unwrap_or_default();
-            let at = at.child(name);
+            let name =
+                archive.name_for_index(index).transpose().map_err(io::Error::other)?.unwrap_or_default();
+            let at = at.child(&name);
             let is_directory = name.ends_with(['/', '\\']);
             self.count(&at)?;
             if is_directory {

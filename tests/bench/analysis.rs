@@ -3,8 +3,6 @@
 //! If `SCHEDSCOPE_WORKLOAD` names a directory with `cluster.json` and `pending.json`, times each analysis on that
 //! cluster instead. See `production.rs`.
 
-#![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]
-
 mod production;
 
 use criterion::{BenchmarkId, Criterion, criterion_group};

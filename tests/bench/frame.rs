@@ -10,7 +10,6 @@
 //! short.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
-#![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]
 
 mod large;
 

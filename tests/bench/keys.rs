@@ -9,7 +9,7 @@
 //! reported.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
-#![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark may end at once")]
+#![expect(clippy::panic, reason = "a benchmark may end at once")]
 
 mod large;
 #[expect(dead_code, reason = "only the terminal uses it here")]

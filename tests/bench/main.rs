@@ -4,8 +4,6 @@
 //! The workloads are smaller versions of the best-known scheduler benchmarks. `tests/measure/compare.py`
 //! measures the full ones against kube-scheduler.
 
-#![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]
-
 mod workloads;
 
 use std::time::Duration;

@@ -8,7 +8,6 @@
 //! Without `--bench`, as under `cargo test`, the recording has only half a minute.
 
 #![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
-#![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]
 
 mod seeks;
 

@@ -199,7 +199,9 @@ impl Testbed {
         let key = PrivateKeyDer::from_pem_slice(signer.key.as_bytes()).unwrap();
         let key = rustls::crypto::ring::sign::any_supported_type(&key).unwrap();
         let identity = Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain.collect(), key)));
-        let tls = rustls::ServerConfig::builder().with_no_client_auth().with_cert_resolver(identity);
+        let tls = rustls::ServerConfig::builder_with_provider(Arc::new(schedscope_https::crypto::provider()));
+        let tls = tls.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
+        let tls = tls.with_cert_resolver(identity);
         let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(tls));
 
         let backend = port_in(self.backend.kubeconfig());

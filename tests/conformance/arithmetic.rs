@@ -121,7 +121,7 @@ fn sides(clause: &str) -> Option<Vec<Number>> {
             ">=" => left.value >= right.value,
             _ => false,
         };
-        sides.push(Some(right).filter(|_| holds)?);
+        sides.push(holds.then_some(right)?);
     }
     Some(sides)
 }

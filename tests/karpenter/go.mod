@@ -1,6 +1,6 @@
 module schedscope.dev/karpenter
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/go-logr/logr v1.4.3

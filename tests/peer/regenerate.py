@@ -2,7 +2,7 @@
 """Regenerates the stored answers of kube-scheduler, prints what changed, and repacks the archives that changed.
 
 An answer is kept if the oracle gives an equivalent one, so the random choices of kube-scheduler change no archive.
-Requires zstd, and Go unless the oracle is already built. docs/CONTRIBUTING.md has examples.
+Requires Go unless the oracle is already built. docs/CONTRIBUTING.md has examples.
 """
 
 import argparse
@@ -19,6 +19,7 @@ import sys
 import tarfile
 import tempfile
 import tomllib
+from compression import zstd
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path, PurePosixPath
 
@@ -55,8 +56,7 @@ class Archive:
 
     def __init__(self, path):
         self.path = path
-        packed = subprocess.run(["zstd", "-dc", path], stdout=subprocess.PIPE, check=True).stdout
-        with tarfile.open(fileobj=io.BytesIO(packed)) as tar:
+        with tarfile.open(path, "r:zst") as tar:
             self.stored = {item.name.removeprefix("./"): tar.extractfile(item).read() for item in tar if item.isfile()}
         self.files = dict(self.stored)
 
@@ -83,8 +83,7 @@ class Archive:
                 item = tarfile.TarInfo(path)
                 item.size = len(data)
                 tar.addfile(item, io.BytesIO(data))
-        result = subprocess.run(["zstd", "-19", "-c"], input=packed.getvalue(), stdout=subprocess.PIPE, check=True)
-        self.path.write_bytes(result.stdout)
+        self.path.write_bytes(zstd.compress(packed.getvalue(), level=19))
 
 
 @dataclasses.dataclass

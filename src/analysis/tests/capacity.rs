@@ -78,7 +78,7 @@ fn one_by_one(sandbox: &Sandbox, template: &dyn Fn(usize) -> String) -> BTreeMap
         if !pod.is_assigned() {
             break;
         }
-        *by_node.entry(pod.spec.node_name.clone()).or_default() += 1;
+        *by_node.entry(pod.spec.node_name).or_default() += 1;
     }
     by_node
 }

@@ -36,7 +36,7 @@ impl<'a> Yaml<'a> {
 
 fn is_text(style: ScalarStyle, tag: Option<&Tag>) -> bool {
     match tag {
-        None => style != ScalarStyle::Plain,
+        None => !matches!(style, ScalarStyle::Plain { .. }),
         Some(tag) => !matches!(tag.core_suffix(), Some("int" | "float" | "bool" | "null")),
     }
 }
@@ -51,16 +51,16 @@ impl<'a> Events<'a> for Yaml<'a> {
             };
 
             let (event, anchor) = match event {
-                Granit::Scalar(text, style, anchor, tag) if is_text(style, tag.as_deref()) => {
-                    (Event::Text(text), anchor)
+                Granit::Scalar { value, style, anchor_id, tag, .. } if is_text(style, tag.as_deref()) => {
+                    (Event::Text(value), anchor_id)
                 }
-                Granit::Scalar(text, _, anchor, _) => (Event::Plain(text), anchor),
-                Granit::MappingStart(_, anchor, _) => (Event::MapStart, anchor),
-                Granit::MappingEnd => (Event::MapEnd, 0),
-                Granit::SequenceStart(_, anchor, _) => (Event::SeqStart, anchor),
-                Granit::SequenceEnd => (Event::SeqEnd, 0),
-                Granit::Alias(id) => (Event::Alias(id), 0),
-                Granit::StreamEnd => return Ok(None),
+                Granit::Scalar { value, anchor_id, .. } => (Event::Plain(value), anchor_id),
+                Granit::MappingStart { anchor_id, .. } => (Event::MapStart, anchor_id),
+                Granit::MappingEnd { .. } => (Event::MapEnd, 0),
+                Granit::SequenceStart { anchor_id, .. } => (Event::SeqStart, anchor_id),
+                Granit::SequenceEnd { .. } => (Event::SeqEnd, 0),
+                Granit::Alias { anchor_id, .. } => (Event::Alias(anchor_id), 0),
+                Granit::StreamEnd { .. } => return Ok(None),
                 _ => continue,
             };
 

@@ -235,7 +235,7 @@ fn invalid_and_unresolvable_urls_are_reported() {
 }
 
 fn server_config(requires_client_cert: bool) -> ServerConfig {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(schedscope_https::crypto::provider());
     let certificate = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
     let key = PrivateKeyDer::from_pem_slice(SERVER_KEY.as_bytes()).unwrap();
     let builder = ServerConfig::builder_with_provider(Arc::clone(&provider));

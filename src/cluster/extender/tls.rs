@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use rustls::crypto::ring;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::sign::CertifiedKey;
@@ -63,7 +62,7 @@ fn settings(extender: &Extender) -> Result<TlsConfig, TlsProblem> {
 
     let is_unchecked = tls.insecure || extender.enable_https && !has_authority;
     let mut config = TlsConfig::builder()
-        .unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()))
+        .unversioned_rustls_crypto_provider(Arc::new(schedscope_https::crypto::provider()))
         .root_certs(RootCerts::PlatformVerifier)
         .disable_verification(is_unchecked);
 
@@ -111,7 +110,8 @@ fn client_certificate(certificate: &[u8], key: &[u8]) -> Result<ClientCert, TlsP
     // The HTTP client does not check that the key matches the certificate.
     let der = PrivateKeyDer::from_pem_slice(key).map_err(|error| bad_key(&error))?;
     let chain_der = chain.iter().map(|certificate| certificate.der().to_vec().into()).collect();
-    CertifiedKey::from_der(chain_der, der, &ring::default_provider()).map_err(|error| bad_key(&error))?;
+    CertifiedKey::from_der(chain_der, der, &schedscope_https::crypto::provider())
+        .map_err(|error| bad_key(&error))?;
     let key = PrivateKey::from_pem(key).map_err(|error| bad_key(&error))?;
     Ok(ClientCert::new_with_certs(&chain, key))
 }

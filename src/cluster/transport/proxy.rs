@@ -59,7 +59,8 @@ fn is_excluded(server: &Uri, no_proxy: &str) -> bool {
         let name = name.trim_matches(['[', ']']).trim_start_matches('*');
 
         let is_parent = name.strip_prefix('.').is_some_and(|domain| domain.eq_ignore_ascii_case(host));
-        let is_match = Matcher::builder().all("http://proxy").no(name).build().intercept(server).is_none();
+        let is_match =
+            Matcher::builder().all("http://proxy").no(name).build_lossy().intercept(server).is_none();
         entry == "*" || is_match && !is_parent && (only_port.is_empty() || only_port.parse() == Ok(port))
     })
 }

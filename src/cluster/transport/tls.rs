@@ -13,7 +13,7 @@ use kube::client::ConfigExt as _;
 use kube::config::AuthInfo;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
+use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
@@ -56,7 +56,7 @@ fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>>
 }
 
 pub(super) fn client_config(config: &Config) -> Result<ClientConfig, BoxError> {
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(schedscope_https::crypto::provider());
     let has_authorities = config.root_cert.is_some() || config.root_cert_file.is_some();
 
     let mut tls = if has_authorities && !config.accept_invalid_certs {

@@ -48,7 +48,7 @@ pub(crate) enum EditorError {
 /// An edit that was not applied.
 #[derive(Debug)]
 pub(crate) struct Unapplied {
-    pub error: EditorError,
+    pub error: Box<EditorError>,
     /// The file with the user's changes, if there are any.
     pub kept: Option<PathBuf>,
 }
@@ -56,12 +56,12 @@ pub(crate) struct Unapplied {
 impl Unapplied {
     /// Whether the user has canceled the edit, and has not lost anything.
     pub(crate) const fn is_canceled(&self) -> bool {
-        self.kept.is_none() && matches!(self.error, EditorError::Unchanged | EditorError::Empty)
+        self.kept.is_none() && matches!(*self.error, EditorError::Unchanged | EditorError::Empty)
     }
 
     /// Returns the signal that requested the console to exit, if any.
     pub(crate) const fn signal(&self) -> Option<i32> {
-        match self.error {
+        match *self.error {
             EditorError::Program(ProgramError::Terminated(number)) => Some(number),
             _ => None,
         }
@@ -70,7 +70,7 @@ impl Unapplied {
 
 impl From<EditorError> for Unapplied {
     fn from(error: EditorError) -> Self {
-        Self { error, kept: None }
+        Self { error: Box::new(error), kept: None }
     }
 }
 
@@ -128,7 +128,7 @@ impl Editor {
             Err(error) => error.kind() != io::ErrorKind::NotFound,
         };
         self.path.disable_cleanup(has_changes);
-        Err(Unapplied { error, kept: has_changes.then(|| self.path.to_path_buf()) })
+        Err(Unapplied { error: Box::new(error), kept: has_changes.then(|| self.path.to_path_buf()) })
     }
 
     async fn edit(

@@ -2,8 +2,6 @@ module schedscope.dev/peer
 
 go 1.27.0
 
-toolchain go1.27.3
-
 require (
 	github.com/go-logr/logr v1.4.4
 	k8s.io/api v0.38.0-rc.0

@@ -248,7 +248,7 @@ fn of_pods(report: &WhatIfReport) -> BTreeMap<WorkloadName, Problem> {
         let workload =
             WorkloadName { kind: rejection.workload.kind.clone(), key: rejection.workload.key.clone() };
         let is_unsafe = !short.contains(units.of(&workload)) || unavailable_webhook(rejection).is_some();
-        add(&workload, ProblemCause::Rejected(rejection.error.cause().to_string()), is_unsafe);
+        add(&workload, ProblemCause::Rejected(rejection.error.cause()), is_unsafe);
     }
 
     let displaces_pods = report.displaces_pods();
