@@ -18,6 +18,8 @@ pub mod run;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+// Only main.rs uses it. `cargo test` does not build that file, and would report an unused dependency.
+use mimalloc as _;
 use schedscope_api::manifest::{FileOptions, Loader, ManifestErrors, Source};
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Object, ObjectStore, Time, Uid};
