@@ -126,8 +126,8 @@ impl Read for TarStream<'_> {
 
 /// The number of bytes that have been read from a zip archive, and the number that may be.
 ///
-/// A valid archive is read about once. With false end records or overlapping files, the zip crate reads the same bytes
-/// again and again.
+/// A valid archive is read about once. False end records or overlapping files can make the zip crate read the same
+/// bytes again and again.
 pub(super) struct ReadQuota {
     pub read: Cell<u64>,
     pub max: Cell<u64>,

@@ -199,9 +199,11 @@ fn a_zip_archive_that_would_be_read_many_times_is_rejected() {
         [b"PK\x05\x06\0\0\0\0".to_vec(), counts, place, vec![0; 2]].concat()
     };
     let false_ends = [b"PK\x03\x04".to_vec(), vec![0; 26], end(1, 46, 1).repeat(5_000)].concat();
-    assert_eq!(load_stdin(&false_ends).unwrap_err(), format!("standard input: {REASON}"));
+    // The zip crate rules out all of these records in one pass, within the quota.
+    let no_index = "invalid Zip archive: No CDFH found";
+    assert_eq!(load_stdin(&false_ends).unwrap_err(), format!("standard input: {no_index}"));
     let nested = load_stdin(zip(&[("inner.zip", &false_ends)])).unwrap();
-    assert_eq!(notes(&nested, false), [format!("skipped inner.zip: cannot be read: {REASON}")]);
+    assert_eq!(notes(&nested, false), [format!("skipped inner.zip: cannot be read: {no_index}")]);
 
     let numbers: Vec<String> = (0..2_000_u64).map(|n| n.pow(5).to_string()).collect();
     let single = zip(&[("000", numbers.join("\n"))]);
