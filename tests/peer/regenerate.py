@@ -83,7 +83,8 @@ class Archive:
                 item = tarfile.TarInfo(path)
                 item.size = len(data)
                 tar.addfile(item, io.BytesIO(data))
-        self.path.write_bytes(zstd.compress(packed.getvalue(), level=19))
+        options = {zstd.CompressionParameter.compression_level: 19, zstd.CompressionParameter.checksum_flag: 1}
+        self.path.write_bytes(zstd.compress(packed.getvalue(), options=options))
 
 
 @dataclasses.dataclass
