@@ -59,8 +59,12 @@ fn serve_writes_nothing_beside_kube_scheduler_and_resumes_without_it() {
     let flags = ["--leader-elect=false"];
     let mut rival = ServeProcess::spawn(controlplane(), &["kube-scheduler"], &cluster.kubeconfig(), &flags);
     (0..3).for_each(|i| schedule(&cluster, &format!("contested-{i}")));
-    proxy.release();
-    wait_for_with("the metric reports it", || is_standing_down(&served, &cluster), || served.log());
+    let has_lost_the_races = || {
+        // The last binding can reach the proxy after the rival's has succeeded.
+        proxy.release();
+        is_standing_down(&served, &cluster)
+    };
+    wait_for_with("the metric reports it", has_lost_the_races, || served.log());
     assert!(served.log().contains("another scheduler bound default/contested-"), "{}", served.log());
 
     // A pod that fits nowhere does not wait for a scheduler.
