@@ -200,7 +200,7 @@ fn a_zip_archive_that_would_be_read_many_times_is_rejected() {
     };
     let false_ends = [b"PK\x03\x04".to_vec(), vec![0; 26], end(1, 46, 1).repeat(5_000)].concat();
     // The zip crate rules out all of these records in one pass, within the quota.
-    let no_index = "invalid Zip archive: No CDFH found";
+    let no_index = "the zip archive is truncated or damaged; create it again";
     assert_eq!(load_stdin(&false_ends).unwrap_err(), format!("standard input: {no_index}"));
     let nested = load_stdin(zip(&[("inner.zip", &false_ends)])).unwrap();
     assert_eq!(notes(&nested, false), [format!("skipped inner.zip: cannot be read: {no_index}")]);

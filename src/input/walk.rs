@@ -12,6 +12,7 @@ use schedscope_api::manifest::Source;
 use schedscope_api::transcript::{Findings, Transcript};
 use schedscope_files::InputBudget;
 use zip::ZipArchive;
+use zip::result::ZipError;
 
 use super::content::{self, Format, HEAD_SIZE};
 use super::error::{InputError, SkipReason};
@@ -393,7 +394,13 @@ impl Walker<'_> {
         self.budget.check(quota.read.get()).map_err(io::Error::from)?;
         quota.check()?;
         quota.max.set(max);
-        let mut archive = archive.map_err(io::Error::other)?;
+        let mut archive = archive.map_err(|error| match error {
+            // The library's message names a record of the format by its abbreviation.
+            ZipError::InvalidArchive(_) => {
+                io::Error::other("the zip archive is truncated or damaged; create it again")
+            }
+            error => io::Error::other(error),
+        })?;
 
         let expansion = self.expansion;
         for index in 0..archive.len() {
