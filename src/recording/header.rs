@@ -20,7 +20,7 @@ use crate::inventory::RecordedInventory;
 /// The version of the format that is written and read.
 pub const FORMAT_VERSION: u64 = 7;
 /// The oldest format version that can be read.
-pub(crate) const OLDEST_FORMAT_VERSION: u64 = 4;
+pub(crate) const OLDEST_FORMAT_VERSION: u64 = 1;
 /// The version of the component digests. Digests of a different version are not compared.
 pub const DIGEST_VERSION: u64 = 1;
 /// The prefix of the first line of every recording.

@@ -52,6 +52,7 @@ pub mod lazy;
 mod lossless_json;
 mod mark;
 mod mask;
+mod migration;
 mod placeholders;
 mod reader;
 mod record;

@@ -16,6 +16,7 @@ use super::checksum::{Chain, Mismatch};
 use super::decode::{self, DecodeError, Line};
 use super::frames::{FrameError, FrameReader, ZSTD_MAGIC};
 use super::header::{FORMAT_VERSION, Header, MAGIC, OLDEST_FORMAT_VERSION};
+use super::migration;
 use super::record::{InputGroupKind, Record};
 use super::snapshot::{Gap, RecordedSnapshot};
 
@@ -549,7 +550,7 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
 
     lines.chain = chain;
     lines.advance(line.end + 1);
-    Ok(header)
+    Ok(migration::header(header))
 }
 
 fn unknown_format_error(text: &[u8]) -> ReadError {

@@ -47,6 +47,7 @@ mod same_answer;
 mod security;
 mod shells;
 mod sources;
+mod stored_data;
 mod vocabulary;
 mod whatif;
 mod whatif_prediction;

@@ -153,13 +153,13 @@ fn missing_swapped_or_repeated_lines_are_detected() {
 
 #[test]
 fn other_formats_and_unrelated_files_are_distinguished_from_corruption() {
-    for format in [3, 8] {
+    for format in [0, 8] {
         let line =
             format!(r#"{{"schedscope":"recording","format":{format},"seal":"of another kind"}}"#) + "\n";
         let error = RecordingReader::new(line.as_bytes()).unwrap_err();
         assert_eq!(
             error.to_string(),
-            format!("its format version is {format}, but this binary supports only 4 to 7")
+            format!("its format version is {format}, but this binary supports only 1 to 7")
         );
     }
     for text in [
