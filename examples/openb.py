@@ -23,7 +23,7 @@ MILLI_GPUS = "example.com/milli-gpu"
 def read(path, columns):
     """Returns the rows of a CSV file that must have these columns."""
     try:
-        with open(path, newline="", encoding="utf-8") as file:
+        with open(path, newline="", encoding="utf-8-sig") as file:
             reader = csv.DictReader(file)
             missing = [column for column in columns if column not in (reader.fieldnames or [])]
             if missing:

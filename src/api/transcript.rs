@@ -40,7 +40,7 @@ pub enum Noise {
     Message,
     /// An error message of kubectl.
     Error,
-    /// A shell prompt or a heading, which starts the output of another command.
+    /// A shell prompt, a heading or a Markdown fence, which starts the output of another command.
     Heading,
     /// The start of a container's log.
     LogStart,
@@ -59,9 +59,9 @@ impl Noise {
             Some(Self::LogStart)
         } else if starts_with(ERROR_PREFIXES) {
             Some(Self::Error)
-        } else if starts_with(MESSAGE_PREFIXES) || is_klog(line) {
+        } else if starts_with(MESSAGE_PREFIXES) || is_klog(line) || is_helm_log(line) {
             Some(Self::Message)
-        } else if line.starts_with(b"===") || is_prompt(line) {
+        } else if starts_with(&["===", "```"]) || is_prompt(line) {
             Some(Self::Heading)
         } else {
             None
@@ -73,6 +73,12 @@ impl Noise {
 fn is_klog(line: &[u8]) -> bool {
     matches!(line, [b'I' | b'W' | b'E' | b'F', a, b, c, d, b' ', _, _, b':', ..]
         if [a, b, c, d].iter().all(|digit| digit.is_ascii_digit()))
+}
+
+/// Returns whether a line is from the log of `helm --debug`: `install.go:225: [debug] ...`, or `level=DEBUG msg=...`.
+fn is_helm_log(line: &[u8]) -> bool {
+    let first_word = line.split(|byte| *byte == b' ').next().unwrap_or_default();
+    first_word == b"level=DEBUG" || find(first_word, b".go:").is_some() && find(line, b" [debug] ").is_some()
 }
 
 /// Returns whether a line is a shell prompt or a shell trace that runs kubectl: `me@host:~$ kubectl get pods`.
@@ -221,21 +227,32 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// Reserves memory for an input of about `size` bytes, so that the text is not copied as it grows. If that much
-    /// is not available, the text grows as needed.
-    pub fn expecting(size: u64) -> Self {
-        let mut text = Vec::new();
-        _ = text.try_reserve_exact(usize::try_from(size).unwrap_or(0));
-        Self { text, ..Self::default() }
+    /// Returns a whole text without the lines that are no part of a manifest. One with an error of kubectl or with a
+    /// container log stays as it is, because objects may be missing.
+    pub fn manifests_of(text: String) -> String {
+        let mut transcript = Self::default();
+        transcript.push(text.as_bytes());
+
+        let (manifests, findings) = transcript.finish();
+        if findings == Findings::default() { String::from_utf8(manifests).unwrap_or(text) } else { text }
+    }
+
+    /// Reserves memory for `size` bytes in total, so that the text is not copied as it grows. If that much is not
+    /// available, the text grows as needed.
+    pub fn reserve(&mut self, size: u64) {
+        let size = usize::try_from(size).unwrap_or(0);
+        _ = self.text.try_reserve_exact(size.saturating_sub(self.text.len()));
+    }
+
+    /// Makes room for the next `length` bytes of input. Returns false if there is not enough memory.
+    pub fn make_room(&mut self, length: usize) -> bool {
+        // Doubling would reserve far more than the size limit of the input.
+        let has_room = self.text.capacity() - self.text.len() >= length;
+        has_room || self.text.try_reserve_exact(length.max(self.text.len() / 4)).is_ok()
     }
 
     /// Appends input, which may end anywhere in a line.
     pub fn push(&mut self, input: &[u8]) {
-        if self.text.capacity() - self.text.len() < input.len() {
-            // Doubling would reserve far more than the size limit of the input.
-            self.text.reserve_exact(input.len().max(self.text.len() / 4));
-        }
-
         let mut start = 0;
         for end in memchr::memchr_iter(b'\n', input) {
             self.text.extend_from_slice(input.get(start..end).unwrap_or_default());

@@ -136,14 +136,7 @@ fn secrets(url: &str) -> impl Iterator<Item = Range<usize>> + use<> {
 }
 
 fn redact(url: &str) -> String {
-    let mut redacted = String::new();
-    let mut from = 0;
-    for secret in secrets(url) {
-        redacted.push_str(url.get(from..secret.start).unwrap_or_default());
-        redacted.push_str(REDACTED);
-        from = secret.end;
-    }
-    redacted + url.get(from..).unwrap_or_default()
+    replace_secrets(url, secrets(url).collect()).into_owned()
 }
 
 /// Returns the byte range after the slash that ends the authority of the first HTTP URL in a word.
@@ -176,26 +169,73 @@ fn secrets_of_word(word: &str) -> Vec<Range<usize>> {
     }
 }
 
-/// Replaces each byte of the credentials and the HTTP path of every URL in free text by `*`. Byte offsets into the text
-/// remain valid.
+/// Returns the byte ranges to mask in free text, in no order. They can overlap.
+fn secrets_of_text(text: &str) -> Vec<Range<usize>> {
+    // The scheduler compares two messages in each failed cycle, and hardly any has a URL.
+    if !text.bytes().any(|byte| matches!(byte, b'?' | b'@' | b'\\')) && !text.contains("://") {
+        return Vec::new();
+    }
+
+    let mut secrets = Vec::new();
+    let mut start = 0;
+    for word in text.split(|c: char| c.is_ascii_whitespace() || c == '"') {
+        secrets
+            .extend(secrets_of_word(word).into_iter().map(|secret| start + secret.start..start + secret.end));
+        start += word.len() + 1;
+    }
+    secrets
+}
+
+/// Replaces each run of secret bytes by `***`, which does not reveal its length.
+fn replace_secrets(text: &str, mut secrets: Vec<Range<usize>>) -> Cow<'_, str> {
+    secrets.retain(|secret| !secret.is_empty());
+    if secrets.is_empty() {
+        return Cow::Borrowed(text);
+    }
+    secrets.sort_by_key(|secret| secret.start);
+
+    let mut masked = String::new();
+    let mut end = None;
+    for secret in secrets {
+        if end.is_none_or(|end| end < secret.start) {
+            masked.push_str(text.get(end.unwrap_or(0)..secret.start).unwrap_or_default());
+            masked.push_str(REDACTED);
+        }
+        end = end.max(Some(secret.end));
+    }
+    Cow::Owned(masked + text.get(end.unwrap_or(0)..).unwrap_or_default())
+}
+
+/// Masks the credentials and the HTTP path of every URL in free text. A password becomes `***`. The rest keeps its length,
+/// by which the scheduler still notices most changes of a message.
 ///
 /// A URL is a word, delimited by white space or double quotes, that contains `://`, `user:password@` or a
 /// `?key=value` query.
 pub fn mask_urls(text: &str) -> Cow<'_, str> {
-    let mut masked = Cow::Borrowed(text);
-    // The scheduler compares two messages in each failed cycle, and hardly any has a URL.
-    if !text.bytes().any(|byte| matches!(byte, b'?' | b'@' | b'\\')) && !text.contains("://") {
+    let masked = mask_urls_in_place(text);
+    if matches!(masked, Cow::Borrowed(_)) {
         return masked;
     }
 
-    let mut start = 0;
-    for word in text.split(|c: char| c.is_ascii_whitespace() || c == '"') {
-        for secret in secrets_of_word(word) {
-            masked
-                .to_mut()
-                .replace_range(start + secret.start..start + secret.end, &"*".repeat(secret.len()));
-        }
-        start += word.len() + 1;
+    let ends = masked.match_indices("*@").map(|(at, _)| at + 1);
+    let passwords = ends.filter_map(|end| Some(masked.get(..end)?.trim_end_matches('*').len()..end));
+    Cow::Owned(replace_secrets(&masked, passwords.collect()).into_owned())
+}
+
+/// Like [`mask_urls`], for a value that is one URL even if it has spaces. Returns `None` if nothing in it is secret.
+pub fn mask_url(value: &str) -> Option<String> {
+    match replace_secrets(value, secrets_of_word(value)) {
+        Cow::Borrowed(_) => None,
+        Cow::Owned(masked) => Some(masked),
+    }
+}
+
+/// Like [`mask_urls`], with one `*` for each byte, so that the position of an error in the text remains valid.
+pub(crate) fn mask_urls_in_place(text: &str) -> Cow<'_, str> {
+    let mut masked = Cow::Borrowed(text);
+    for secret in secrets_of_text(text) {
+        let stars = "*".repeat(secret.len());
+        masked.to_mut().replace_range(secret, &stars);
     }
     masked
 }
@@ -236,9 +276,16 @@ mod tests {
     }
 
     #[test]
-    fn masking_keeps_the_length_and_the_surrounding_text() {
+    fn masking_hides_the_length_of_a_password() {
+        for text in ["see smb://u:p@h/x.", "see smb://u:a-long-password@h/x."] {
+            assert_eq!(mask_urls(text), "see smb://u:***@h/x.");
+        }
+    }
+
+    #[test]
+    fn masking_in_place_keeps_the_length_and_the_surrounding_text() {
         assert_eq!(
-            mask_urls(r#"{urlPrefix: "http://u:päss@h/x", filterVerb: f?t=12 } why?"#),
+            mask_urls_in_place(r#"{urlPrefix: "http://u:päss@h/x", filterVerb: f?t=12 } why?"#),
             r#"{urlPrefix: "http://u:*****@h/*", filterVerb: f?**** } why?"#
         );
     }
@@ -251,7 +298,7 @@ mod tests {
                 r#"Post "https://h:8443/***************": EOF"#,
             ),
             (r"https:\/\/h\/MARK7", r"https:\/\/h\/*****"),
-            (r"https:\\/\\/u:pw@h\\/ä\\/b", r"https:\\/\\/u:**@h\\/******"),
+            (r"https:\\/\\/u:pw@h\\/ä\\/b", r"https:\\/\\/u:***@h\\/******"),
             ("url=HTTP://h/a@b/c", "url=HTTP://h/*****"),
             ("https://h/ https://h unix:///run/a.sock", "https://h/ https://h unix:///run/a.sock"),
         ] {
@@ -265,7 +312,7 @@ mod tests {
     fn a_proxy_without_a_scheme_is_masked_and_an_image_is_not() {
         assert_eq!(
             mask_urls("proxy u:pw@h:1 image app:1.2@sha256:0a"),
-            "proxy u:**@h:1 image app:1.2@sha256:0a"
+            "proxy u:***@h:1 image app:1.2@sha256:0a"
         );
     }
 

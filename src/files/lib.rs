@@ -12,10 +12,12 @@
 //! assert!(budget.read(file.as_slice()).is_err());
 //! ```
 //!
-//! A [`BaseDirectory`] resolves the paths in a scenario or a configuration. [`secret_file`] creates the files that hold
-//! keys and cluster data.
+//! A [`BaseDirectory`] resolves the paths in a scenario or a configuration. [`text`] decodes a user's files, and an
+//! [`Output`] writes one.
 
+mod output;
 pub mod secret_file;
+pub mod text;
 
 use std::cell::Cell;
 use std::fs::File;
@@ -23,6 +25,12 @@ use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 
 use schedscope_api::manifest::limits::max_input_mib;
+
+pub use output::{FileWriter, Output, StagedFile, growing_file};
+
+/// The size beyond which the buffer of a stream gets the whole budget at once. Growing in steps needs the old and the new
+/// buffer together, which is nearly twice the limit. Pages that are never written take no memory.
+pub const LARGE_STREAM: usize = 64 << 20;
 
 /// An input is larger than `--max-input-size`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -109,13 +117,50 @@ impl InputBudget {
         self.read_in_blocks(file, size)
     }
 
+    /// Reads a stream as [text].
+    ///
+    /// # Errors
+    /// Returns the stream's error, [`InputTooLarge`] or [`text::NotText`].
+    pub fn read_text(&self, reader: impl Read) -> io::Result<String> {
+        text::checked(self.read(text::decoded(reader))?)
+    }
+
+    /// Like [`Self::read_file`], as [text].
+    ///
+    /// # Errors
+    /// See [`Self::read_text`].
+    pub fn read_text_file(&self, path: &Path) -> io::Result<String> {
+        let file = File::open(path)?;
+        let size = file.metadata()?.len();
+        self.check(size)?;
+        text::checked(self.read_in_blocks(text::decoded(file), size)?)
+    }
+
+    /// Returns the error for a stream that does not fit in memory, of which `n_read` bytes are read and not yet deducted.
+    /// It skips through the `rest`, because more memory would not help if the limit is exceeded too.
+    pub fn out_of_memory(&self, n_read: u64, rest: impl Read) -> io::Error {
+        let n_skipped = io::copy(&mut rest.take(self.remaining.get().saturating_add(1)), &mut io::sink());
+        match self.check(n_read.saturating_add(n_skipped.unwrap_or(0))) {
+            Ok(()) => io::ErrorKind::OutOfMemory.into(),
+            Err(error) => error.into(),
+        }
+    }
+
     /// Grows the buffer itself: `read_to_end` would double its capacity past the limit.
     fn read_in_blocks(&self, mut reader: impl Read, expected_size: u64) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         loop {
             // The extra byte shows whether the input ends within the block.
             let block = (bytes.len() as u64).max(expected_size).max(4096).min(self.remaining.get()) + 1;
-            bytes.try_reserve_exact(usize::try_from(block).unwrap_or(usize::MAX))?;
+            if bytes.len() >= LARGE_STREAM {
+                // With a limit that exceeds the machine's memory, the buffer keeps growing in steps.
+                let _ =
+                    bytes.try_reserve_exact(usize::try_from(self.remaining.get() + 1).unwrap_or(usize::MAX));
+            }
+            if bytes.try_reserve_exact(usize::try_from(block).unwrap_or(usize::MAX)).is_err() {
+                return Err(self.out_of_memory(0, reader));
+            }
+
             let length = reader.by_ref().take(block).read_to_end(&mut bytes)? as u64;
             self.spend(length)?;
             if length < block {
@@ -133,13 +178,13 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     InputBudget::default().read_file(path)
 }
 
-/// Reads a regular UTF-8 file of at most `--max-input-size`. A pipe or a device is not opened, since that may block.
+/// Reads a regular [text] file of at most `--max-input-size`. A pipe or a device is not opened, since that may block.
 ///
 /// # Errors
-/// Returns an error if the file cannot be read, is not a regular file, is too large or is not UTF-8.
+/// Returns an error if the file cannot be read, is not a regular file, is too large or is not text.
 pub fn read_regular_text(path: &Path) -> io::Result<String> {
     require_regular_file(path)?;
-    String::from_utf8(read(path)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    InputBudget::default().read_text_file(path)
 }
 
 /// Returns what `Command::new` needs to start a program. On Windows, it finds no `.cmd` or `.bat` file by itself.

@@ -5,7 +5,6 @@
 //! It is verified per request rather than in the handshake, so that an invalid one results in a 401.
 
 use std::fs;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -18,6 +17,8 @@ use rustls::server::{ClientHello, ResolvesServerCert, VerifierBuilderError, WebP
 use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme};
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
+
+use schedscope_files::Output;
 
 use crate::policy::{PolicyError, TlsPolicy};
 
@@ -166,8 +167,14 @@ fn load_or_generate(dir: &Path) -> Result<[PathBuf; 2], CertError> {
     if !(cert_file.exists() && key_file.exists()) {
         let (cert, key) = generate_pair("127.0.0.1")?;
         fs::create_dir_all(dir).map_err(|error| file_error(dir, &error))?;
-        write(&cert_file, &cert, fs::OpenOptions::new())?;
-        write(&key_file, &key, schedscope_files::secret_file::options())?;
+
+        // A certificate must not stay beside the key of another.
+        let write = || {
+            let cert = Output::new(&cert_file).public().replacing(true).stage(cert)?;
+            Output::new(&key_file).replacing(true).write(key)?;
+            cert.commit()
+        };
+        write().map_err(generate_error)?;
     }
     Ok([cert_file, key_file])
 }
@@ -208,11 +215,6 @@ pub fn server_config(
 /// Builds a `CertifiedKey`, checking that the key matches the certificate.
 fn certified_key((certs, key): Pair) -> Result<CertifiedKey, CertError> {
     CertifiedKey::from_der(certs, key, &provider()).map_err(|error| CertError::Unusable(error.to_string()))
-}
-
-fn write(path: &Path, text: &str, mut options: fs::OpenOptions) -> Result<(), CertError> {
-    let file = options.create(true).truncate(true).write(true).open(path);
-    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(|error| file_error(path, &error))
 }
 
 type Pair = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);

@@ -1,6 +1,7 @@
 //! Recognizes a file by its first bytes, so that logs and other large files are skipped without being read.
 
 use schedscope_api::transcript::Noise;
+use schedscope_files::text::decode_head;
 use schedscope_recording::MAGIC as RECORDING_MAGIC;
 
 use super::error::SkipReason;
@@ -44,16 +45,6 @@ impl Format {
     }
 }
 
-/// Returns the code units of text that starts with a UTF-16 byte order mark.
-pub(super) fn utf16_units(bytes: &[u8]) -> Option<Vec<u16>> {
-    let (unit, rest): (fn([u8; 2]) -> u16, _) = match bytes {
-        [0xff, 0xfe, rest @ ..] => (u16::from_le_bytes, rest),
-        [0xfe, 0xff, rest @ ..] => (u16::from_be_bytes, rest),
-        _ => return None,
-    };
-    Some(rest.as_chunks::<2>().0.iter().map(|pair| unit(*pair)).collect())
-}
-
 /// Returns the last component of a path.
 pub(super) fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
@@ -91,11 +82,8 @@ pub(super) fn skip_reason(path: &str, head: &[u8]) -> Option<SkipReason> {
         return Some(SkipReason::Kustomization);
     }
 
-    let text = match utf16_units(head) {
-        Some(units) => String::from_utf16_lossy(&units).into(),
-        None => String::from_utf8_lossy(head),
-    };
-    let text = text.trim_start_matches('\u{feff}');
+    let text = decode_head(head);
+    let text = text.as_str();
     let start = skip_preamble(text);
     let first_line = start.lines().next().unwrap_or_default();
 
@@ -148,9 +136,7 @@ pub(super) fn damage(kind: &str, head: &[u8]) -> Option<SkipReason> {
         Format::Plain if head.starts_with(b"version https://git-lfs.") => {
             "it is a Git LFS pointer. Fetch the file with: git lfs pull".to_owned()
         }
-        Format::Plain if head.contains(&0) && utf16_units(head).is_none() => {
-            "it contains NUL bytes".to_owned()
-        }
+        Format::Plain if decode_head(head).contains('\0') => "it contains NUL bytes".to_owned(),
         _ => return None,
     };
     Some(SkipReason::Damaged(reason))

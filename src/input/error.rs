@@ -4,6 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use schedscope_api::transcript::RequestError;
+use schedscope_files::text::NotText;
 use schedscope_recording::ReadError;
 
 /// What to do about text that only describes objects.
@@ -33,12 +34,12 @@ pub enum InputError {
         reason: SkipReason,
     },
     /// The input is not valid text.
-    #[error("{name}: not UTF-8 text, at byte {offset}")]
+    #[error("{name}: {error}")]
     NotText {
         /// The name of the input.
         name: String,
-        /// The 0-based offset of the first byte that is not valid UTF-8.
-        offset: usize,
+        /// Where it is invalid.
+        error: NotText,
     },
     /// A directory was given where a file is required.
     #[error("{}: is a directory, but a file is required", .0.display())]

@@ -57,14 +57,14 @@ pub use report::FileReport;
 /// Returns an error if the path is a directory or cannot be read.
 pub fn read_file(path: &Path) -> Result<Source, InputError> {
     let budget = InputBudget::default();
-    let (name, bytes) = if walk::is_stdin(path) {
-        (walk::STDIN_NAME.to_owned(), budget.read(io::stdin().lock()))
+    let (name, text) = if walk::is_stdin(path) {
+        (walk::STDIN_NAME.to_owned(), budget.read_text(io::stdin().lock()))
     } else if path.is_dir() {
         return Err(InputError::IsDirectory(path.to_owned()));
     } else {
-        (path.display().to_string(), budget.read_file(path))
+        (path.display().to_string(), budget.read_text_file(path))
     };
-    Ok(Source { text: text(bytes, &name)?, name })
+    Ok(Source { text: text.map_err(|error| InputError::from_io(&name, error))?, name })
 }
 
 /// Reads the files that a scenario or a lesson names: regular files below its directory, with one size budget.
@@ -87,15 +87,7 @@ impl ConfinedReader {
     /// Returns an error if the file is not a regular file below the directory, cannot be read, is too large
     /// or is not text.
     pub fn read(&self, name: &str) -> Result<String, InputError> {
-        text(self.directory.resolve(name).and_then(|path| self.budget.read_file(&path)), name)
-    }
-}
-
-fn text(bytes: io::Result<Vec<u8>>, name: &str) -> Result<String, InputError> {
-    let bytes = bytes.map_err(|error| InputError::from_io(name, error))?;
-    let not_text = |offset| InputError::NotText { name: name.to_owned(), offset };
-    match content::utf16_units(&bytes) {
-        Some(units) => String::from_utf16(&units).map_err(|_| not_text(0)),
-        None => String::from_utf8(bytes).map_err(|error| not_text(error.utf8_error().valid_up_to())),
+        let text = self.directory.resolve(name).and_then(|path| self.budget.read_text_file(&path));
+        text.map_err(|error| InputError::from_io(name, error))
     }
 }

@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 
 use schedscope_api::manifest::Source;
 use schedscope_api::transcript::{Findings, Transcript};
-use schedscope_files::InputBudget;
+use schedscope_files::text::{decode_head, decoded};
+use schedscope_files::{InputBudget, LARGE_STREAM};
 use zip::ZipArchive;
 use zip::result::ZipError;
 
@@ -437,19 +438,13 @@ impl Walker<'_> {
             Some(reason) => return Err(Failure::Skip(reason)),
             None => {}
         }
-        let not_text = |offset| InputError::NotText { name: at.name.clone(), offset };
-        let (bytes, findings) = if content::utf16_units(head.get(..2).unwrap_or_default()).is_some() {
-            let bytes = self.budget.read(whole)?;
-            let units = content::utf16_units(&bytes).unwrap_or_default();
-            self.budget.refund(bytes.len() as u64);
-            drop(bytes);
-            self.filter(&mut String::from_utf16_lossy(&units).as_bytes(), 0)?
-        } else {
-            self.filter(whole, size)?
-        };
+
+        let (bytes, findings) = self.filter(&mut decoded(whole), size)?;
         let text = match String::from_utf8(bytes) {
             Ok(text) => text,
-            Err(error) if at.is_named => return Err(not_text(error.utf8_error().valid_up_to()).into()),
+            Err(error) if at.is_named => {
+                return Err(InputError::NotText { name: at.name.clone(), error: error.into() }.into());
+            }
             // A comment or an annotation in another encoding must not hide the objects of the file.
             Err(error) => {
                 let text = String::from_utf8_lossy(error.as_bytes()).into_owned();
@@ -463,7 +458,7 @@ impl Walker<'_> {
         if at.is_named
             && text.trim().is_empty()
             && findings.errors.is_empty()
-            && let Some(reason) = pasted::recognize(&at.path, &String::from_utf8_lossy(head))
+            && let Some(reason) = pasted::recognize(&at.path, &decode_head(head))
         {
             return Err(Failure::Skip(reason));
         }
@@ -481,7 +476,12 @@ impl Walker<'_> {
 
     /// Reads text to its end, without the container logs and messages in it.
     fn filter(&self, text: &mut dyn Read, size: u64) -> io::Result<(Vec<u8>, Findings)> {
-        let mut transcript = Transcript::expecting(size.min(self.budget.remaining()));
+        // The limit is checked after each block.
+        let max_size = self.budget.remaining().saturating_add(BLOCK_SIZE as u64);
+        let mut transcript = Transcript::default();
+        transcript.reserve(size.min(max_size));
+        let mut may_reserve = true;
+
         let mut block = vec![0; BLOCK_SIZE];
         loop {
             let length = text.read(&mut block)?;
@@ -489,6 +489,15 @@ impl Walker<'_> {
                 self.budget.spend(transcript.size() as u64)?;
                 return Ok(transcript.finish());
             }
+
+            if may_reserve && transcript.size() >= LARGE_STREAM && transcript.size() as u64 >= size {
+                may_reserve = false;
+                transcript.reserve(max_size);
+            }
+            if !transcript.make_room(length) {
+                return Err(self.budget.out_of_memory((transcript.size() + length) as u64, text));
+            }
+
             transcript.push(block.get(..length).unwrap_or_default());
             self.budget.check(transcript.size() as u64)?;
         }

@@ -40,6 +40,7 @@ mod checksum;
 pub mod comparison;
 mod decisions;
 mod decode;
+pub mod dump_file;
 mod encode;
 mod encoder;
 mod frames;

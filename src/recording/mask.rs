@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use schedscope_api::objects::{EVICTION_ANNOTATIONS, Labels, ObjectMeta, OpaqueDeviceConfiguration, Pod};
 use schedscope_api::time::parse_human_duration;
+use schedscope_api::url::mask_url;
 use schedscope_api::{Object, Str, Url};
 use schedscope_scheduler::framework::extender::{ExtenderResponse, first_value};
 
@@ -80,13 +81,22 @@ impl Masking {
         // Only kubelets and controllers read it.
         let masks_restart_policy = matches!(object, Object::Pod(pod) if pod.spec.restart_policy.is_some());
         let masks_urls = has_url_credentials(object);
+        let masked_handle = match object {
+            Object::PersistentVolume(volume) => volume
+                .spec
+                .csi
+                .as_ref()
+                .and_then(|csi| mask_volume_handle(&csi.volume_handle, &mut self.placeholders)),
+            _ => None,
+        };
 
         if !(masks_annotations
             || masks_volumes
             || masks_parameters
             || masks_template
             || masks_restart_policy
-            || masks_urls)
+            || masks_urls
+            || masked_handle.is_some())
         {
             return Cow::Borrowed(object);
         }
@@ -103,6 +113,12 @@ impl Masking {
         }
         if masks_urls {
             redact_urls(&mut object);
+        }
+        if let Some(handle) = masked_handle
+            && let Object::PersistentVolume(volume) = &mut object
+            && let Some(csi) = &mut Arc::make_mut(volume).spec.csi
+        {
+            csi.volume_handle = handle.into();
         }
         if masks_restart_policy && let Object::Pod(pod) = &mut object {
             Arc::make_mut(pod).spec.restart_policy = None.into();
@@ -191,6 +207,14 @@ fn retain_response_fields(response: &mut Value) {
         Value::Array(scores) => scores.iter_mut().for_each(retain_response_fields),
         _ => {}
     }
+}
+
+/// Returns a CSI volume's handle without the credentials of the URL in it, or `None` if it has none. The limits of a node
+/// count distinct handles, so a placeholder keeps those apart that differ only in what is hidden.
+pub(crate) fn mask_volume_handle(handle: &str, placeholders: &mut Placeholders) -> Option<String> {
+    let masked = mask_url(handle)?;
+    let (address, _) = masked.split_once('#').unwrap_or((&masked, ""));
+    Some(format!("{address}#{}", placeholders.of(handle)))
 }
 
 /// The fields of volume sources that hold a URL.

@@ -92,9 +92,10 @@ pub enum CommandError {
     #[error("this session is not being recorded")]
     NotRecording,
     #[error(transparent)]
-    CreateRecording(#[from] RecorderError),
-    #[error("{file}: {source}")]
-    WriteRecording { file: Str, source: RecorderError },
+    Recording(#[from] RecorderError),
+    /// A file cannot be written. The error names it.
+    #[error(transparent)]
+    File(#[from] std::io::Error),
     #[error("canceled: nothing was saved to {file}")]
     SaveCanceled { file: Str },
     #[error("cannot export the session: {0}")]

@@ -1,6 +1,6 @@
 //! Starts, stops and saves recordings while a session runs.
 
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
@@ -8,9 +8,8 @@ use schedscope_api::Str;
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::save::SavedHistory;
 use schedscope_debugger::{Debugger, Target};
-use schedscope_recording::recorder::{
-    InputLog, Recorder, RecorderError, RecorderOptions, RecorderStatus, create_file, remove_partial_file,
-};
+use schedscope_files::Output;
+use schedscope_recording::recorder::{InputLog, Recorder, RecorderError, RecorderOptions, RecorderStatus};
 use schedscope_recording::{Compression, DIGEST_VERSION, Header, Masking};
 use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_scheduler::Scheduler;
@@ -91,13 +90,11 @@ impl RecordingControl {
         }
         log.detach().finish(scheduler, RECORDING_STOPPED);
         let file = self.file.clone();
-        match self.recorder.take().map(Recorder::finish).transpose() {
-            Ok(stats) => Ok(Reply::RecordingStopped { file, n_inputs: stats.map(|stats| stats.inputs) }),
-            Err(source) => Err(CommandError::WriteRecording { file, source }),
-        }
+        let stats = self.recorder.take().map(Recorder::finish).transpose()?;
+        Ok(Reply::RecordingStopped { file, n_inputs: stats.map(|stats| stats.inputs) })
     }
 
-    /// Saves all branches as a recording. Removes the file unless it is complete.
+    /// Saves all branches as a recording.
     pub(crate) fn save(
         &self,
         debugger: &Debugger,
@@ -107,29 +104,26 @@ impl RecordingControl {
         let path = self.path(to)?;
         let history = SavedHistory::of_session(debugger).ok_or(CommandError::NoHistory)?;
 
-        let (recorder, log) = self.create(&path, history.start())?;
+        let staged = Output::new(&path).begin()?;
+        let compression = Compression::from_file_name(&path.to_string_lossy());
+        let (recorder, log) = self.start_at(history.start(), Box::new(staged.writer()?), compression)?;
         let written = history.write(log);
-        let stats = recorder.finish_while(|| written != Err(Canceled) && job.check().is_ok());
 
         let file = file_name(&path);
-        match stats.inspect_err(|_| remove_partial_file(&path)) {
-            Ok(stats) => {
-                Ok(Reply::Saved { file, n_inputs: stats.inputs, n_branches: written.unwrap_or_default() })
-            }
-            Err(RecorderError::Canceled) => Err(CommandError::SaveCanceled { file }),
-            Err(source) => Err(CommandError::WriteRecording { file, source }),
-        }
+        let stats = match recorder.finish_while(|| written != Err(Canceled) && job.check().is_ok()) {
+            Err(RecorderError::Canceled) => return Err(CommandError::SaveCanceled { file }),
+            result => result?,
+        };
+        staged.commit()?;
+        Ok(Reply::Saved { file, n_inputs: stats.inputs, n_branches: written.unwrap_or_default() })
     }
 
     /// Returns the whole of the current branch as a file would have it, without touching a disk.
     pub(crate) fn in_memory(&self, debugger: &Debugger) -> Result<RecordedSession, CommandError> {
         let history = SavedHistory::of_current_branch(debugger).ok_or(CommandError::NoHistory)?;
-        let start = history.start();
-        let (header, options) = self.settings(start, Compression::Zstd)?;
 
         let memory = SharedBytes::default();
-        let (recorder, mut log) = Recorder::start(Box::new(memory.clone()), &header, options)?;
-        log.resume(start.now(), start.scheduler(), None);
+        let (recorder, log) = self.start_at(history.start(), Box::new(memory.clone()), Compression::Zstd)?;
         history.write(log).map_err(|Canceled| CommandError::Canceled)?;
         recorder.finish()?;
 
@@ -138,7 +132,7 @@ impl RecordingControl {
             .map_err(|error| CommandError::Export(error.to_string()))
     }
 
-    /// Saves a recording that was read from a file. Removes the new file unless it is complete.
+    /// Saves a recording that was read from a file.
     pub(crate) fn save_copy(
         &self,
         recorded: &RecordedSession,
@@ -148,14 +142,10 @@ impl RecordingControl {
         let path = self.path(to)?;
         let file = file_name(&path);
 
-        let sink = BufWriter::new(create_file(&path)?);
-        let written = recorded.write(sink, Compression::from_file_name(&file), job);
-        match written.inspect_err(|_| remove_partial_file(&path)) {
-            Ok(n_inputs) => Ok(Reply::Saved { file, n_inputs, n_branches: recorded.branches.len() }),
+        let compression = Compression::from_file_name(&file);
+        match Output::new(path).write_with(|sink| recorded.write(sink, compression, job)) {
             Err(_) if job.has_stopped() => Err(CommandError::SaveCanceled { file }),
-            Err(error) => {
-                Err(CommandError::WriteRecording { file, source: RecorderError::Write(error.to_string()) })
-            }
+            written => Ok(Reply::Saved { file, n_inputs: written?, n_branches: recorded.branches.len() }),
         }
     }
 
@@ -170,6 +160,19 @@ impl RecordingControl {
     fn create(&self, path: &Path, start: &Target) -> Result<(Recorder, InputLog), CommandError> {
         let (header, options) = self.settings(start, Compression::from_file_name(&path.to_string_lossy()))?;
         Ok(Recorder::create_from(path, &header, options, start.now(), start.scheduler())?)
+    }
+
+    /// Starts a recording with the state of `start`.
+    fn start_at(
+        &self,
+        start: &Target,
+        sink: Box<dyn Write + Send>,
+        compression: Compression,
+    ) -> Result<(Recorder, InputLog), CommandError> {
+        let (header, options) = self.settings(start, compression)?;
+        let (recorder, mut log) = Recorder::start(sink, &header, options)?;
+        log.resume(start.now(), start.scheduler(), None);
+        Ok((recorder, log))
     }
 
     fn settings(

@@ -9,7 +9,6 @@ use std::mem::{Discriminant, discriminant};
 use std::time::Duration;
 
 use ratatui::layout::Rect;
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Lines, Stdin, Take};
 
 use schedscope_api::Kind;
 use schedscope_cluster::absence::Absence;
@@ -18,7 +17,8 @@ use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_sandbox::edit::EditTarget;
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{
-    LiveCommand, Need, NoticeLevel, RunState, SessionCommand, SessionHandle, SessionView, WhatIfStatus,
+    AnalysisCommand, LiveCommand, Need, NoticeLevel, RunState, SessionCommand, SessionHandle, SessionView,
+    WhatIfStatus,
 };
 
 use crate::action::{Action, Context};
@@ -44,9 +44,11 @@ use crate::widgets::text::clean;
 use crate::{chrome, input, login};
 
 mod cycles;
+mod input_lines;
 mod writes;
 
 pub use cycles::CycleLines;
+use input_lines::InputLines;
 use writes::WriteLines;
 
 /// Width at which panes are rendered, large enough that sentences do not wrap.
@@ -78,7 +80,7 @@ pub(crate) async fn run(
     }
     let signals = Signals::new()?;
     let printed = Printed::new(shell.view());
-    let input = BufReader::new(tokio::io::stdin()).take(MAX_LINE_BYTES).lines();
+    let input = InputLines::default();
     let writes = WriteLines(session.take_write_reports());
 
     let mut plain = Plain {
@@ -105,15 +107,12 @@ pub(crate) async fn run(
     Ok(reason)
 }
 
-/// Maximum length of a command line in bytes, including its line break.
-const MAX_LINE_BYTES: u64 = 1 << 20;
-
 struct Plain {
     shell: Shell,
     session: SessionHandle,
     log: LogRing,
     signals: Signals,
-    input: Lines<Take<BufReader<Stdin>>>,
+    input: InputLines,
     writes: WriteLines,
     printed: Printed,
     is_interactive: bool,
@@ -168,15 +167,13 @@ impl Plain {
             let reason = tokio::select! {
                 biased;
                 signal = self.signals.next() => self.handle_signal(signal).await?,
-                line = self.input.next_line() => match line? {
-                    Some(_) if self.input.get_mut().limit() == 0 => return Err(TuiError::LineTooLong),
+                line = self.input.next() => match line? {
                     Some(line) => {
                         self.has_input_ended = false;
                         self.session.record_presence();
-                        self.input.get_mut().set_limit(MAX_LINE_BYTES);
 
                         let n_errors = self.shell.n_errors();
-                        let reason = self.handle_line(typed_text(&line).trim()).await?;
+                        let reason = self.handle_line(typed_text(line.trim_end()).trim()).await?;
                         self.n_failed += usize::from(self.shell.n_errors() > n_errors);
                         reason
                     }
@@ -466,6 +463,8 @@ impl Plain {
         // At a prompt, the user can enter `pause` instead of waiting for a condition that never holds.
         let awaits_pause =
             !self.is_interactive && matches!(command, SessionCommand::Debug(DebugCommand::RunTo(_)));
+        let is_what_if = matches!(command, SessionCommand::Analyze(AnalysisCommand::WhatIf(_)));
+        let earlier_what_if = self.session.view().what_if.as_ref().map(|it| it.number);
         let awaits_check = command == SessionCommand::Live(LiveCommand::PreflightCheck);
 
         if !self.session.send(command) {
@@ -474,7 +473,7 @@ impl Plain {
         }
 
         // A command is complete only after its run-to-outcome has paused and its what-if or search has finished.
-        self.wait_until(|view| {
+        let reason = self.wait_until(|view| {
             let is_simulating =
                 matches!(&view.what_if, Some(what_if) if matches!(what_if.status, WhatIfStatus::Running(_)));
             let is_seeking = view.replay.as_ref().is_some_and(|replay| replay.is_seeking);
@@ -487,7 +486,13 @@ impl Plain {
                 awaits_check && view.live.as_ref().is_some_and(|live| live.operator.preflight.is_none());
             view.n_processed >= number && !is_checking && !is_running && !is_simulating && !is_seeking
         })
-        .await
+        .await?;
+
+        // A what-if that is refused has its error in a dialog, which the shell does not count.
+        let what_if = self.session.view().what_if.clone().filter(|it| Some(it.number) != earlier_what_if);
+        let has_failed = what_if.is_some_and(|it| matches!(it.status, WhatIfStatus::Failed(_)));
+        self.n_failed += usize::from(is_what_if && has_failed);
+        Ok(reason)
     }
 
     /// Waits for a view that satisfies `is_complete`, and prints the progress of jobs meanwhile.

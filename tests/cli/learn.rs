@@ -84,3 +84,36 @@ fn learn_without_a_terminal_suggests_plain_mode() {
     assert_eq!(done.code, 2);
     assert!(done.stderr.contains("--plain"), "{}", done.stderr);
 }
+
+const PROGRESS: &str = "state/schedscope/progress.json";
+
+#[test]
+fn two_consoles_keep_each_others_progress() {
+    let dir = TestDir::with(&[("first.toml", LESSON), ("second.toml", LESSON), ("c.yaml", CLUSTER)]);
+    let script = "mkfifo answers; cat answers | \"$0\" learn --plain first.toml";
+    let mut command = Command::new("sh");
+    command.args(["-c", script]).arg(crate::support::process::program()).current_dir(dir.path());
+    let first = command.env("XDG_STATE_HOME", dir.path().join("state")).spawn().unwrap();
+    first.wait_for_line("the first lesson is open", |line| line.contains("Where?"));
+
+    dir.learn(&["--plain", "second.toml"], "answer a\n");
+    dir.write("answers", "answer a\n");
+    first.wait();
+
+    let progress = std::fs::read_to_string(dir.path().join(PROGRESS)).unwrap();
+    assert!(progress.contains("\"first\"") && progress.contains("\"second\""), "{progress}");
+}
+
+#[test]
+fn a_progress_file_that_cannot_be_parsed_is_reported_and_kept() {
+    let dir = TestDir::with(&[
+        ("first.toml", LESSON),
+        ("c.yaml", CLUSTER),
+        (PROGRESS, "{\"lessons\": {\"filter\""),
+    ]);
+
+    let done = dir.learn(&["--plain", "first.toml"], "answer a\n");
+
+    assert!(done.stdout.contains("cannot save progress: repair or remove"), "{done:?}");
+    assert_eq!(std::fs::read_to_string(dir.path().join(PROGRESS)).unwrap(), "{\"lessons\": {\"filter\"");
+}

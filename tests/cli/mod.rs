@@ -48,11 +48,13 @@ mod security;
 mod shells;
 mod sources;
 mod stored_data;
+mod user_files;
 mod vocabulary;
 mod whatif;
 mod whatif_prediction;
 mod whatif_rollout;
 mod whatif_version;
+mod writers;
 
 use std::path::{Path, PathBuf};
 use std::process::Output;

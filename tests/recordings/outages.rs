@@ -24,7 +24,7 @@ fn recorded_outages(cluster: &Cluster) -> Vec<Outage> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("a.rec");
     cluster.flight.close(cluster.now, cluster.engine.scheduler());
-    cluster.flight.save(&path, &JobHandle::default()).unwrap();
+    cluster.flight.save(schedscope_files::Output::new(&path), &JobHandle::default()).unwrap();
 
     let mut outages = Vec::new();
     for record in records(&std::fs::read(path).unwrap()) {

@@ -93,11 +93,11 @@ fn existing_file_is_not_overwritten() {
     let path = directory.path().join("a.rec");
     std::fs::write(&path, "mine").unwrap();
     let error = Recorder::create(&path, &header(), RecorderOptions::default()).unwrap_err();
-    assert!(matches!(error, RecorderError::Exists { .. }));
+    assert!(matches!(error, RecorderError::File(error) if error.kind() == std::io::ErrorKind::AlreadyExists));
     assert_eq!(std::fs::read_to_string(&path).unwrap(), "mine");
     let elsewhere = directory.path().join("no/a.rec");
     let error = Recorder::create(&elsewhere, &header(), RecorderOptions::default()).unwrap_err();
-    assert!(matches!(error, RecorderError::Create { .. }));
+    assert!(matches!(error, RecorderError::File(error) if error.kind() == std::io::ErrorKind::NotFound));
 }
 
 #[cfg(unix)]

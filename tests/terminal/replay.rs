@@ -68,6 +68,6 @@ fn the_screen_is_exported_as_an_image_that_replaces_no_file() {
     terminal.send(&*command).wait_text("exported the screen");
     let image = std::fs::read_to_string(&file).unwrap();
     assert!(image.contains("<svg") && image.contains("activeQ") && !image.contains(":export"), "{image}");
-    terminal.send(&*command).wait_text("cannot export the screen");
+    terminal.send(&*command).wait_text("already exists");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), image);
 }

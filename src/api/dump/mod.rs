@@ -32,6 +32,8 @@ pub const DUMP_API_VERSION: &str = "schedscope.dev/v1";
 pub const DUMP_KIND: &str = "ClusterDump";
 /// The field in which a `List` has that object. kubectl ignores it there, but fails on an item of an unknown kind.
 pub const DUMP_FIELD: &str = "clusterDump";
+/// The field of the empty `List` with which a YAML dump ends.
+pub const DUMP_END_FIELD: &str = "clusterDumpEnd";
 
 /// The objects of a cluster at one point in time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -91,6 +93,13 @@ impl ObjectList {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DumpMetadata {
+    /// Whether the dump is incomplete without a [`DUMP_END_FIELD`]. This is first, so that no truncation loses it and
+    /// keeps another field.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_end_marker: bool,
+    /// The kinds that have a file in the archive of the dump. A copy of its directory may lack some.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub kinds_with_files: BTreeSet<String>,
     /// The API server's `gitVersion`, unless the user may not read it.
     pub server_version: Option<String>,
     /// The older version that the API server emulates, such as `1.34`.
@@ -202,7 +211,11 @@ impl DumpMetadata {
             }
 
             let is_listed_elsewhere = *inventory.coverage(&resource.kind) == Coverage::Listed;
+            let has_lost_file = self.kinds_with_files.contains(&resource.kind) && !is_listed_elsewhere;
             let coverage = match outcome {
+                ListOutcome::Listed | ListOutcome::ListedInNamespace { .. } if has_lost_file => {
+                    Coverage::Unavailable
+                }
                 ListOutcome::Listed | ListOutcome::NotServed => Coverage::Listed,
                 ListOutcome::ListedInNamespace { namespace } => {
                     Coverage::Namespaces(BTreeSet::from([Str::from(namespace.as_str())]))

@@ -65,7 +65,7 @@ fn pod_keeps_what_explains_its_state_and_nothing_that_can_hold_a_secret() {
             ],
         },
         "status": {
-            "conditions": [{"type": "Ready", "status": "False", "message": "https://u:******@example.test/****** is down"}],
+            "conditions": [{"type": "Ready", "status": "False", "message": "https://u:***@example.test/****** is down"}],
             "containerStatuses": [{
                 "name": "c",
                 "state": {"waiting": {"reason": "CrashLoopBackOff"}},

@@ -5,7 +5,7 @@ use std::fmt;
 use unicode_width::UnicodeWidthChar;
 
 use crate::hidden::is_hidden;
-use crate::url::mask_urls;
+use crate::url::{mask_urls, mask_urls_in_place};
 
 /// Maximum number of errors stored. Further errors are only counted.
 const MAX_ERRORS: usize = 20;
@@ -87,7 +87,7 @@ impl Place {
         let column = 1 + left.chars().filter(|c| *c != '\u{feff}').count();
 
         // The line is masked as a whole, because the location may be inside a URL.
-        let masked = mask_urls(text.get(line_start..offset + right.len()).unwrap_or_default());
+        let masked = mask_urls_in_place(text.get(line_start..offset + right.len()).unwrap_or_default());
         let masked = mask_private_keys(&masked);
         let masked = mask_continued_key(before.get(..line_start).unwrap_or_default(), masked);
         let (left, right) = masked.split_at_checked(left.len()).unwrap_or_default();

@@ -184,6 +184,8 @@ pub(super) enum Item {
     ServerVersion(Box<(String, Option<String>)>),
     /// The object that describes a dump of `schedscope dump`.
     Dump(Box<DumpMetadata>),
+    /// The marker with which a YAML dump ends.
+    DumpEnd,
     /// A kubeconfig.
     Kubeconfig,
     /// A scheduler configuration, with the ConfigMap and key that hold it, if any.

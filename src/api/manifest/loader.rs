@@ -10,6 +10,7 @@ use rustc_hash::FxBuildHasher;
 
 use super::capture_time::CaptureTime;
 use super::coverage::CoverageEvidence;
+use super::dump_ends::DumpEnds;
 use super::error::{ManifestError, ManifestErrors, Segment, path_text};
 use super::interner::Interner;
 use super::item::{
@@ -219,6 +220,7 @@ pub struct Loader {
     objects: Objects,
     coverage: CoverageEvidence,
     capture_time: CaptureTime,
+    dump_ends: DumpEnds,
     autoscalers: Vec<Autoscaler>,
     interner: RefCell<Interner>,
     worker: Option<Worker>,
@@ -318,6 +320,10 @@ impl Loader {
             let context = Context { source, file, origin };
 
             for item in document.items {
+                if matches!(&item, Item::Dump(metadata) if metadata.has_end_marker) {
+                    self.dump_ends.start(&source.name);
+                }
+
                 if file.ignores_settings && item.is_setting() {
                     has_ignored_settings = true;
                 } else {
@@ -453,6 +459,7 @@ impl Loader {
             }
             Item::Scheduler(scheduler) => self.add_scheduler(*scheduler),
             Item::Dump(metadata) => self.add_dump(*metadata),
+            Item::DumpEnd => self.dump_ends.end(file),
             Item::ServerVersion(versions) => inventory.set_server_version(versions.0, versions.1),
             Item::Configuration { location, text } => {
                 self.add_configuration(file, location.map(|it| *it), text)
@@ -593,7 +600,8 @@ impl Loader {
         let Self {
             options,
             mut loaded,
-            errors,
+            mut errors,
+            dump_ends,
             objects,
             coverage,
             capture_time,
@@ -602,6 +610,7 @@ impl Loader {
             mut unnamed_invalid,
             ..
         } = self;
+        dump_ends.errors().for_each(|error| errors.add(|| error));
         if errors.total > 0 {
             return Err(errors);
         }

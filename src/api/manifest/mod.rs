@@ -16,6 +16,7 @@ mod capture_time;
 mod coverage;
 mod decode;
 mod document;
+mod dump_ends;
 mod error;
 mod event;
 mod facts;

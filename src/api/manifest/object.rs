@@ -13,7 +13,9 @@ use super::{autoscalers, facts, observations, validation};
 use crate::conversion::{Conversion, ConversionError, api_group};
 use crate::custom_workloads::{Classified, classify};
 use crate::dump::removed_facts::{NO_READINESS_PROBE, lacks_readiness_probe};
-use crate::dump::{DUMP_API_VERSION, DUMP_FIELD, DUMP_KIND, DumpMetadata, PLACEHOLDER_ANNOTATION};
+use crate::dump::{
+    DUMP_API_VERSION, DUMP_END_FIELD, DUMP_FIELD, DUMP_KIND, DumpMetadata, PLACEHOLDER_ANNOTATION,
+};
 use crate::names::default_prefix;
 use crate::objects::ObjectMeta;
 use crate::template_digest::{RECORDED_FIELD, TemplateDigest};
@@ -353,6 +355,10 @@ impl<'t> ObjectReader<'t, '_> {
 
         if let Some(metadata) = get(self.nodes, root, DUMP_FIELD) {
             self.read_other(metadata, DUMP_API_VERSION, DUMP_KIND, into);
+        }
+
+        if get(self.nodes, root, DUMP_END_FIELD).is_some() {
+            into.items.push(Item::DumpEnd);
         }
 
         let is_last_page = self.text(root, &["metadata", "continue"]).is_none();

@@ -437,18 +437,18 @@ impl<'a> Builder<'a> {
         Ok(())
     }
 
-    /// Resolves the merge key `<<` by adding the keys of the referenced mappings that this mapping lacks.
+    /// Resolves the merge key `<<` as kubectl does: it overrides the keys before it, and the keys after it override it.
+    /// Within a list of mappings, the first has precedence.
     fn merge(&mut self, map: usize) {
         let declared: Vec<(usize, usize)> = entries(&self.nodes, map).collect();
         let value_at = |index: usize| self.nodes.get(index).map(|node| &node.value);
         let is_merge = |key: usize| matches!(value_at(key), Some(Value::Plain(text)) if text == "<<");
-        let mut merged: Vec<(usize, usize)> =
-            declared.iter().copied().filter(|(key, _)| !is_merge(*key)).collect();
-        let mut names: FxHashSet<Option<&str>> = merged.iter().map(|(key, _)| self.text(*key)).collect();
 
+        let mut assigned = Vec::new();
         let mut invalid = None;
         for (key, value) in declared {
             if !is_merge(key) {
+                assigned.push((key, value));
                 continue;
             }
 
@@ -463,14 +463,13 @@ impl<'a> Builder<'a> {
                 continue;
             }
 
-            for source in sources {
-                for (key, value) in entries(&self.nodes, source) {
-                    if names.insert(self.text(key)) {
-                        merged.push((key, value));
-                    }
-                }
-            }
+            assigned.extend(sources.into_iter().rev().flat_map(|source| entries(&self.nodes, source)));
         }
+
+        let mut names: FxHashSet<Option<&str>> = FxHashSet::default();
+        let mut merged: Vec<(usize, usize)> =
+            assigned.into_iter().rev().filter(|(key, _)| names.insert(self.text(*key))).collect();
+        merged.reverse();
 
         // The entries are copied to new positions, so the indices in them must be shifted.
         let mut tail = Vec::new();
@@ -502,6 +501,10 @@ pub(super) fn duplicate(nodes: &[Node<'_>], map: usize) -> Option<(String, usize
     for (position, (key, _)) in entries(nodes, map).enumerate() {
         let (Value::Text(text) | Value::Plain(text)) = &nodes.get(key)?.value else { return None };
         let text: &str = text;
+        if text == "<<" {
+            continue;
+        }
+
         let mut is_duplicate = first.iter().take(position).any(|earlier| *earlier == text);
         match first.get_mut(position) {
             Some(slot) => *slot = text,

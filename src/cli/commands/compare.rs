@@ -1,7 +1,6 @@
 //! `schedscope compare`: runs one cluster, recording or scenario under several configurations.
 
 use std::collections::BTreeSet;
-use std::io::Write as _;
 use std::iter::once;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,9 +14,9 @@ use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
 use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome, Warnings, cluster_warnings};
 use schedscope_api::inventory::{InputPart, Inventory};
 use schedscope_api::{Duration, Object, ObjectStore, SelectedVersion, Str};
+use schedscope_files::Output;
 use schedscope_recording::Compression;
 use schedscope_recording::comparison::{RunResult, WorkloadDifference, read_run};
-use schedscope_recording::recorder::new_file;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::store::SandboxApi;
@@ -417,11 +416,10 @@ fn compare_recording(
 
 /// Runs a rerun, and writes its recording to a new file.
 fn save(rerun: &Rerun<'_>, version: SelectedVersion, path: &Path) -> anyhow::Result<FinishedRerun> {
-    let context = || format!("--record: {}", path.display());
     let (recording, finished) =
         rerun.record(Some(version), Compression::from_file_name(&path.to_string_lossy()))?;
 
-    new_file(path).with_context(context)?.write_all(&recording).with_context(context)?;
+    Output::new(path).write(recording).context("--record")?;
     Ok(finished)
 }
 

@@ -10,10 +10,9 @@ use schedscope_api::dump::{ClusterDump, DUMP_FIELD, dump_of_state, make_creatabl
 use schedscope_api::inventory::InputPart;
 use schedscope_api::manifest::Source;
 use schedscope_api::summary::counted;
-use schedscope_recording::recorder::{new_file, remove_partial_file};
+use schedscope_files::Output;
+use schedscope_recording::dump_file::{MetadataPlace, mask_volume_handles, write_yaml};
 use schedscope_recording::{DUMP_REDACTION_NOTICE, REDACTION_NOTICE, is_masked, redact_dump};
-use schedscope_scheduler::config::view::yaml_documents;
-use serde_json::json;
 
 use crate::cli::exit_code;
 use crate::cli::flags::{ConnectionArgs, output_path};
@@ -65,15 +64,6 @@ enum Format {
     TarZstd,
 }
 
-/// Where a single file has the `ClusterDump` object.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum MetadataPlace {
-    /// Among the other objects.
-    Item,
-    /// In a field of a `List`, so that kubectl can apply the file.
-    ListField,
-}
-
 impl Format {
     fn of(path: &Path, place: MetadataPlace) -> anyhow::Result<Self> {
         let suffixes = [
@@ -93,12 +83,11 @@ impl Format {
     }
 
     fn write(self, dump: &ClusterDump, out: &mut dyn Write) -> io::Result<()> {
-        let metadata = dump.metadata.to_manifest();
-        let items = dump.lists.iter().flat_map(|list| &list.items);
-
         match self {
             Self::Json(place) => {
-                let metadata = metadata.to_string();
+                let metadata = dump.metadata.to_manifest().to_string();
+                let items = dump.lists.iter().flat_map(|list| &list.items);
+
                 write!(out, r#"{{"apiVersion":"v1","kind":"List","#)?;
                 if place == MetadataPlace::ListField {
                     write!(out, r#""{DUMP_FIELD}":{},"#, visible_json(&metadata))?;
@@ -111,19 +100,7 @@ impl Format {
                 }
                 writeln!(out, "\n]}}")?;
             }
-            Self::Yaml(place) => {
-                let metadata = match place {
-                    MetadataPlace::Item => metadata,
-                    MetadataPlace::ListField => {
-                        json!({"apiVersion": "v1", "kind": "List", DUMP_FIELD: metadata, "items": []})
-                    }
-                };
-                for object in
-                    std::iter::once(Ok(metadata)).chain(items.map(|item| serde_json::from_str(item)))
-                {
-                    write!(out, "---\n{}", yaml_documents([object?]).map_err(io::Error::other)?)?;
-                }
-            }
+            Self::Yaml(place) => write_yaml(dump, place, out)?,
             Self::Tar => {
                 let mut archive = tar::Builder::new(&mut *out);
                 for Source { name, text } in files(dump) {
@@ -175,6 +152,7 @@ pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
     let gaps = permission_notes(&dump.metadata).into_iter().chain(failure_notes(&dump.metadata));
     let gaps: Vec<String> = gaps.chain(unread_configuration_notes(&dump.metadata.schedulers)).collect();
 
+    mask_volume_handles(&mut dump).context("masking the dump")?;
     if args.redact {
         let annotations: Vec<&str> = program.registry.annotations().collect();
         dump = redact_dump(&dump, &annotations).context("redacting the dump")?;
@@ -184,14 +162,13 @@ pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
     }
 
     let destination = if is_stdout { "standard output".to_owned() } else { path.display().to_string() };
-    let written = if is_stdout {
-        format.write(&dump, &mut BufWriter::new(io::stdout().lock()))
+    if is_stdout {
+        match format.write(&dump, &mut BufWriter::new(io::stdout().lock())) {
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(exit_code::OK),
+            other => other.context("writing standard output")?,
+        }
     } else {
-        write_file(&dump, format, path, args.force)
-    };
-    match written {
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(exit_code::OK),
-        other => other.with_context(|| format!("writing {destination}"))?,
+        Output::new(path).replacing(args.force).write_with(|out| format.write(&dump, out))?;
     }
 
     print_notice(&summary(&dump, &destination));
@@ -227,16 +204,6 @@ fn read_recording(location: &str, program: &Program) -> anyhow::Result<ClusterDu
     let mut dump = dump_of_state(state.scheduler().objects(), state.inventory(), at)?;
     dump.metadata.redacted = recording.header().redacted;
     Ok(dump)
-}
-
-/// Writes a new file. An existing file is replaced only by a complete dump.
-fn write_file(dump: &ClusterDump, format: Format, path: &Path, replaces: bool) -> io::Result<()> {
-    let target =
-        if replaces { path.with_added_extension(format!("{}.tmp", std::process::id())) } else { path.into() };
-    let file = new_file(&target)?;
-    let result = format.write(dump, &mut BufWriter::new(file));
-    let result = result.and_then(|()| if replaces { std::fs::rename(&target, path) } else { Ok(()) });
-    result.inspect_err(|_| remove_partial_file(&target))
 }
 
 fn summary(dump: &ClusterDump, destination: &str) -> String {

@@ -3,9 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use clap::Args;
-use schedscope_sandbox::generate::{GenerateOptions, WorkloadType, generate, parse_mix, parse_share};
+use schedscope_files::{Output, StagedFile};
+use schedscope_sandbox::generate::{
+    GenerateOptions, ManifestFile, WorkloadType, generate, parse_mix, parse_share,
+};
 
 use crate::cli::exit_code;
 use crate::cli::flags::{ObjectLimitArgs, output_path};
@@ -86,18 +89,12 @@ pub(super) fn run(args: &GenerateArgs) -> anyhow::Result<u8> {
         Some(directory) => {
             fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
 
-            // All paths are checked first, so that a conflict leaves no partial output.
-            for manifest in &generated.files {
-                let path = directory.join(manifest.file);
-                if path.exists() {
-                    bail!("{}: the file already exists and is not overwritten", path.display());
-                }
-            }
-
-            for manifest in &generated.files {
-                let path = directory.join(manifest.file);
-                fs::write(&path, &manifest.text).with_context(|| path.display().to_string())?;
-            }
+            // Some of the files would pass for a whole cluster.
+            let stage = |manifest: &ManifestFile| {
+                Output::new(directory.join(manifest.file)).public().stage(&manifest.text)
+            };
+            let staged: Vec<StagedFile> = generated.files.iter().map(stage).collect::<Result<_, _>>()?;
+            staged.into_iter().try_for_each(StagedFile::commit)?;
         }
     }
 

@@ -49,7 +49,7 @@ const LESSON_FILE: &str = "lesson.toml";
 pub(super) fn run(args: &LearnArgs, program: &Program) -> anyhow::Result<u8> {
     let store = ProgressFile::new();
     if args.forget {
-        store.save(&CourseProgress::default()).map_err(|error| anyhow::anyhow!(error))?;
+        store.reset().with_context(|| store.path.display().to_string())?;
         print(&format!("lesson progress was reset in {}\n", store.path.display()))?;
         return Ok(exit_code::OK);
     }

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail};
 use clap::{Args, Command};
 use clap_mangen::Man;
+use schedscope_files::Output;
 
 use crate::cli::output::print;
 use crate::cli::{exit_code, help};
@@ -30,7 +31,7 @@ pub(super) fn run(args: &ManArgs, mut program: Command) -> anyhow::Result<u8> {
         fs::create_dir_all(directory).with_context(|| format!("--out: creating {}", directory.display()))?;
         for command in visible_commands(&program) {
             let path = directory.join(Man::new(command.clone()).get_filename());
-            fs::write(&path, text(command)?).with_context(|| format!("--out: writing {}", path.display()))?;
+            Output::new(path).public().replacing(true).write(text(command)?).context("--out")?;
         }
         return Ok(exit_code::OK);
     }

@@ -27,7 +27,7 @@ use schedscope_cluster::metrics::families::Metric;
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_cluster::read_only::ReadOnly;
-use schedscope_files::secret_file;
+use schedscope_files::{Output, secret_file};
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::view::yaml_documents;
 use schedscope_scheduler::config::{FeatureGates, SchedulerConfig};
@@ -284,7 +284,13 @@ fn gates(args: &ServeArgs) -> anyhow::Result<GateArgs> {
 
 fn write_config(path: &Path, configuration: &SchedulerConfig) -> anyhow::Result<()> {
     let text = yaml_documents([configuration.document.to_document()])?;
-    secret_file::options().create(true).write(true).truncate(true).open(path)?.write_all(text.as_bytes())?;
+
+    // As with kube-scheduler, the path can be `/dev/stdout` or a pipe.
+    if path.symlink_metadata().is_ok_and(|existing| !existing.is_file()) {
+        secret_file::options().truncate(true).open(path)?.write_all(text.as_bytes())?;
+    } else {
+        Output::new(path).replacing(true).write(text)?;
+    }
     tracing::info!(file = %path.display(), "Wrote configuration");
     Ok(())
 }

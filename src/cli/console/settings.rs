@@ -5,10 +5,10 @@
 //! overrides `settings.toml`.
 
 use std::fs;
-use std::io::{ErrorKind, Write as _};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use schedscope_files::secret_file;
+use schedscope_files::{Output, read_regular_text};
 use schedscope_tui::file_error::{self, FileError};
 use schedscope_tui::keymap::load::KeymapSource;
 use schedscope_tui::settings::{Appearance, Settings, SettingsSource, SourceError};
@@ -215,14 +215,7 @@ impl SettingsSource for SettingsFiles {
         }
         let mut text = lines.join("\n");
         text.push('\n');
-        // Write and rename: if two consoles exit at once, one wins and neither leaves a partial file.
-        let part = path.with_extension(format!("{}.part", std::process::id()));
-        let written = secret_file::options()
-            .create(true)
-            .truncate(true)
-            .open(&part)
-            .and_then(|mut file| file.write_all(text.as_bytes()));
-        Ok(written.and_then(|()| fs::rename(&part, path)).map_err(io_error)?)
+        Ok(Output::new(path).replacing(true).write(text)?)
     }
 }
 
@@ -278,7 +271,7 @@ fn read_optional(path: &Path) -> Result<Option<String>, SettingsError> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(io_error(error)),
     }
-    fs::read_to_string(path).map(Some).map_err(io_error)
+    read_regular_text(path).map(Some).map_err(io_error)
 }
 
 /// Returns whether the locale uses UTF-8. An unset locale counts as UTF-8.

@@ -48,8 +48,10 @@ pub(crate) fn read_options(
 
 /// Returns the files of a dump, as they are stored in an archive.
 pub(crate) fn files(dump: &ClusterDump) -> impl Iterator<Item = Source> {
-    let metadata =
-        Source { name: "dump.json".to_owned(), text: format!("{:#}\n", dump.metadata.to_manifest()) };
+    let kinds_with_files = dump.lists.iter().map(|list| list.resource.kind.clone()).collect();
+    let metadata = DumpMetadata { kinds_with_files, ..dump.metadata.clone() }.to_manifest();
+
+    let metadata = Source { name: "dump.json".to_owned(), text: format!("{metadata:#}\n") };
     std::iter::once(metadata).chain(dump.lists.iter().map(|list| Source {
         name: format!("resources/{}.json", list.resource.qualified_name()),
         text: list.to_json(),

@@ -104,7 +104,7 @@ impl Recording {
     /// Waits until the recording is fully written, and prints a summary.
     pub fn finish(self) -> anyhow::Result<()> {
         let file = self.file.display();
-        let stats = self.recorder.finish().with_context(|| file.to_string())?;
+        let stats = self.recorder.finish()?;
         let waited = if stats.waits == 0 {
             String::new()
         } else {

@@ -10,10 +10,9 @@
 mod channel;
 mod input_log;
 
-use std::fs::File;
-use std::io::{BufWriter, Write};
+use std::io::Write;
 use std::ops::ControlFlow;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
@@ -22,6 +21,7 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use schedscope_api::Time;
+use schedscope_files::FileWriter;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::state::SaveError;
@@ -44,20 +44,9 @@ const FINISH_TIMEOUT: Duration = Duration::from_secs(10);
 /// An error in starting or writing a recording.
 #[derive(Debug, thiserror::Error)]
 pub enum RecorderError {
-    /// The file already exists.
-    #[error("{}: the file already exists and is not overwritten", path.display())]
-    Exists {
-        /// Path of the file.
-        path: PathBuf,
-    },
-    /// The file cannot be created.
-    #[error("{}: {error}", path.display())]
-    Create {
-        /// Path of the file.
-        path: PathBuf,
-        /// The underlying I/O error.
-        error: io::Error,
-    },
+    /// The file exists or cannot be created. The error names it.
+    #[error(transparent)]
+    File(#[from] io::Error),
     /// The writer thread or the signal handlers cannot be set up.
     #[error("starting the recorder: {0}")]
     Start(io::Error),
@@ -126,8 +115,7 @@ impl Recorder {
         header: &Header,
         options: RecorderOptions,
     ) -> Result<(Self, InputLog), RecorderError> {
-        let file = create_file(path)?;
-        Self::start(Box::new(BufWriter::with_capacity(1 << 16, file)), header, options)
+        Self::start(Box::new(FileWriter::growing(path)?), header, options)
     }
 
     /// Like [`Self::create`], for a scheduler that is already running. The recording starts with a snapshot.
@@ -243,31 +231,6 @@ impl Recorder {
             None => Ok(self.shared.stats()),
         }
     }
-}
-
-/// Creates a new file that only its owner can read.
-///
-/// # Errors
-/// Returns an error if the file already exists or cannot be created.
-pub fn new_file(path: &Path) -> io::Result<File> {
-    schedscope_files::secret_file::options().append(true).create_new(true).open(path)
-}
-
-/// Like [`new_file`], with an error that names the path.
-///
-/// # Errors
-/// Returns an error if the file already exists or cannot be created.
-pub fn create_file(path: &Path) -> Result<File, RecorderError> {
-    new_file(path).map_err(|error| match error.kind() {
-        io::ErrorKind::AlreadyExists => RecorderError::Exists { path: path.to_owned() },
-        _ => RecorderError::Create { path: path.to_owned(), error },
-    })
-}
-
-/// Removes the file of a canceled recording. If removal fails, the file remains and reads as a truncated
-/// recording.
-pub fn remove_partial_file(path: &Path) {
-    let _ = std::fs::remove_file(path);
 }
 
 struct WriterThread {

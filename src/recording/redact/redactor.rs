@@ -72,7 +72,7 @@ pub enum RedactError {
     #[error("with pseudonyms a snapshot cannot be restored: {0}")]
     Restore(#[from] RestoreFailure),
     /// The result cannot be written.
-    #[error("writing the result: {0}")]
+    #[error(transparent)]
     Write(#[from] std::io::Error),
 }
 

@@ -8,13 +8,15 @@ use std::thread::JoinHandle;
 use schedscope_api::{Duration, Time};
 use schedscope_cluster::engine::event_of;
 use schedscope_debugger::breakpoints::{Condition, SchedulerProgress, find_matches};
+use schedscope_files::Output;
+use schedscope_files::secret_file::create_directory;
 use schedscope_recording::{InputSink, Mark, MarkKind};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::input::Input;
 
-use super::directory::{autosave_path, create_directory, prune_autosaves};
+use super::directory::{autosave_path, prune_autosaves};
 use super::event::{Events, FlightError, FlightEvent, SaveCause};
 use super::reader::Reader;
 use super::ring::Ring;
@@ -61,7 +63,7 @@ impl Autosave {
         let in_directory = |error| FlightError::File { path: directory.to_owned(), error };
         create_directory(directory).map_err(in_directory)?;
         let file = autosave_path(directory, cause, at);
-        save_file(&Reader::oldest(&self.ring), &self.format, &file, &JobHandle::default())?;
+        save_file(&Reader::oldest(&self.ring), &self.format, Output::new(&file), &JobHandle::default())?;
         prune_autosaves(directory, cause, self.settings.files_max).map_err(in_directory)?;
         Ok(file)
     }

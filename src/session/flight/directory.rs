@@ -4,25 +4,18 @@
 //! a directory. Only the owner can read the files.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use schedscope_api::{Duration, Time};
+use schedscope_files::growing_file;
+use schedscope_files::secret_file::create_directory;
 use schedscope_recording::Part;
-use schedscope_recording::recorder::new_file;
 
 use super::event::SaveCause;
 
 const EXTENSION: &str = ".rec.zst";
-
-/// Creates a directory that only its owner can access, unless it exists.
-pub(super) fn create_directory(path: &Path) -> io::Result<()> {
-    let mut builder = DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.recursive(true).create(path)
-}
 
 /// Treats a missing file as a success, because another process may be pruning the same directory.
 fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
@@ -172,7 +165,9 @@ impl DiskRing {
         let own_bytes = shrink(&own, (*bytes_max / 2).saturating_sub(expected))?;
         shrink(&others, *bytes_max - own_bytes)?;
         let process = self.process.as_nanos();
-        new_file(&directory.join(format!("segment-{process}-{number:06}-{}{EXTENSION}", start.as_nanos())))
+        growing_file(
+            &directory.join(format!("segment-{process}-{number:06}-{}{EXTENSION}", start.as_nanos())),
+        )
     }
 }
 

@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex};
 use tracing::Level;
 
 use schedscope_api::Str;
-use schedscope_recording::recorder::RecorderError;
 use schedscope_recording::{EncodeError, JoinError};
 
 use super::ring::{Ring, lock};
@@ -18,7 +17,7 @@ use super::ring::{Ring, lock};
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum FlightError {
     #[error(transparent)]
-    Create(#[from] RecorderError),
+    Create(io::Error),
     #[error("{}: {error}", path.display())]
     File { path: PathBuf, error: io::Error },
     #[error("writing the recording: {0}")]

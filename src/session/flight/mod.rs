@@ -27,7 +27,8 @@ use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::Engine;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::live::LiveCheckpoint;
-use schedscope_recording::recorder::create_file;
+use schedscope_files::growing_file;
+use schedscope_files::secret_file::create_directory;
 use schedscope_recording::{Compression, InputSink, Mark, MarkKind};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
@@ -43,7 +44,7 @@ pub(crate) use self::ring::Position;
 pub use self::segment_writer::{RecordingFormat, SAVED};
 
 use self::autosave::{Autosave, AutosaveCounts, TriggerSink};
-use self::directory::{DiskRing, create_directory};
+use self::directory::DiskRing;
 use self::event::Events;
 use self::output::{Destination, Output};
 use self::ring::{Ring, lock};
@@ -216,7 +217,11 @@ impl FlightRecorder {
     /// Returns an error if the file cannot be created.
     pub fn record(&self, path: &Path) -> Result<(), FlightError> {
         let name = path.to_string_lossy();
-        self.record_to(name.as_ref().into(), create_file(path)?, Compression::from_file_name(&name))
+        self.record_to(
+            name.as_ref().into(),
+            growing_file(path).map_err(FlightError::Create)?,
+            Compression::from_file_name(&name),
+        )
     }
 
     /// Like [`Self::record`], for any sink.
@@ -250,12 +255,12 @@ impl FlightRecorder {
         Some(output.finish(RECORDING_STOPPED))
     }
 
-    /// Saves the whole ring to a new file, and returns the number of inputs.
+    /// Saves the whole ring to a file, and returns the number of inputs.
     ///
     /// # Errors
-    /// Returns an error if the file cannot be written or the job is canceled. The file is then removed.
-    pub fn save(&self, path: &Path, job: &JobHandle) -> Result<u64, FlightError> {
-        segment_writer::save_file(&self.reader(), &self.format, path, job)
+    /// Returns an error if the file cannot be written or the job is canceled. The file is then unchanged.
+    pub fn save(&self, output: schedscope_files::Output, job: &JobHandle) -> Result<u64, FlightError> {
+        segment_writer::save_file(&self.reader(), &self.format, output, job)
     }
 
     /// Starts a thread that writes the segments which cover the last `since`, including those that are only on disk.

@@ -1,11 +1,11 @@
 //! Passes the segments of the ring to an encoder. Runs on the thread of a reader, never on the scheduler's.
 
-use std::io::{self, BufRead, BufWriter, Cursor, Write};
-use std::path::{Path, PathBuf};
+use std::io::{self, BufRead, Cursor, Write};
+use std::path::PathBuf;
 
 use schedscope_api::{Duration, Time};
 use schedscope_debugger::live::{LiveCheckpoint, LiveEntry};
-use schedscope_recording::recorder::{create_file, remove_partial_file};
+use schedscope_files::Output;
 use schedscope_recording::{
     Compression, EncodeError, Encoder, Gap, Header, Masking, Part, RedactError, join,
 };
@@ -171,14 +171,13 @@ pub(super) fn save_after(
     Ok(report.inputs)
 }
 
-/// Like [`save`], to a new file, which is removed after an error.
+/// Like [`save`], to a file.
 pub(super) fn save_file(
     reader: &Reader,
     format: &RecordingFormat,
-    path: &Path,
+    output: Output,
     job: &JobHandle,
 ) -> Result<u64, FlightError> {
-    let sink = BufWriter::with_capacity(1 << 16, create_file(path)?);
-    let compression = Compression::from_file_name(&path.to_string_lossy());
-    save(reader, format, sink, compression, job).inspect_err(|_| remove_partial_file(path))
+    let compression = Compression::from_file_name(&output.path().to_string_lossy());
+    output.write_with(|sink| save(reader, format, sink, compression, job))
 }

@@ -357,7 +357,7 @@ impl Backend for HistoryBackend {
             HistoryCommand::Save(to) => {
                 let path = self.recording.path(&to)?;
                 let _job = self.job.begin("saving");
-                let n_inputs = self.flight.save(&path, &self.job)?;
+                let n_inputs = self.flight.save(schedscope_files::Output::new(&path), &self.job)?;
                 self.sandbox.unsaved = Unsaved::default();
                 Ok(Reply::Saved { file: path.to_string_lossy().as_ref().into(), n_inputs, n_branches: 1 })
             }

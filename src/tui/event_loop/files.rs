@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
+use schedscope_api::transcript::Transcript;
 use schedscope_files::read_regular_text;
 use schedscope_sandbox::edit::Edit;
 use schedscope_session::{AnalysisCommand, SessionCommand, WhatIfRequest, what_if_files};
@@ -22,12 +23,12 @@ pub(crate) struct ReadError {
 /// it might never finish.
 pub(crate) fn read_command(kind: FileKind, source: String) -> Result<SessionCommand, ReadError> {
     Ok(match kind {
-        FileKind::Manifest => Edit::Apply { text: read(&source)?, source }.into(),
+        FileKind::Manifest => Edit::Apply { text: Transcript::manifests_of(read(&source)?), source }.into(),
         FileKind::Config => Edit::Configure { text: read(&source)?, source }.into(),
         FileKind::WhatIf => {
             let mut request = WhatIfRequest::new(source);
             for name in what_if_files(&request.text) {
-                let text = read(&name)?;
+                let text = Transcript::manifests_of(read(&name)?);
                 request.files.insert(name, text);
             }
             AnalysisCommand::WhatIf(request).into()

@@ -1,11 +1,11 @@
 //! Saves the console's screen as an SVG image.
 
-use std::io::{self, Write};
+use std::io;
 use std::path::PathBuf;
 
 use thiserror::Error;
 
-use schedscope_files::secret_file;
+use schedscope_files::Output;
 
 use super::files::typed_path;
 use crate::export::offscreen::RenderOptions;
@@ -17,8 +17,8 @@ use crate::widgets::text::clean;
 pub(super) enum SaveError {
     #[error("--redact: the screen has real names; export an .html, .md or .cast file")]
     NotRedacted,
-    #[error("cannot export the screen to {}: {error}", path.display())]
-    Write { path: PathBuf, error: io::Error },
+    #[error(transparent)]
+    Write(#[from] io::Error),
 }
 
 /// Writes the screen to a new file, by default the first unused `schedscope-N.svg`, and returns its path.
@@ -33,11 +33,8 @@ pub(super) fn save(shell: &mut Shell, name: Option<&str>) -> Result<PathBuf, Sav
     let options = RenderOptions { columns, rows, ..RenderOptions::new(shell.theme().clone()) };
     let image = svg::draw(&screen, &options, &clean(&shell.view().source));
     let path = name.map_or_else(unused_path, typed_path);
-    let file = secret_file::options().create_new(true).open(&path);
-    match file.and_then(|mut file| file.write_all(image.as_bytes())) {
-        Ok(()) => Ok(path),
-        Err(error) => Err(SaveError::Write { path, error }),
-    }
+    Output::new(&path).write(image)?;
+    Ok(path)
 }
 
 fn unused_path() -> PathBuf {

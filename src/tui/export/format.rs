@@ -1,9 +1,8 @@
 //! The formats of an export.
 
-use std::io::{BufWriter, Write};
-use std::path::Path;
+use std::io::Write;
 
-use schedscope_recording::recorder::{new_file, remove_partial_file};
+use schedscope_files::Output;
 use schedscope_session::{Exporter, RecordCommand, SessionCommand};
 
 use super::playback::Playback;
@@ -55,26 +54,6 @@ impl Export {
         }
         Ok(out.flush()?)
     }
-
-    /// Like [`Self::write`], to a new file that only its owner can read. Removes the file unless it is complete.
-    ///
-    /// # Errors
-    /// Also returns an error if the file exists or cannot be created.
-    pub fn write_file(&self, playback: &Playback<'_>, path: &Path) -> Result<(), ExportError> {
-        let create = || new_file(path).map_err(|error| ExportError::Create { path: path.to_owned(), error });
-        let file = create()?;
-
-        let written = if let Self::Html(options) = self {
-            // A page takes long to draw, and quitting meanwhile must not leave an empty file in the way.
-            drop(file);
-            remove_partial_file(path);
-            let page = html::page(playback, options)?;
-            create()?.write_all(page.as_bytes()).map_err(ExportError::Write)
-        } else {
-            self.write(playback, &mut BufWriter::new(file))
-        };
-        written.inspect_err(|_| remove_partial_file(path))
-    }
 }
 
 /// Returns the command with which a session exports itself, as a job that shows its progress.
@@ -85,7 +64,7 @@ pub fn export_command(request: ExportRequest, theme: Theme) -> SessionCommand {
     let exporter = Exporter::new(path.clone(), move |source| {
         let range = Range { branch: Some(source.branch), ..range.clone() };
         let playback = Playback::new(source.recorded, source.registry, range, source.job)?;
-        Ok(export.write_file(&playback, &path)?)
+        Ok(Output::new(&path).write_with(|out| export.write(&playback, out))?)
     });
     RecordCommand::Export(exporter).into()
 }

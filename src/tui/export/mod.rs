@@ -119,16 +119,8 @@ pub enum ExportError {
     /// The job was canceled.
     #[error(transparent)]
     Canceled(#[from] Canceled),
-    /// The output file cannot be created.
-    #[error("cannot create {}: {error}", path.display())]
-    Create {
-        /// The file.
-        path: PathBuf,
-        /// The cause.
-        error: std::io::Error,
-    },
-    /// Writing the output failed.
-    #[error("writing: {0}")]
+    /// Writing the output failed. The error of a file names it.
+    #[error(transparent)]
     Write(#[from] std::io::Error),
 }
 

@@ -30,9 +30,19 @@ pub struct CourseProgress {
 }
 
 impl CourseProgress {
-    /// Parses progress from JSON. Invalid input yields empty progress.
-    pub fn read(text: &str) -> Self {
-        serde_json::from_str(text).unwrap_or_default()
+    /// Parses progress from JSON.
+    ///
+    /// # Errors
+    /// Returns an error if the text is not a progress file.
+    pub fn read(text: &str) -> serde_json::Result<Self> {
+        serde_json::from_str(text)
+    }
+
+    /// Adds the results of `newer`, keeping the best of each lesson.
+    pub fn merge(&mut self, newer: &Self) {
+        for (id, done) in &newer.lessons {
+            self.record(id, *done);
+        }
     }
 
     /// Serializes the progress as JSON.
@@ -70,7 +80,7 @@ pub trait ProgressStore: fmt::Debug + Send + Sync {
     /// Returns the saved progress, which is empty if there is none.
     fn load(&self) -> CourseProgress;
 
-    /// Saves the progress.
+    /// Adds to the saved progress, which another console may have changed.
     ///
     /// # Errors
     /// Returns an error if saving fails.
@@ -86,12 +96,12 @@ mod tests {
         let mut progress = CourseProgress::default();
         progress.record("filter", Done { right: 2, of: 2 });
         progress.record("filter", Done { right: 1, of: 2 });
-        let read = CourseProgress::read(&progress.text());
+        let read = CourseProgress::read(&progress.text()).unwrap();
         assert_eq!(read.of("filter"), Some(Done { right: 2, of: 2 }));
         assert_eq!(read.n_done(), 1);
         // The result is replaced if the number of questions has changed.
         progress.record("filter", Done { right: 1, of: 3 });
         assert_eq!(progress.of("filter"), Some(Done { right: 1, of: 3 }));
-        assert_eq!(CourseProgress::read("broken").n_done(), 0);
+        assert!(CourseProgress::read("broken").is_err());
     }
 }

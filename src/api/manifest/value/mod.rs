@@ -44,6 +44,8 @@ pub struct Entry {
     pub offset: usize,
     /// The value.
     pub value: Node,
+    /// Whether a merge key has added the entry to its mapping.
+    pub is_merged: bool,
 }
 
 impl Node {
@@ -107,7 +109,12 @@ impl Node {
             serde_json::Value::Array(items) => Value::List(items.iter().map(Self::from_json).collect()),
             serde_json::Value::Object(map) => Value::Map(
                 map.iter()
-                    .map(|(key, value)| Entry { key: key.clone(), offset: 0, value: Self::from_json(value) })
+                    .map(|(key, value)| Entry {
+                        key: key.clone(),
+                        offset: 0,
+                        is_merged: false,
+                        value: Self::from_json(value),
+                    })
                     .collect(),
             ),
         };

@@ -203,16 +203,20 @@ impl Converter<'_, '_> {
 
             // The builder converts every valid key but `<<` to a string, and `next_tree` rejects containers.
             match &key.value {
-                tree::Value::Text(name) => entries.push(Entry { key: name.to_string(), offset, value }),
+                tree::Value::Text(name) => {
+                    entries.push(Entry { key: name.to_string(), offset, value, is_merged: false })
+                }
                 tree::Value::Plain(name) if name == "<<" => match merged(value) {
-                    Some(more) => entries.extend(more),
+                    Some(more) => {
+                        entries.extend(more.into_iter().map(|entry| Entry { is_merged: true, ..entry }))
+                    }
                     None => {
                         self.problems.insert(offset, tree::INVALID_MERGE.to_owned());
                     }
                 },
                 tree::Value::Plain(name) => {
                     self.problems.insert(offset, tree::unquoted_key(name));
-                    entries.push(Entry { key: name.to_string(), offset, value });
+                    entries.push(Entry { key: name.to_string(), offset, value, is_merged: false });
                 }
                 tree::Value::Map | tree::Value::Seq => return Err(Syntax::new(tree::CONTAINER_KEY, offset)),
             }
@@ -227,7 +231,8 @@ fn merged(node: Node) -> Option<Vec<Entry>> {
         Value::Map(entries) => Some(entries),
         Value::List(items) => {
             let mut all = Vec::new();
-            for item in items {
+            // The first mapping has precedence, as the last entry has.
+            for item in items.into_iter().rev() {
                 let Value::Map(entries) = item.value else { return None };
                 all.extend(entries);
             }

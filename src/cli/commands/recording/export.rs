@@ -8,6 +8,7 @@ use anyhow::{Context as _, bail};
 use clap::{ArgGroup, Args};
 use schedscope_debugger::PositionSpec;
 use schedscope_debugger::recorded::RecordedSession;
+use schedscope_files::{Output, StagedFile};
 use schedscope_recording::ReplayError;
 use schedscope_tui::commands::parse_duration;
 use schedscope_tui::export::cast::{CastOptions, CastVersion};
@@ -133,7 +134,7 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
         };
         let playback = Playback::new(&recorded, &program.registry, range, job)?;
         match args.output_file() {
-            Some(path) => export.write_file(&playback, path)?,
+            Some(path) => Output::new(path).write_with(|out| export.write(&playback, out))?,
             None => export.write(&playback, &mut BufWriter::new(stdout().lock()))?,
         }
         Ok((playback.omitted_marks(), playback.truncation().map(str::to_owned)))
@@ -148,6 +149,8 @@ pub(super) fn run(args: &ExportArgs, program: &Program) -> anyhow::Result<u8> {
         }
         // A closed pipe is not an error.
         Err(ExportError::Write(error)) if error.kind() == ErrorKind::BrokenPipe => Ok(exit_code::OK),
+        Err(ExportError::Write(error)) if args.output_file().is_some() => Err(error.into()),
+        Err(ExportError::Write(error)) => Err(error).context("writing standard output"),
         Err(ExportError::Replay(error)) => {
             print_notice(&format!("{file}: {error}"));
             Ok(exit_code::from_replay(&error))
@@ -169,6 +172,8 @@ fn export_built_in(
         bail!("{}: the directory is not empty. Name a new one", name());
     }
 
+    // After a failure, the directory must still be empty for the next attempt.
+    let mut staged = Vec::new();
     let mut entries = Vec::new();
     for bundled in schedscope_bundled::recordings::ALL {
         let recorded = RecordedSession::read_intact(bundled.bytes)?;
@@ -177,10 +182,12 @@ fn export_built_in(
             export.write(&Playback::new(&recorded, &program.registry, Range::default(), job)?, &mut page)
         })?;
 
-        fs::write(directory.join(format!("{}.html", bundled.name)), page).with_context(name)?;
+        staged.push(Output::new(directory.join(format!("{}.html", bundled.name))).public().stage(page)?);
         entries.push(IndexEntry { name: bundled.name, description: bundled.description });
     }
-    fs::write(directory.join("index.html"), index(&entries, render)).with_context(name)
+
+    staged.push(Output::new(directory.join("index.html")).public().stage(index(&entries, render))?);
+    Ok(staged.into_iter().try_for_each(StagedFile::commit)?)
 }
 
 /// Returns the format that a flag or the extension of the output selects.

@@ -1,12 +1,11 @@
 //! `schedscope recording redact`: pseudonymizes a recording without changing its decisions.
 
-use std::io::BufWriter;
 use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use schedscope_recording::recorder::new_file;
-use schedscope_recording::{Compression, REDACTION_NOTICE, redact};
+use schedscope_files::Output;
+use schedscope_recording::{Compression, REDACTION_NOTICE, RedactError, redact};
 
 use crate::cli::exit_code;
 use crate::cli::output::{print, print_notice};
@@ -34,22 +33,14 @@ pub(super) fn run(args: &RedactArgs, program: &Program) -> anyhow::Result<u8> {
 
     let source = RecordingSource::find(&args.input)?;
     let mut open = || source.open();
-    let file = new_file(&args.output).with_context(|| output.to_string())?;
-    let mut restart_output = || {
-        file.set_len(0)?;
-        Ok(BufWriter::new(&file))
-    };
+    let staged = Output::new(&args.output).begin()?;
     let compression = Compression::from_file_name(&args.output.to_string_lossy());
 
-    let outcome = redact(&mut open, &mut restart_output, compression, &program.registry);
-    let report = match outcome {
-        Ok(report) => report,
-        Err(error) => {
-            // Remove the incomplete output file.
-            std::fs::remove_file(&args.output).with_context(|| output.to_string())?;
-            return Err(anyhow::Error::new(error).context(input.to_string()));
-        }
+    let report = match redact(&mut open, &mut || staged.writer(), compression, &program.registry) {
+        Err(error @ RedactError::Write(_)) => return Err(error.into()),
+        result => result.with_context(|| input.to_string())?,
     };
+    staged.commit()?;
 
     let mut text = format!(
         "{output}: {} words and {} uids replaced; for all {} inputs, the decisions are unchanged\nwhat remains:\n",

@@ -12,7 +12,7 @@ use schedscope_api::time::human_duration;
 use schedscope_cluster::connect;
 use schedscope_cluster::download::Download;
 use schedscope_cluster::login::Login;
-use schedscope_recording::recorder::{new_file, remove_partial_file};
+use schedscope_files::Output;
 use schedscope_recording::{Compression, JoinError, JoinReport, Part, join};
 use schedscope_session::flight::{SAVED, history_paths, open_segments};
 use schedscope_session::serving::recording::RECORDING_PATH;
@@ -73,9 +73,7 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
     let report = if is_stdout {
         save(args, io::stdout().lock(), Compression::Zstd)?
     } else {
-        let file = new_file(&args.output).with_context(|| name.to_string())?;
-        save(args, file, Compression::from_file_name(&name))
-            .inspect_err(|_| remove_partial_file(&args.output))?
+        Output::new(&args.output).write_with(|out| save(args, out, Compression::from_file_name(&name)))?
     };
 
     for damage in &report.damage {

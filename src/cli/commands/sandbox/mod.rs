@@ -1,5 +1,6 @@
 //! `schedscope sandbox`, and `schedscope` alone: the console on a simulated cluster.
 
+mod kubeconfig;
 mod serve_api;
 
 use std::net::SocketAddr;
@@ -45,7 +46,7 @@ pub struct ServeApiArgs {
     #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:0")]
     pub serve_api: Option<SocketAddr>,
     /// Write the clients' kubeconfig to this file, readable only by you; defaults to
-    /// schedscope/sandbox.kubeconfig under XDG_STATE_HOME
+    /// schedscope/sandbox.kubeconfig under XDG_STATE_HOME, with a number if another sandbox uses that
     #[arg(long, value_name = "FILE", value_parser = file_only, requires = "serve_api")]
     pub kubeconfig_out: Option<PathBuf>,
     /// Serve without the console until interrupted, or until the scenario ends

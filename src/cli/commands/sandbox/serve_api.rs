@@ -1,8 +1,6 @@
 //! `schedscope sandbox --serve-api`: serves the sandbox as a Kubernetes API, with or without the console.
 
-use std::fs;
-use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -13,7 +11,6 @@ use schedscope_api::{Object, Str, Time, manifest};
 use schedscope_apiserver::quantities_to_strings;
 use schedscope_apiserver::server::{BoundListener, Server};
 use schedscope_apiserver::watch_cache::WatchCache;
-use schedscope_files::secret_file;
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_sandbox::scenario::plan::{Expect, Expectation};
 use schedscope_sandbox::store::SandboxApi;
@@ -23,13 +20,14 @@ use schedscope_scheduler::config::{DISABLED_SUFFIX, Gate, SchedulerConfig};
 use schedscope_session::{RunCommand, SessionHandle, SessionView, Speed, spawn_served};
 use serde_json::Value;
 
+use super::kubeconfig::{KubeconfigFile, select_path};
 use crate::cli::commands::sandbox::SandboxArgs;
 use crate::cli::output::{print, print_input_warnings, print_notice, print_summary};
 use crate::cli::program::Program;
 use crate::cli::signals::StopSignals;
 use crate::cli::sources::scenario;
 use crate::cli::sources::setup::{self, Prepare, Recording, RunMode, Setup};
-use crate::cli::{console, directories, exit_code};
+use crate::cli::{console, exit_code};
 
 /// The namespaces that every cluster has.
 const NAMESPACES: [&str; 4] = ["default", "kube-node-lease", "kube-public", "kube-system"];
@@ -41,14 +39,11 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
     let options = if args.api.no_console { None } else { Some(console::options(&args.console, program)?) };
     options.iter().try_for_each(|options| super::check_before_recording(&args.record, options))?;
-    let file = match &args.api.kubeconfig_out {
-        Some(file) => file.clone(),
-        None => state_file().context("--kubeconfig-out: HOME is not set; specify a path")?,
-    };
     let listener = BoundListener::bind(address).context("--serve-api")?;
 
     let now = now();
     let setup = build(args, now, program)?;
+    let file = select_path(args.api.kubeconfig_out.as_deref())?;
 
     if let Some(options) = &options {
         schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
@@ -77,7 +72,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     .context("starting the session")?;
 
     let server = listener.serve(Arc::clone(&watch_cache), writer);
-    write_kubeconfig(&file, &server.kubeconfig)?;
+    let kubeconfig = KubeconfigFile::write(&file, &server.kubeconfig)?;
 
     let code = match options {
         None => {
@@ -101,10 +96,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
         }
     };
 
-    // The kubeconfig is now stale. Remove it, unless it was replaced in the meantime.
-    if schedscope_files::read_regular_text(&file).is_ok_and(|text| text == server.kubeconfig) {
-        let _ = fs::remove_file(&file);
-    }
+    drop(kubeconfig);
     drop(server);
     setup.recorder.map(Recording::finish).transpose()?;
     code
@@ -183,44 +175,6 @@ fn add_builtin_objects(api: &mut SandboxApi, now: Time) {
         // An existing object is kept.
         let _ = api.create(object, now);
     }
-}
-
-/// Returns the path of `schedscope/sandbox.kubeconfig` under `XDG_STATE_HOME`.
-fn state_file() -> Option<PathBuf> {
-    directories::state_file("sandbox.kubeconfig", &directories::environment)
-}
-
-/// Recreates the kubeconfig file with owner-only permissions, because it grants write access to the sandbox.
-/// Fails rather than overwrite a file that a sandbox did not write.
-fn write_kubeconfig(file: &Path, text: &str) -> anyhow::Result<()> {
-    let exists = file.symlink_metadata().is_ok();
-    if exists && !schedscope_files::read_regular_text(file).is_ok_and(|text| is_sandbox_kubeconfig(&text)) {
-        bail!(
-            "--kubeconfig-out: {} already exists and was not created by schedscope: specify another file",
-            file.display()
-        );
-    }
-
-    let write = || {
-        if let Some(directory) = file.parent().filter(|directory| !directory.as_os_str().is_empty()) {
-            fs::create_dir_all(directory)?;
-        }
-        if exists {
-            fs::remove_file(file)?;
-        }
-        let mut out = secret_file::options().create_new(true).open(file)?;
-        out.write_all(text.as_bytes())
-    };
-    write().with_context(|| format!("--kubeconfig-out: writing {}", file.display()))
-}
-
-/// Returns whether a kubeconfig was written by an earlier sandbox.
-fn is_sandbox_kubeconfig(text: &str) -> bool {
-    let config: Option<serde_json::Value> = serde_json::from_str(text).ok();
-    config.is_some_and(|config| {
-        let clusters = config["clusters"].as_array().map_or(&[][..], Vec::as_slice);
-        matches!(clusters, [cluster] if cluster["name"] == "schedscope")
-    })
 }
 
 /// Returns the shell command that points kubectl at a kubeconfig file.

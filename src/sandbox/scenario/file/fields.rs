@@ -112,6 +112,7 @@ impl<'a> SourceText<'a> {
 
 fn table_value(table: &DeTable<'_>) -> Value {
     let entries = table.iter().map(|(key, value)| Entry {
+        is_merged: false,
         key: key.get_ref().to_string(),
         offset: key.span().start,
         value: toml_node(value),
@@ -235,7 +236,8 @@ impl<'a> Field<'a> {
         match &self.node.value {
             Value::Map(entries) => {
                 for (index, entry) in entries.iter().enumerate() {
-                    if entries.iter().take(index).any(|before| before.key == entry.key) {
+                    let is_same = |before: &Entry| before.key == entry.key && !before.is_merged;
+                    if !entry.is_merged && entries.iter().take(index).any(is_same) {
                         self.source.report(entry.offset, &child(&self.path, &entry.key), "duplicate field");
                     }
                 }
@@ -266,7 +268,7 @@ impl<'a> Table<'a> {
     /// Returns a field, or `None` if it is missing or null.
     pub fn get(&self, key: &'static str) -> Option<Field<'a>> {
         self.looked_up.borrow_mut().push(key);
-        let entry = self.entries.iter().find(|entry| entry.key == key)?;
+        let entry = self.entries.iter().rfind(|entry| entry.key == key)?;
         if entry.value.value == Value::Null {
             return None;
         }
