@@ -10,6 +10,7 @@ use std::fmt;
 use serde::{Deserialize, Deserializer};
 
 use super::autoscaling::NodeGroup;
+use super::objects::meta::is_zero;
 use super::objects::{
     Condition, IntOrString, LabelSelector, ObjectMeta, OwnerReference, PersistentVolumeClaim, PodSpec,
     nullable,
@@ -151,7 +152,7 @@ macro_rules! specs {
         #[serde(rename_all = "camelCase")]
         #[expect(missing_docs, reason = "the fields are those of the Kubernetes API reference")]
         pub struct $name {
-            $(#[serde(default, deserialize_with = "nullable")] $(#[$attr])* pub $field: $type),+
+            $(#[serde(default, deserialize_with = "nullable", skip_serializing_if = "is_zero")] $(#[$attr])* pub $field: $type),+
         })+
     };
 }

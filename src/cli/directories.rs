@@ -3,6 +3,8 @@
 use std::env::consts::OS;
 use std::path::PathBuf;
 
+use schedscope_session::journal::JournalDirectory;
+
 /// A function that looks up an environment variable.
 type Var<'a> = &'a dyn Fn(&str) -> Option<String>;
 
@@ -50,6 +52,11 @@ pub(super) fn config(var: Var<'_>) -> Option<PathBuf> {
 /// Returns the path of a state file that persists across runs, or `None` if there is no home directory.
 pub(super) fn state_file(name: &str, var: Var<'_>) -> Option<PathBuf> {
     Some(STATE.resolve(OS, var)?.join(name))
+}
+
+/// Returns the directory of the consoles' journals, or `None` if there is no home directory.
+pub(super) fn journals() -> Option<JournalDirectory> {
+    state_file("sessions", &environment).map(JournalDirectory)
 }
 
 #[cfg(test)]

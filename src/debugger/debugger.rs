@@ -225,6 +225,12 @@ impl Debugger {
         self.scan.as_ref().map(|scan| &scan.recorded.ending)
     }
 
+    /// Returns whether the history has only the branches of a recording in which a scheduler of this program ran.
+    pub fn is_unforked_replay(&self) -> bool {
+        let recorded = self.scan.as_ref().map(|scan| &scan.recorded);
+        recorded.is_some_and(|it| !it.header.observed && it.branches.len() == self.history().n_branches())
+    }
+
     /// Returns the recording that is being replayed, with the marks that were added to it. `None` in a fork.
     pub fn annotated_recording(&self) -> Option<RecordedSession> {
         if !self.history().is_recorded() {
@@ -741,6 +747,11 @@ impl Debugger {
     /// Returns the marks of all branches, by place.
     pub(crate) fn all_marks(&self) -> impl Iterator<Item = &PlacedMark> {
         self.marks.all()
+    }
+
+    /// Returns whether the recording that is being replayed has a mark.
+    pub(crate) fn is_from_file(&self, placed: &PlacedMark) -> bool {
+        self.scan.as_ref().is_some_and(|scan| scan.recorded.marks.contains(placed))
     }
 
     /// Returns the marks at the current position and phase.

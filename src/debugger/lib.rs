@@ -36,6 +36,7 @@ mod debugger;
 pub mod decision;
 pub mod history;
 pub mod inspect;
+pub mod journal;
 pub mod live;
 pub mod marks;
 pub mod operation;

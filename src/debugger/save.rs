@@ -146,16 +146,16 @@ fn leads_to(history: &History<Target>, branch: BranchId, placed: &PlacedMark) ->
 
 /// A copy of the session whose inputs go to the recording.
 #[derive(Clone)]
-struct Writer {
-    target: Target,
+pub(crate) struct Writer {
+    pub target: Target,
     /// At the position of `target`.
-    log: SharedInputLog,
+    pub log: SharedInputLog,
     /// Set if a gap follows the last input, so that a rewind to that input does not lead here.
-    gap: Option<Gap>,
+    pub gap: Option<Gap>,
 }
 
 impl Writer {
-    fn execute(&mut self, entry: &StoredOperation<Target>) {
+    pub fn execute(&mut self, entry: &StoredOperation<Target>) {
         let Self { target, log, gap } = self;
         if let Target::Replay(replay) = target {
             replay.use_external(&entry.external);

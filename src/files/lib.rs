@@ -17,6 +17,7 @@
 
 mod output;
 pub mod secret_file;
+mod stamp;
 pub mod text;
 
 use std::cell::Cell;
@@ -27,6 +28,7 @@ use std::path::{Component, Path, PathBuf};
 use schedscope_api::manifest::limits::max_input_mib;
 
 pub use output::{FileWriter, Output, StagedFile, growing_file};
+pub use stamp::FileStamp;
 
 /// The size beyond which the buffer of a stream gets the whole budget at once. Growing in steps needs the old and the new
 /// buffer together, which is nearly twice the limit. Pages that are never written take no memory.

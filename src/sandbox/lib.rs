@@ -48,6 +48,7 @@ pub mod reevaluation;
 pub mod run;
 pub mod sample;
 mod sandbox;
+pub mod saved_cluster;
 pub mod scenario;
 pub mod store;
 mod supplement;

@@ -1,7 +1,6 @@
 //! The commands of a session.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use schedscope_analysis::subject::SubjectName;
@@ -11,13 +10,15 @@ use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::{Operation, StepSize};
+use schedscope_files::FileStamp;
 use schedscope_recording::SavedView;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 
 use crate::editor::{EditorCommand, Responder};
-use crate::export::Exporter;
+use crate::journal::Journal;
 use crate::sandbox::explained::HistorySubject;
+use crate::save_request::{RecordTo, SaveRequest};
 
 /// A command for a session. Each group converts into it with [`From`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -180,23 +181,16 @@ pub enum RecordCommand {
     Start(RecordTo),
     /// Ends the recording.
     Stop,
-    /// Saves the session as a recording, with all branches and marks. Of a very long one, saves what is retained.
-    Save(RecordTo),
-    /// Exports the whole of the current branch.
-    Export(Exporter),
+    /// Writes the session to a file.
+    Save(SaveRequest),
+    /// Keeps unsaved work in this journal from now on.
+    StartJournal(Journal),
+    /// Names the file that a replay was read from, so that a save can add notes to it.
+    SetOpenedFile(FileStamp),
     /// Adds a marker at the current position.
     Mark(String),
     /// Adds a note at the current position, with what the console shows.
     Note(String, Option<Box<SavedView>>),
-}
-
-/// The destination of a recording.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RecordTo {
-    /// A new file in the current directory, named after the source.
-    AnyFile,
-    /// A new file at this path.
-    File(PathBuf),
 }
 
 /// Starts an analysis, which does not change the session, or applies or opens its result.

@@ -2,7 +2,7 @@
 
 use std::error::Error;
 use std::fmt;
-use std::path::PathBuf;
+use std::io::Write;
 use std::sync::Arc;
 
 use schedscope_debugger::recorded::RecordedSession;
@@ -22,33 +22,30 @@ pub struct ExportSource<'a> {
     pub job: &'a JobHandle,
 }
 
-type WriteFile = dyn Fn(ExportSource<'_>) -> Result<(), Box<dyn Error>> + Send + Sync;
+type WriteFile = dyn Fn(ExportSource<'_>, &mut dyn Write) -> Result<(), Box<dyn Error>> + Send + Sync;
 
-/// Writes a session to a file, in a format that only the console knows. Only clones are equal.
+/// Writes a session in a format that only the console knows. Only clones are equal.
 #[derive(Clone)]
 pub struct Exporter {
-    path: PathBuf,
     write: Arc<WriteFile>,
 }
 
 impl Exporter {
-    /// Creates an exporter whose function writes the file at `path`.
+    /// Creates an exporter from the function that writes the contents of the file.
     pub fn new(
-        path: PathBuf,
-        write: impl Fn(ExportSource<'_>) -> Result<(), Box<dyn Error>> + Send + Sync + 'static,
+        write: impl Fn(ExportSource<'_>, &mut dyn Write) -> Result<(), Box<dyn Error>> + Send + Sync + 'static,
     ) -> Self {
-        Self { path, write: Arc::new(write) }
+        Self { write: Arc::new(write) }
     }
 
-    /// Writes the file, and returns its path.
-    pub(crate) fn run(&self, source: ExportSource<'_>) -> Result<PathBuf, Box<dyn Error>> {
-        (self.write)(source).map(|()| self.path.clone())
+    pub(crate) fn run(&self, source: ExportSource<'_>, out: &mut dyn Write) -> Result<(), Box<dyn Error>> {
+        (self.write)(source, out)
     }
 }
 
 impl fmt::Debug for Exporter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Exporter").field("path", &self.path).finish_non_exhaustive()
+        f.debug_struct("Exporter").finish_non_exhaustive()
     }
 }
 

@@ -72,6 +72,11 @@ impl SessionHandle {
         self.link.writes.take()
     }
 
+    /// Returns a receiver of views, which has the last one even after this handle is dropped.
+    pub fn subscribe(&self) -> watch::Receiver<Arc<SessionView>> {
+        self.views.clone()
+    }
+
     /// Returns the state of a live session's credential plugin.
     pub const fn login(&self) -> &Login {
         &self.link.login

@@ -41,11 +41,15 @@ mod fetcher;
 pub mod flight;
 mod handle;
 mod input;
+pub mod journal;
 pub mod live;
 mod reads;
 mod recording;
+mod recording_format;
 mod reply;
 mod sandbox;
+mod save;
+mod save_request;
 mod scan;
 pub mod serving;
 mod spawn;
@@ -54,7 +58,7 @@ mod view;
 pub use backend::{Backend, Notices, Refresh};
 pub use causes::Diagnoser;
 pub use command::{
-    Advance, AnalysisCommand, BackTo, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RunCommand,
+    Advance, AnalysisCommand, BackTo, LiveCommand, NavigateCommand, RecordCommand, RunCommand,
     SessionCommand, SessionPreset, Speed, WhatIfRequest,
 };
 pub use cores::{STACK_SIZE, on_all_cores};
@@ -69,6 +73,7 @@ pub use reply::{Reply, RetryResult, marks_text};
 pub use sandbox::SandboxBackend;
 pub use sandbox::explained::{Explained, HistorySubject, explain_in_replay};
 pub use sandbox::what_if::what_if_files;
+pub use save_request::{RecordTo, SaveContent, SaveRequest};
 pub use scan::{Scan, SpawnError};
 pub use schedscope_reconstruction::RECONSTRUCTED_CYCLE;
 pub use spawn::{spawn_replay, spawn_replay_at, spawn_sandbox, spawn_served};

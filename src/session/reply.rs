@@ -43,6 +43,7 @@ pub enum Reply {
     Undone { change: Str, n_cycles: usize, kept_in: usize },
     Redone { change: Str, branch: usize },
     Repeated { changes: Vec<Str>, then: Box<Self> },
+    FirstFork(Box<Self>),
     BreakpointsChanged(BreakpointChange),
     BreakpointInHistory(BreakpointChange),
     Stopped(Stop),
@@ -77,7 +78,9 @@ pub enum Reply {
     IncompleteRecording { reason: String },
     Recording { file: Str },
     RecordingStopped { file: Str, n_inputs: Option<u64> },
-    Saved { file: Str, n_inputs: u64, n_branches: usize },
+    Saved { file: Str, n_inputs: u64, n_branches: usize, n_discarded: usize, is_redacted: bool },
+    SavedCluster { file: Str, n_nodes: usize, n_pods: usize, is_redacted: bool },
+    JournalFailed { reason: String },
     Exported { path: PathBuf, n_branches: usize, is_redacted: bool },
 
     LiveQueueEmpty,
@@ -120,7 +123,7 @@ impl Reply {
     pub fn level(&self) -> Option<NoticeLevel> {
         Some(match self {
             Self::Done => return None,
-            Self::Repeated { then, .. } => then.level().unwrap_or(NoticeLevel::Info),
+            Self::Repeated { then, .. } | Self::FirstFork(then) => then.level().unwrap_or(NoticeLevel::Info),
             Self::PassingMarks(marks) | Self::AtMarks(MarkGroup { marks, .. })
                 if marks.iter().any(|mark| mark.is_gap) =>
             {
@@ -128,6 +131,7 @@ impl Reply {
             }
             Self::Diverged(_) | Self::NotArmed { .. } | Self::LeaseLost { .. } => NoticeLevel::Error,
             Self::IncompleteRecording { .. }
+            | Self::JournalFailed { .. }
             | Self::PositionDiscarded
             | Self::PlanOutdated(_)
             | Self::Armed { .. }
@@ -155,6 +159,7 @@ impl Reply {
 
 impl fmt::Display for Reply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const REDACTED: &str = ", with pseudonyms and without notes";
         const UNCHANGED: &str = "other branches are unchanged";
         const NO_POD: &str = "no pod is ready for scheduling";
         match self {
@@ -188,6 +193,12 @@ impl fmt::Display for Reply {
                 write!(f, "; kept in branch {kept_in} (:redo)")
             }
             Self::Redone { change, branch } => write!(f, "redone: {change}; back on branch {branch}"),
+            Self::FirstFork(reply) => {
+                if reply.level().is_some() {
+                    write!(f, "{reply}; ")?;
+                }
+                f.write_str("a fork lacks the faults and scenario of its recording, and infers the workloads")
+            }
             Self::Repeated { changes, then } => {
                 if then.level().is_some() {
                     write!(f, "{then}; ")?;
@@ -287,17 +298,28 @@ impl fmt::Display for Reply {
                 } else {
                     "the session".to_owned()
                 };
-                let redaction = if *is_redacted { ", with pseudonyms and without notes" } else { "" };
+                let redaction = if *is_redacted { REDACTED } else { "" };
                 write!(f, "exported {part} to {}{redaction}", path.display())
             }
-            Self::Saved { file, n_inputs, n_branches: 0 | 1 } => {
-                write!(f, "saved {} to {file}", counted(*n_inputs as usize, "input"))
+            Self::Saved { file, n_inputs, n_branches, n_discarded, is_redacted } => {
+                let branches =
+                    if *n_branches > 1 { format!(", in {n_branches} branches") } else { String::new() };
+                let redaction = if *is_redacted { REDACTED } else { "" };
+                write!(f, "saved {} to {file}{branches}{redaction}", counted(*n_inputs as usize, "input"))?;
+                if *n_discarded > 0 {
+                    write!(f, "; the session has discarded {}", counted(*n_discarded, "older one"))?;
+                }
+                Ok(())
             }
-            Self::Saved { file, n_inputs, n_branches } => {
+            Self::SavedCluster { file, n_nodes, n_pods, is_redacted } => {
+                let redaction = if *is_redacted { ", with pseudonyms" } else { "" };
+                let (nodes, pods) = (counted(*n_nodes, "node"), counted(*n_pods, "pod"));
+                write!(f, "saved the cluster to {file}: {nodes} and {pods}{redaction}; -f loads it")
+            }
+            Self::JournalFailed { reason } => {
                 write!(
                     f,
-                    "saved {} to {file}, in {n_branches} branches",
-                    counted(*n_inputs as usize, "input")
+                    "new work would not survive a crash, so use :save. The journal has stopped: {reason}"
                 )
             }
 

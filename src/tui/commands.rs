@@ -28,6 +28,7 @@ pub(crate) mod manifest;
 mod parsed;
 mod requirement;
 mod rule;
+mod save;
 #[cfg(test)]
 mod tests;
 
@@ -168,9 +169,9 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "compare" of "branch" "[A B]" [Branch Branch] "Show what your last changes did, or how two branches differ"
         => history::compare;
     "mark" "NAME | --note TEXT" [] "Add a marker or a note at this position" => history::mark;
-    "record" "[FILE|stop]" [File] "Start or stop recording, or save the past" => history::record;
-    "save-last" of "record" "[FILE]" [File] "Save the session as a recording, with all branches and notes" => history::save_last;
-    "export" "[FILE] [--from POSITION] [--to POSITION]" [File] "Save the session (.html, .md, .cast) or screen (.svg)" => console::export;
+    "record" "[FILE|stop]" [File] "Start or stop recording, or save the past" => save::record;
+    "save-last" of "record" "[FILE] [--redact]" [File] "Save the session with its branches and notes (.rec), or the cluster (.yaml)" => save::save_last;
+    "export" "[FILE] [--redact] [--from POSITION] [--to POSITION]" [File] "Save the session (.html, .md, .cast) or screen (.svg)" => save::export;
     "edit" "[KIND/NAME | config | workload [POD]]" [Editable] "Edit in $EDITOR, and retry on a new branch"
         => editor::edit;
     "create" "pod | node NAME [cpu=.. memory=..]" [Word] if Sandbox
@@ -249,6 +250,22 @@ fn without_parent(line: &str) -> &str {
     if form.is_some_and(|form| form.parent == Some(first)) { rest.trim_start() } else { line }
 }
 
+/// Returns the only command that starts with `typed`, unless `typed` already means something.
+fn completed_name(typed: &str) -> &str {
+    if Action::parse(typed).is_some() || change_verb(typed).is_some() || matches!(typed, "ctx" | "replay") {
+        return typed;
+    }
+
+    let actions = Action::TABLE.iter().filter(|info| info.action.is_runnable()).map(|info| info.name);
+    let names =
+        COMMANDS.iter().map(|info| info.name).chain(actions).filter_map(|name| name.split(' ').next());
+    let mut matches = names.filter(|name| name.starts_with(typed));
+    match matches.next() {
+        Some(first) if matches.all(|name| name == first) => first,
+        _ => typed,
+    }
+}
+
 fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
     let mut words = schedscope_sandbox::edit::command_words(without_parent(line)).into_iter();
     let typed = words.next().ok_or(CommandLineError::Empty)?;
@@ -261,7 +278,7 @@ fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
     }
 
     let mut head = resolve_alias(typed).unwrap_or(typed).split(' ');
-    let name = head.next().unwrap_or(typed);
+    let name = completed_name(head.next().unwrap_or(typed));
     let args: Vec<&str> = head.chain(words).collect();
 
     match (CommandInfo::find(name), Action::parse(name).filter(|action| action.is_runnable())) {

@@ -93,6 +93,7 @@ pub async fn run(
         workers: Workers::default(),
         limiter: FrameLimiter::new(FRAME_INTERVAL, Instant::now()),
         is_session_alive: true,
+        screenshots: screenshot::Screenshots::default(),
         is_dirty: true,
         handover: None,
         exit_reason: None,
@@ -114,6 +115,7 @@ struct Console {
     workers: Workers,
     limiter: FrameLimiter,
     is_session_alive: bool,
+    screenshots: screenshot::Screenshots,
     is_dirty: bool,
     handover: Option<Handover>,
     exit_reason: Option<ExitReason>,
@@ -324,7 +326,7 @@ impl Console {
             },
             ShellEffect::Edit(target) => self.handover = Some(Handover::Editor(target)),
             ShellEffect::Login => self.handover = Some(Handover::CredentialPlugin),
-            ShellEffect::Export(name) => match screenshot::save(&mut self.shell, name.as_deref()) {
+            ShellEffect::Export(name) => match self.screenshots.save(&mut self.shell, name.as_deref()) {
                 Ok(path) => self
                     .shell
                     .notify(NoticeLevel::Info, format!("exported the screen as it is to {}", path.display())),

@@ -68,6 +68,7 @@ pub mod overlays;
 pub mod panes;
 mod plain;
 pub mod prepared;
+pub mod recovery;
 #[cfg(unix)]
 pub mod remote;
 pub mod resource_list;
@@ -103,6 +104,8 @@ pub struct TuiOptions {
     pub has_welcome: bool,
     /// What the console needs to open a lesson, or `None` if it offers none.
     pub lessons: Option<LessonOptions>,
+    /// Where unsaved work is kept, or `None` if it is not.
+    pub recovery: Option<recovery::RecoveryOptions>,
     /// The source of the program's own log lines.
     pub log: LogRing,
 }
@@ -126,6 +129,7 @@ impl TuiOptions {
             is_plain: false,
             has_welcome: false,
             lessons: None,
+            recovery: None,
             log: LogRing::default(),
         }
     }
@@ -170,6 +174,14 @@ pub fn run_with(
     if options.has_welcome {
         shell.show_welcome();
     }
+
+    // A lesson has nothing to save.
+    let recovery = options.recovery.as_ref().filter(|_| course.is_none());
+    if let Some(line) = recovery.and_then(|it| it.offer()).filter(|_| !options.is_plain) {
+        shell.notify(schedscope_session::NoticeLevel::Warning, line);
+    }
+    let journal = recovery.and_then(|it| it.start(&session));
+
     if let Some(course) = course {
         for effect in shell.open_course(course) {
             if let ShellEffect::Session(command) = effect {
@@ -191,6 +203,10 @@ pub fn run_with(
 
     // Do not wait for running jobs, the rest of a paste or a blocked read of standard input.
     runtime.shutdown_background();
+    if let Some(journal) = journal {
+        journal.end(&result);
+    }
+
     match result {
         // The reader, such as `head`, closed the pipe.
         Err(TuiError::Io(error)) if is_plain && error.kind() == io::ErrorKind::BrokenPipe => {

@@ -29,6 +29,8 @@ pub struct Settings {
     pub reduced_motion: Option<bool>,
     /// Whether the command history is saved between runs.
     pub history: Option<bool>,
+    /// Whether unsaved changes and notes are kept for recovery.
+    pub journal: Option<bool>,
 }
 
 impl Settings {

@@ -44,6 +44,7 @@ mod remedies;
 mod reports;
 mod rerun;
 mod same_answer;
+mod saved_cluster;
 mod security;
 mod shells;
 mod sources;

@@ -126,10 +126,11 @@ fn a_yaml_dump_still_loads_after_an_edit_and_as_one_file_for_each_document() {
     }
 }
 
-#[test]
-fn an_unpacked_dump_that_has_lost_a_file_passes_no_drain() {
+/// Dumps a cluster with one workload and its budget to `a.tar`, and unpacks it to `cluster-dump`.
+fn unpacked_dump(max_unavailable: u32) -> TestDir {
     let budget = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web, namespace: shop}, \
-                  spec: {maxUnavailable: 0, selector: {}}}";
+                  spec: {maxUnavailable: MAX, selector: {}}}";
+    let budget = &budget.replace("MAX", &max_unavailable.to_string());
     let workload = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop}, spec: {replicas: 2, \
                     selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, \
                     spec: {containers: [{name: c, image: i}]}}}}";
@@ -138,6 +139,22 @@ fn an_unpacked_dump_that_has_lost_a_file_passes_no_drain() {
     dir.run(&["run", "-f", "a.yaml", "--controllers", "--record", "a.rec"]);
     dir.run(&["dump", "--rec", "a.rec", "-o", "a.tar"]);
     Command::new("tar").current_dir(dir.path()).args(["-xf", "a.tar"]).output().unwrap();
+    dir
+}
+
+#[test]
+fn a_whole_dump_whose_objects_are_in_one_namespace_passes_a_drain() {
+    let dir = unpacked_dump(2);
+
+    for path in ["a.tar", "cluster-dump"] {
+        let done = dir.run(&["whatif", "drain", "n1", "-f", path]);
+        assert!(done.code == 0 && done.stdout.starts_with("SAFE"), "{done:?}");
+    }
+}
+
+#[test]
+fn an_unpacked_dump_that_has_lost_a_file_passes_no_drain() {
+    let dir = unpacked_dump(0);
 
     let drain = || dir.run(&["whatif", "drain", "n1", "-f", "cluster-dump"]);
     assert!(drain().stdout.starts_with("BLOCKED"), "{:?}", drain());
@@ -165,8 +182,9 @@ fn the_credentials_in_volume_handles_reach_no_file_and_the_handles_stay_distinct
 
     dir.run(&["run", "-f", "a.yaml", "--record", "a.rec"]);
     dir.run(&["dump", "--rec", "a.rec", "-o", "dump.yaml"]);
+    dir.run_with(&["sandbox", "--plain", "-f", "a.yaml"], "save-last saved.yaml\n");
 
-    for name in ["a.rec", "dump.yaml"] {
+    for name in ["a.rec", "dump.yaml", "saved.yaml"] {
         let text = std::fs::read_to_string(dir.path().join(name)).unwrap();
         assert!(!text.contains("canary") && text.contains("group#account#share"), "{text}");
         assert!(["share#hidden:#1", "share#hidden:#2"].iter().all(|it| text.contains(it)), "{text}");

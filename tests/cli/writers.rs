@@ -48,6 +48,7 @@ const WRITERS: &[Writer] = &[
     ("file --record", Growing, "run --sample --record OUT/a.rec", ""),
     (":record", Growing, "--plain", "record OUT/a.rec\ncycle\nrecord stop"),
     (":save-last", Finished, "--plain", "cycle\nsave-last OUT/a.rec"),
+    (":save-last", Finished, "--plain", "cycle\nsave-last OUT/a.yaml"),
     (":save-last", Finished, "replay preemption-pdb --plain", "mark here\nsave-last OUT/a.rec"),
     (":export", Finished, "--plain", "cycle\ncycle\nexport OUT/a.md"),
 ];

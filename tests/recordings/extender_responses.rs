@@ -83,7 +83,7 @@ fn saving_recent_history_reuses_recorded_extender_responses() {
     assert_eq!(filter_calls(&backend), 2, "Filter starts over after the response, and counts once");
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("last.rec");
-    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone()).into()));
     let notice = backend.notice().map(|notice| notice.text.clone()).unwrap_or_default();
     assert!(notice.starts_with("saved "), "{notice}");
     assert_eq!(transport.0.load(Ordering::Relaxed), n_calls, "no extender was called");

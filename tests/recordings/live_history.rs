@@ -238,7 +238,7 @@ fn history_is_saved_from_memory() {
     cluster.step();
     cluster.engine.mark(MarkKind::Marker, "here", None);
     let path = directory.path().join("last.rec");
-    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone())));
+    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone()).into()));
     assert!(notice(&view).starts_with("saved 5 inputs"), "{}", notice(&view));
     let (report, outcome) = checked(&std::fs::read(path).unwrap());
     assert!(outcome.is_ok(), "{outcome:?}");
@@ -267,7 +267,7 @@ fn long_live_session_is_recorded_exactly() {
     let mut cluster = Cluster::new(&(node("a", "4") + &node("b", "4") + &pod("big", "64", "", "")), 2 << 20);
     cluster.churn(0..100);
     let path = |name: &str| directory.path().join(name);
-    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path("last.rec"))));
+    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path("last.rec")).into()));
     assert!(notice(&view).starts_with("saved ") && view.shown.is_none(), "{}", notice(&view));
     cluster.assert_replays_to_its_state(&std::fs::read(path("last.rec")).unwrap());
     assert!(
@@ -363,7 +363,7 @@ fn note_at_a_past_position_is_saved_with_the_whole_history() {
 
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("last.rec");
-    cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone())));
+    cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone()).into()));
 
     let (report, outcome) = checked(&std::fs::read(path).unwrap());
     assert!(outcome.is_ok(), "{outcome:?}");
@@ -383,7 +383,7 @@ fn forks_are_saved_with_the_cluster_also_if_their_start_is_no_longer_retained() 
 
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("last.rec");
-    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone())));
+    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone()).into()));
 
     assert_eq!(view.unsaved, Unsaved::default());
     let parents: Vec<Option<usize>> = view.branches.iter().map(|branch| branch.parent).collect();
@@ -404,7 +404,8 @@ fn live_history_is_exported_without_leaving_the_cluster() {
 
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("live.html");
-    let request = ExportRequest { path: path.clone(), format: Format::Html, range: Range::default() };
+    let request =
+        ExportRequest { path: path.clone(), format: Format::Html, range: Range::default(), redacts: false };
     let view = cluster.send(export_command(request, Theme::dark(ColorDepth::TrueColor)));
 
     assert!(notice(&view).starts_with("exported the session") && view.shown.is_none(), "{}", notice(&view));

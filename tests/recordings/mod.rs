@@ -22,7 +22,7 @@ mod observed_console;
 mod outages;
 mod page;
 mod player;
-mod privacy;
+pub mod privacy;
 mod recorder;
 mod redaction;
 mod replay;

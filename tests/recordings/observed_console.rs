@@ -44,7 +44,7 @@ fn observed_cluster() -> Cluster {
 fn recording(mut cluster: Cluster) -> Vec<u8> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("observed.rec");
-    cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone())));
+    cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone()).into()));
     std::fs::read(path).unwrap()
 }
 
@@ -201,7 +201,7 @@ fn the_recording_of_a_fork_is_not_observed() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("fork.rec");
     backend.command(NavigateCommand::Fork);
-    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone()).into()));
     let fork = RecordingIndex::of_file(&path).unwrap();
     assert!(!fork.is_observed_at(fork.span().1));
 }

@@ -385,9 +385,9 @@ fn recording_started_mid_session_is_exact() {
     let expected = digest(&backend);
     backend.command(RecordCommand::Stop);
     assert!(backend.recorder_view().is_none());
-    backend.command(RecordCommand::Save(RecordTo::File(path("last.rec.zst"))));
+    backend.command(RecordCommand::Save(RecordTo::File(path("last.rec.zst")).into()));
     assert!(notice(&backend).starts_with("saved "), "{}", notice(&backend));
-    backend.command(RecordCommand::Save(RecordTo::File(path("last.rec.zst"))));
+    backend.command(RecordCommand::Save(RecordTo::File(path("mid.rec")).into()));
     assert!(notice(&backend).contains("the file already exists"), "{}", notice(&backend));
     for name in ["mid.rec", "last.rec.zst"] {
         let bytes = std::fs::read(path(name)).unwrap();
@@ -422,11 +422,11 @@ fn canceled_save_leaves_no_file() {
     let job = JobHandle::default();
     job.cancel(1);
     backend.set_job(&job);
-    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone()).into()));
     assert!(notice(&backend).starts_with("canceled: nothing was saved"), "{}", notice(&backend));
     assert!(!path.exists());
     backend.set_job(&JobHandle::default());
-    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone()).into()));
     assert!(path.exists(), "{:?}", backend.notice());
 }
 
@@ -450,7 +450,7 @@ fn saved_history_starts_at_the_oldest_retained_position_and_ends_with_the_branch
     backend.command(NavigateCommand::Seek(SeekTo::At(last_cycle.to_string().parse().unwrap())));
     backend.command(NavigateCommand::Back(BackTo::Cycle));
     let before = digest(&backend);
-    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone()).into()));
     assert!(notice(&backend).starts_with("saved "), "{}", notice(&backend));
     assert_eq!(digest(&backend), before, "the session is unchanged");
     let bytes = std::fs::read(path).unwrap();
@@ -542,7 +542,7 @@ fn fork_of_a_replay_is_recorded_and_is_saved_with_the_history_leading_to_it() {
     assert_ne!(start, expected);
     backend.command(RecordCommand::Stop);
     assert!(notice(&backend).starts_with("recorded "), "{}", notice(&backend));
-    backend.command(RecordCommand::Save(file("saved.rec")));
+    backend.command(RecordCommand::Save(file("saved.rec").into()));
     for name in ["fork.rec", "saved.rec"] {
         let bytes = std::fs::read(directory.path().join(name)).unwrap();
         let (report, outcome) = checked(&bytes);
@@ -563,7 +563,7 @@ fn edited_replay_is_saved_without_an_explicit_fork() {
     backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
     backend.command(Edit::Cordon("a".into()));
     backend.command(RunCommand::StepCycle);
-    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone()).into()));
     assert!(notice(&backend).starts_with("saved "), "{}", notice(&backend));
     let bytes = std::fs::read(path).unwrap();
     assert!(checked(&bytes).1.is_ok());
@@ -596,7 +596,7 @@ fn recording_follows_a_rewind_past_its_start_also_with_redaction() {
         cycles(&mut backend, 1);
         backend.command(RecordCommand::Stop);
         assert!(notice(&backend).starts_with("recorded "), "{}", notice(&backend));
-        backend.command(RecordCommand::Save(RecordTo::File(path("save"))));
+        backend.command(RecordCommand::Save(RecordTo::File(path("save")).into()));
         for name in ["record", "save"] {
             let bytes = std::fs::read(path(name)).unwrap();
             let (report, outcome) = checked(&bytes);

@@ -13,9 +13,9 @@ use super::session::{record_from_now, recorded};
 use super::{checked, header, records};
 
 /// The value of every sensitive field in the manifest.
-const SECRET: &str = "hunter2-s3cr3t";
+pub const SECRET: &str = "hunter2-s3cr3t";
 
-fn manifest() -> String {
+pub fn manifest() -> String {
     let pod = format!(
         "
 apiVersion: v1

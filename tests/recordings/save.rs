@@ -101,7 +101,7 @@ fn a_redacted_file_has_the_branches_without_their_names() {
 
 #[test]
 fn a_recording_is_not_saved_under_the_name_of_a_manifest() {
-    assert_has(&console().run("save-last cluster.yaml"), &["is not the name of a recording"]);
+    assert_has(&console().run("record cluster.yaml"), &["is not the name of a recording"]);
 }
 
 fn quits(console: &mut Console, key: &str) -> bool {

@@ -173,7 +173,7 @@ fn fork_of_a_recording_with_a_gap_is_saved_with_the_gap() {
     backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
     backend.command(NavigateCommand::ToEnd);
     backend.command(Edit::Apply { source: "test".to_owned(), text: node("new", "64") });
-    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone()).into()));
     let saved = std::fs::read(path).unwrap();
     let (report, outcome) = checked(&saved);
     assert!(outcome.is_ok() && report.gaps.len() == 1 && report.gaps[0].1 == gap, "{outcome:?} {report:?}");

@@ -38,13 +38,8 @@ impl PtyCommand {
 
     /// Creates a builder for another program.
     pub fn with_program(program: &Path, args: &[&str]) -> Self {
-        // Isolate the test from the user's settings, and keep no state between tests.
-        let env = [
-            ("TERM", "xterm-256color"),
-            ("PS1", "$ "),
-            ("SCHEDSCOPE_SETTINGS", "/nonexistent"),
-            ("XDG_STATE_HOME", "/dev/null"),
-        ];
+        // Isolate the test from the user's settings.
+        let env = [("TERM", "xterm-256color"), ("PS1", "$ "), ("SCHEDSCOPE_SETTINGS", "/nonexistent")];
         Self {
             program: program.to_owned(),
             args: args.iter().map(|arg| (*arg).to_owned()).collect(),
@@ -230,6 +225,8 @@ pub struct Terminal {
     pid: Option<u32>,
     /// Number of calls to [`Terminal::sync`].
     n_syncs: u32,
+    /// The default state directory.
+    _state: tempfile::TempDir,
 }
 
 const fn pty_size((columns, rows): (u16, u16)) -> PtySize {
@@ -248,6 +245,8 @@ impl Terminal {
         for (name, value) in environment() {
             command.env(name, value);
         }
+        let state = tempfile::tempdir().unwrap();
+        command.env("XDG_STATE_HOME", state.path());
         for (name, value) in env {
             command.env(name, value);
         }
@@ -288,6 +287,7 @@ impl Terminal {
             reader: Some(reader),
             pid: None,
             n_syncs: 0,
+            _state: state,
         }
     }
 

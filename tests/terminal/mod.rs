@@ -11,6 +11,7 @@ mod idle;
 mod input;
 mod panics;
 mod plain;
+mod recovery;
 mod replay;
 mod settings;
 mod sizes;

@@ -60,7 +60,7 @@ fn session_is_recorded_from_the_console_and_replayed() {
 }
 
 #[test]
-fn the_screen_is_exported_as_an_image_that_replaces_no_file() {
+fn the_screen_is_exported_as_an_image_that_replaces_no_file_of_others() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("screen.svg");
     let command = format!(":export {}\r", file.display());
@@ -68,6 +68,7 @@ fn the_screen_is_exported_as_an_image_that_replaces_no_file() {
     terminal.send(&*command).wait_text("exported the screen");
     let image = std::fs::read_to_string(&file).unwrap();
     assert!(image.contains("<svg") && image.contains("activeQ") && !image.contains(":export"), "{image}");
+    std::fs::write(&file, "edited").unwrap();
     terminal.send(&*command).wait_text("already exists");
-    assert_eq!(std::fs::read_to_string(&file).unwrap(), image);
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), "edited");
 }

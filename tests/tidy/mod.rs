@@ -46,6 +46,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "recording/recorder",
             "runner/bench",
             "session/flight/directory",
+            "session/journal/directory",
             "tui/event_loop",
             "tui/commands",
             "tui/remote",
@@ -100,7 +101,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
         ],
     ),
     ("quanta", &["metrics/meter"]),
-    ("SystemTime", &["cluster/clock", "cli", "tui/log_lines"]),
+    ("SystemTime", &["cluster/clock", "cli", "files/stamp", "tui/log_lines"]),
     ("ratatui", &["tui"]),
     ("crossterm", &["tui/terminal", "tui/event_loop", "tui/remote", "tui/keymap", "cli"]),
 ];

@@ -93,8 +93,8 @@ impl ObjectList {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DumpMetadata {
-    /// Whether the dump is incomplete without a [`DUMP_END_FIELD`]. This is first, so that no truncation loses it and
-    /// keeps another field.
+    /// Whether the dump is incomplete without a [`DUMP_END_FIELD`]. In YAML, keys are sorted, so no truncation loses this
+    /// and keeps `kind`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_end_marker: bool,
     /// The kinds that have a file in the archive of the dump. A copy of its directory may lack some.
@@ -105,6 +105,9 @@ pub struct DumpMetadata {
     /// The older version that the API server emulates, such as `1.34`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub emulated_version: Option<String>,
+    /// Set if the objects are those of a sandbox.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sandbox: Option<SavedSandbox>,
     /// When the first list was requested.
     pub captured_at: Option<Time>,
     /// Whether names are replaced by pseudonyms.
@@ -119,6 +122,14 @@ pub struct DumpMetadata {
     pub resources: Vec<ResourceOutcome>,
     /// The kube-scheduler instances that run as pods, without replicas that have the same settings.
     pub schedulers: Vec<SchedulerPod>,
+}
+
+/// The settings of a sandbox that a console has saved.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct SavedSandbox {
+    /// Its feature gates, as for `--feature-gates`.
+    pub feature_gates: String,
 }
 
 /// The outcome of listing one resource.
@@ -210,8 +221,10 @@ impl DumpMetadata {
                 continue;
             }
 
-            let is_listed_elsewhere = *inventory.coverage(&resource.kind) == Coverage::Listed;
-            let has_lost_file = self.kinds_with_files.contains(&resource.kind) && !is_listed_elsewhere;
+            let found = inventory.coverage(&resource.kind);
+            let is_listed_elsewhere = *found == Coverage::Listed;
+            let has_list = matches!(found, Coverage::Listed | Coverage::Namespaces(_));
+            let has_lost_file = self.kinds_with_files.contains(&resource.kind) && !has_list;
             let coverage = match outcome {
                 ListOutcome::Listed | ListOutcome::ListedInNamespace { .. } if has_lost_file => {
                     Coverage::Unavailable

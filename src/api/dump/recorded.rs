@@ -26,8 +26,11 @@ pub fn dump_of_state(
     let mut lists = Vec::new();
     for &kind in Kind::ALL {
         let resource = ResourceType::new(kind.api_version(), kind.as_str(), kind.resource());
-        let coverage =
-            if inventory.is_snapshot { inventory.coverage(kind.as_str()) } else { &Coverage::Listed };
+        let coverage = match inventory.coverage(kind.as_str()) {
+            _ if has_lost_objects(inventory, kind) => &Coverage::Unavailable,
+            coverage if inventory.is_snapshot => coverage,
+            _ => &Coverage::Listed,
+        };
         if let Some(outcome) = outcome_of(coverage) {
             metadata.resources.push(ResourceOutcome { resource: resource.clone(), outcome });
         }
@@ -41,6 +44,14 @@ pub fn dump_of_state(
     Ok(ClusterDump { metadata, lists })
 }
 
+/// Returns whether objects of a kind were skipped or cut off when the input was loaded. Those of no known kind count as pods.
+fn has_lost_objects(inventory: &Inventory, kind: Kind) -> bool {
+    let is_of_kind = |name: &str| name == kind.as_str() || name.is_empty() && kind == Kind::Pod;
+    let is_truncated = inventory.truncated_kinds.contains_key(kind.as_str())
+        && *inventory.coverage(kind.as_str()) != Coverage::Listed;
+    is_truncated || inventory.skipped_objects.iter().any(|skipped| is_of_kind(&skipped.kind))
+}
+
 fn outcome_of(coverage: &Coverage) -> Option<ListOutcome> {
     match coverage {
         Coverage::Listed => Some(ListOutcome::Listed),
@@ -48,7 +59,9 @@ fn outcome_of(coverage: &Coverage) -> Option<ListOutcome> {
             Some(ListOutcome::ListedInNamespace { namespace: names.first()?.to_string() })
         }
         Coverage::Forbidden => Some(ListOutcome::Forbidden),
-        Coverage::Unavailable => Some(ListOutcome::Failed { message: "the recording lacks them".to_owned() }),
+        Coverage::Unavailable => {
+            Some(ListOutcome::Failed { message: "the source of this dump lacks them".to_owned() })
+        }
         Coverage::Absent | Coverage::Present | Coverage::NotRead => None,
     }
 }

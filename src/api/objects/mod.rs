@@ -20,7 +20,7 @@ macro_rules! api_types {
 
 mod admission;
 mod devices;
-mod meta;
+pub(crate) mod meta;
 mod node;
 mod pod;
 mod policy;

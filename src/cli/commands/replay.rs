@@ -10,8 +10,9 @@ use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
 use schedscope_analysis::wording::counted;
 use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
+use schedscope_files::FileStamp;
 use schedscope_recording::{CheckReport, Compression, Divergence, Gap, ReplayError, check};
-use schedscope_session::{SessionHandle, spawn_replay, spawn_replay_at};
+use schedscope_session::{RecordCommand, SessionHandle, spawn_replay, spawn_replay_at};
 use schedscope_tui::TuiError;
 use serde::Serialize;
 
@@ -36,7 +37,7 @@ pub struct ReplayArgs {
     /// Output format
     #[arg(short = 'o', long, value_name = "FORMAT", default_value = "text", value_parser = OutputFormat::parser(OutputFormat::BASIC), requires = "check")]
     pub output: OutputFormat,
-    /// Recording file, --history-dir or built-in recording, optionally at a position T such as 03:10; omit to list the built-in recordings
+    /// Recording file, --history-dir or built-in recording, optionally at a position T such as 03:10; `unsaved` is the last session that ended without saving; omit to list the built-in recordings
     #[arg(value_name = "FILE[@T]")]
     pub file: Option<PathBuf>,
     /// Open a rerun of the session with the scheduler of this Kubernetes version, instead of the recorded decisions
@@ -119,13 +120,29 @@ fn start(
     version: Option<SelectedVersion>,
     program: &Program,
 ) -> anyhow::Result<SessionHandle> {
+    // The stamp precedes the read, so that a file that grows meanwhile is not replaced.
+    let stamp = match recorded {
+        RecordingSource::File(path) if version.is_none() => FileStamp::of(path),
+        _ => None,
+    };
+
     let (session, source) = match version {
         None => (recorded.open().and_then(RecordedSession::read).map_err(Into::into), recorded.name()),
         Some(version) => (rerun(recorded, version, program), format!("{} (rerun)", recorded.name())),
     };
     let session = session.with_context(|| recorded.name())?;
 
-    spawn_replay(&session, &program.registry, Str::from(source)).with_context(|| recorded.name())
+    let handle =
+        spawn_replay(&session, &program.registry, Str::from(source)).with_context(|| recorded.name())?;
+    if let Some(stamp) = stamp {
+        handle.send(RecordCommand::SetOpenedFile(stamp));
+    }
+    if let RecordingSource::Journal(journal) = recorded
+        && let Err(error) = journal.set_opened()
+    {
+        print_notice(&format!("{}: {error}", journal.path.display()));
+    }
+    Ok(handle)
 }
 
 /// Starts a session at `FILE@POSITION`, or at the end of a history directory.

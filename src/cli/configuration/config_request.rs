@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use schedscope_analysis::provenance::ConfigurationSource;
+use schedscope_api::dump::DumpMetadata;
 use schedscope_api::inventory::{Inventory, UnusedSetting};
 use schedscope_api::manifest::Source;
 use schedscope_api::{ClusterVersion, SelectedVersion, VersionSource};
@@ -62,6 +63,20 @@ impl ConfigRequest {
             .transpose()?
             .map_or(ConfigText::Default, ConfigText::Strict);
         Ok(Self::new(text, gates, &ProfileArgs::default()))
+    }
+
+    /// Adds the feature gates of a saved sandbox. The flags take precedence, and another version may lack those gates.
+    pub fn with_gates_of(&self, dumps: &[DumpMetadata]) -> Self {
+        let mut request = self.clone();
+        if self.gates.kubernetes_version.is_none() {
+            let lists = dumps
+                .iter()
+                .flat_map(|dump| &dump.sandbox)
+                .map(|it| it.feature_gates.as_str())
+                .chain([self.gates.list.as_str()]);
+            request.gates.list = lists.filter(|list| !list.is_empty()).collect::<Vec<_>>().join(",");
+        }
+        request
     }
 
     /// Validates the request for the release of `--kubernetes-version`, or else for the one that was detected.

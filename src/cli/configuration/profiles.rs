@@ -83,6 +83,8 @@ pub(crate) struct ClusterSchedulers {
     /// The versions and the nodes' label keys, which tenants cannot set. Empty unless the input has the API server's
     /// version and a node.
     distribution: BTreeSet<String>,
+    /// Whether it is a saved sandbox, whose scheduler can have rules.
+    is_sandbox: bool,
 }
 
 impl ClusterSchedulers {
@@ -99,6 +101,7 @@ impl ClusterSchedulers {
             configurations: loaded.scheduler_configurations.clone(),
             openshift_profile: loaded.openshift_profile.clone(),
             distribution: distribution(loaded),
+            is_sandbox: loaded.dumps.iter().any(|dump| dump.sandbox.is_some()),
         }
     }
 
@@ -461,7 +464,9 @@ impl ConfigSelection {
                 continue;
             }
 
-            match import(source, self.gates(), UnknownPlugins::OmitWithRules, program) {
+            let unknown =
+                if cluster.is_sandbox { UnknownPlugins::Omit } else { UnknownPlugins::OmitWithRules };
+            match import(source, self.gates(), unknown, program) {
                 Ok(imported)
                     if config_map.as_ref().is_some_and(|it| &*it.namespace == OWN_NAME)
                         && !imported

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use schedscope_api::text::clean;
 use schedscope_tui::log_lines::LogRing;
+use schedscope_tui::recovery::RecoveryOptions;
 use schedscope_tui::settings::SettingsSource as _;
 use schedscope_tui::{LessonOptions, TuiError, TuiOptions};
 use tracing_subscriber::layer::SubscriberExt as _;
@@ -32,6 +33,8 @@ pub(crate) fn options(args: &ConsoleArgs, program: &Program) -> anyhow::Result<T
     Ok(TuiOptions {
         appearance,
         has_mouse: files.has_mouse,
+        recovery: crate::cli::directories::journals()
+            .map(|directory| RecoveryOptions { directory, is_journaling: files.has_journal }),
         source: Some(Arc::new(files)),
         is_plain: args.plain,
         has_welcome: false,

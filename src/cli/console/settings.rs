@@ -56,6 +56,8 @@ pub(crate) struct SettingsFiles {
     depth: ColorDepth,
     /// Whether mouse capture is enabled. It is read only at startup.
     pub(crate) has_mouse: bool,
+    /// Whether unsaved work is journaled. It is read only at startup.
+    pub(crate) has_journal: bool,
 }
 
 impl SettingsFiles {
@@ -105,6 +107,7 @@ impl SettingsFiles {
             is_motion_reduced: args.reduced_motion,
             depth,
             has_mouse,
+            has_journal: settings.journal.unwrap_or(true),
         })
     }
 

@@ -21,6 +21,8 @@ pub enum Sample {
     Static,
     /// Workloads of every kind, a PodDisruptionBudget and a node group
     Workloads,
+    /// No objects, for building a cluster in the console
+    Empty,
 }
 
 /// Flags for the sample cluster and the simulated controllers.
@@ -76,6 +78,7 @@ impl ControllerArgs {
         match self.sample.unwrap_or_default() {
             Sample::Static => "sample",
             Sample::Workloads => "workloads sample",
+            Sample::Empty => "empty cluster",
         }
     }
 
@@ -84,6 +87,10 @@ impl ControllerArgs {
         match self.sample.unwrap_or_default() {
             Sample::Static => sample::source(),
             Sample::Workloads => sample::workloads_source(),
+            Sample::Empty => Source {
+                name: "empty.yaml".to_owned(),
+                text: "{apiVersion: v1, kind: List, items: []}".to_owned(),
+            },
         }
     }
 

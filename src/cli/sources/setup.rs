@@ -220,7 +220,7 @@ pub(crate) fn assemble(
         bail!([vec![error], skipped].concat().join("\n"));
     }
 
-    let selection = request.select_supported(&mut loaded.inventory, program)?;
+    let selection = request.with_gates_of(&loaded.dumps).select_supported(&mut loaded.inventory, program)?;
     let ResolvedConfig {
         config: mut configuration,
         version: kubernetes,

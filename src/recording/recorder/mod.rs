@@ -34,8 +34,6 @@ use channel::{Channel, Message, QUEUE_LEN, Shared, next_batch};
 pub use channel::{RecorderStats, RecorderStatus};
 pub use input_log::{InputLog, SharedInputLog};
 
-/// Maximum delay before written data is flushed to the file.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
 /// Interval at which `finish_while` checks for cancellation.
 const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -76,6 +74,8 @@ pub struct RecorderOptions {
     pub digest_interval_min: u64,
     /// Minimum number of inputs between snapshots. This interval also grows with the cluster.
     pub snapshot_interval_min: u64,
+    /// Maximum delay before written data is flushed to the file.
+    pub flush_interval: Duration,
     /// Whether the recorder exits the process on SIGINT, SIGTERM or SIGHUP after writing everything. For
     /// programs that do not handle these signals themselves.
     pub exits_on_signal: bool,
@@ -91,6 +91,7 @@ impl Default for RecorderOptions {
             masking: Masking::default(),
             digest_interval_min: 256,
             snapshot_interval_min: 4096,
+            flush_interval: Duration::from_secs(1),
             exits_on_signal: false,
             redact_with: None,
         }
@@ -152,6 +153,7 @@ impl Recorder {
             redact_with,
             digest_interval_min,
             snapshot_interval_min,
+            flush_interval,
             ..
         } = options;
         let encoder = Encoder::new(sink, compression, header, masking, redact_with.as_ref());
@@ -162,7 +164,8 @@ impl Recorder {
         let (end_sender, ended) = sync_channel(1);
         let signals = if options.exits_on_signal { Some(Signals::new()?) } else { None };
 
-        let mut writer = WriterThread { encoder, shared: Arc::clone(&shared), flush_at: None };
+        let mut writer =
+            WriterThread { encoder, shared: Arc::clone(&shared), flush_interval, flush_at: None };
         let thread = thread::Builder::new().name("recorder".to_owned()).spawn(move || {
             if let Err(error) = writer.run(&messages, signals.as_ref()) {
                 writer.shared.failure.get_or_init(|| error.to_string());
@@ -236,6 +239,7 @@ impl Recorder {
 struct WriterThread {
     encoder: Encoder<Box<dyn Write + Send>>,
     shared: Arc<Shared>,
+    flush_interval: Duration,
     /// Set while written data has not been flushed.
     flush_at: Option<Instant>,
 }
@@ -272,7 +276,7 @@ impl WriterThread {
             }
 
             self.shared.queued_bytes.fetch_sub(message.owned_bytes(), Ordering::AcqRel);
-            self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_INTERVAL);
+            self.flush_at.get_or_insert_with(|| Instant::now() + self.flush_interval);
             let is_last = matches!(message, Message::End { .. });
             self.write(message)?;
 

@@ -206,7 +206,8 @@ fn object_document(object: &Object) -> Value {
     document
 }
 
-fn workload_document(workload: &Workload) -> Value {
+/// Returns a workload's manifest without a status.
+pub(crate) fn workload_manifest(workload: &Workload) -> Value {
     let spec = match &workload.spec {
         WorkloadSpec::CronJob(spec) => json!(spec),
         WorkloadSpec::Job(spec) => json!(spec),
@@ -217,9 +218,12 @@ fn workload_document(workload: &Workload) -> Value {
     };
 
     let kind = workload.kind();
-    let mut document = json!({
-        "apiVersion": kind.api_version(), "kind": kind.as_str(), "metadata": workload.metadata, "spec": spec,
-    });
+    json!({"apiVersion": kind.api_version(), "kind": kind.as_str(), "metadata": workload.metadata, "spec": spec})
+}
+
+fn workload_document(workload: &Workload) -> Value {
+    let kind = workload.kind();
+    let mut document = workload_manifest(workload);
     prune(&mut document, "", &|pruned| {
         Workload::deserialize_kind(kind, pruned).is_ok_and(|it| it == *workload)
     });

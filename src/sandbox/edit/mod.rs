@@ -6,7 +6,7 @@
 pub(crate) mod apply;
 mod apply_patch;
 pub mod cluster;
-mod editable;
+pub(crate) mod editable;
 mod flags;
 mod identity;
 pub mod kubectl;

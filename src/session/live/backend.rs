@@ -57,6 +57,7 @@ use crate::handle::LiveLink;
 use crate::reads::Need;
 use crate::reply::Reply;
 use crate::sandbox::{attach_meter, log_internal_errors};
+use crate::save_request::SaveContent;
 use crate::view::{NoticeLevel, RecorderView, SessionView};
 
 /// Capacity of the report channel. The reflectors block when it is full.
@@ -606,8 +607,15 @@ impl LiveBackend {
                     .start_segment(now(), self.engine.scheduler());
                 self.forward(HistoryCommand::StartRecording(to))
             }
-            RecordCommand::Save(to) => self.forward(HistoryCommand::Save(to)),
-            RecordCommand::Export(_) => self.forward(HistoryCommand::Session(command.into())),
+            RecordCommand::Save(request) if request.content == SaveContent::Recording => {
+                self.forward(HistoryCommand::Save(request))
+            }
+            RecordCommand::Save(_) => self.forward(HistoryCommand::Session(command.into())),
+            // Without a history, there is nothing to keep.
+            RecordCommand::StartJournal(journal) => {
+                self.forward(HistoryCommand::StartJournal(journal)).or(Ok(Reply::Done))
+            }
+            RecordCommand::SetOpenedFile(_) => Err(CommandError::Unsupported),
             RecordCommand::Stop => self.forward(HistoryCommand::StopRecording),
             RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name, None)),
             RecordCommand::Note(text, view) => Ok(self.mark(MarkKind::Note, text, view)),

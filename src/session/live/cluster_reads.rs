@@ -8,11 +8,12 @@ use schedscope_cluster::list::read_cluster;
 use schedscope_sandbox::Supplement;
 use schedscope_sandbox::job::JobHandle;
 
-use crate::command::{AnalysisCommand, NavigateCommand, SessionCommand};
+use crate::command::{AnalysisCommand, NavigateCommand, RecordCommand, SessionCommand};
 use crate::editor::EditorCommand;
 use crate::error::CommandError;
 use crate::fetcher::ClusterAccess;
 use crate::reads::ReadResult;
+use crate::save_request::SaveContent;
 
 /// Maximum duration of a read.
 const TIMEOUT: Duration = Duration::from_secs(300);
@@ -41,6 +42,11 @@ impl Purpose {
         use AnalysisCommand::{ApplyWhatIf, Capacity, Explain, Fix, TryFix, WhatIf};
         match command {
             SessionCommand::Analyze(Fix(_) | Capacity { .. } | WhatIf(_)) => Some(Self::Question),
+            SessionCommand::Record(RecordCommand::Save(request))
+                if matches!(request.content, SaveContent::Cluster) =>
+            {
+                Some(Self::Fork)
+            }
             SessionCommand::Navigate(NavigateCommand::Fork)
             | SessionCommand::Editor(EditorCommand::Open(..)) => Some(Self::Fork),
             SessionCommand::Analyze(TryFix(_) | ApplyWhatIf)

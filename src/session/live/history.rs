@@ -21,14 +21,16 @@ use schedscope_sandbox::job::JobHandle;
 
 use super::cluster_reads::ClusterReads;
 use crate::backend::{Backend, Message, Notices, Refresh, Sender, SessionLoop};
-use crate::command::{RecordTo, RunCommand, SessionCommand};
+use crate::command::{RecordCommand, RunCommand, SessionCommand};
 use crate::error::CommandError;
 use crate::fetcher::ClusterAccess;
 use crate::flight::{self, FlightRecorder, Reader};
+use crate::journal::Journal;
 use crate::recording::{RecordingControl, SESSION_CLOSED};
 use crate::reply::Reply;
 use crate::sandbox::explained::Explained;
 use crate::sandbox::{SandboxBackend, VIEW_INTERVAL};
+use crate::save_request::{RecordTo, SaveRequest};
 use crate::view::{AnalysisResult, ForkView, Notice, Numbered, SessionView, Unsaved, WhatIfView};
 
 /// Interval at which the ring is read. Each read that finds new inputs adds a checkpoint, so a seek near the live
@@ -49,7 +51,9 @@ pub enum HistoryCommand {
     /// Stops that recording.
     StopRecording,
     /// Saves the retained history of the live scheduler, with its forks.
-    Save(RecordTo),
+    Save(SaveRequest),
+    /// Keeps unsaved notes and forks in this journal.
+    StartJournal(Journal),
     /// Counts a note or a marker that only the ring in memory has.
     CountUnsavedNote,
 }
@@ -148,10 +152,8 @@ impl HistoryHandle {
         job: &JobHandle,
     ) -> std::io::Result<Self> {
         let format = flight.format();
-        let recording = || {
-            RecordingControl::new(format.header.clone(), format.masking.clone(), None)
-                .with_redaction(format.redact_with.is_some())
-        };
+        let recording = RecordingControl::new(format.header.clone(), format.masking.clone(), None)
+            .with_redaction(format.redact_with.is_some());
 
         let mut debugger =
             Debugger::of_live(&flight.oldest_checkpoint(), &format.header, flight.history_limits());
@@ -159,7 +161,7 @@ impl HistoryHandle {
         let mut sandbox = SandboxBackend::with_debugger(debugger);
         sandbox.set_source(source);
         sandbox.set_job(job);
-        sandbox.set_recording_control(recording());
+        sandbox.set_recording_control(recording);
 
         let mut backend = HistoryBackend {
             sandbox,
@@ -171,7 +173,6 @@ impl HistoryHandle {
             next_read: Instant::now(),
             checkpoint_at: None,
             has_past_marks: false,
-            recording: recording(),
             job: job.clone(),
         };
 
@@ -240,8 +241,6 @@ struct HistoryBackend {
     checkpoint_at: Option<flight::Position>,
     /// Whether the user has added a mark at a past position, which the ring cannot hold.
     has_past_marks: bool,
-    /// Names the files of recordings.
-    recording: RecordingControl,
     job: JobHandle,
 }
 
@@ -271,6 +270,21 @@ impl HistoryBackend {
             self.show_live();
         }
         result
+    }
+
+    /// Saves a recording of the live scheduler.
+    fn save(&mut self, request: &SaveRequest) -> Result<Reply, CommandError> {
+        let _job = self.job.begin("saving");
+
+        // The ring has neither forks nor marks in the past, and it has the session's own redaction.
+        if self.has_past_marks || self.sandbox.position().n_branches > 1 || request.redacts {
+            return self.sandbox.save_with(request, |save, debugger| save.run(&request.content, debugger));
+        }
+
+        self.sandbox.save_with(request, |mut save, _| {
+            let n_inputs = save.write(|output| Ok(self.flight.save(output, &self.job)?))?;
+            Ok(save.saved(n_inputs, 1, 0))
+        })
     }
 
     /// Brings the live branch up to date with the ring. Returns whether it has changed.
@@ -341,7 +355,7 @@ impl Backend for HistoryBackend {
                 Err(CommandError::AlreadyRecording)
             }
             HistoryCommand::StartRecording(to) => {
-                let path = self.recording.path(&to)?;
+                let path = self.sandbox.recording.format(false)?.path(&to);
                 self.flight.record(&path)?;
                 Ok(Reply::Recording { file: path.to_string_lossy().as_ref().into() })
             }
@@ -349,17 +363,9 @@ impl Backend for HistoryBackend {
                 let status = self.flight.stop_recording().ok_or(CommandError::NotRecording)??;
                 Ok(Reply::RecordingStopped { file: status.name, n_inputs: Some(status.stats.inputs) })
             }
-            // The ring has neither forks nor marks in the past.
-            HistoryCommand::Save(to) if self.has_past_marks || self.sandbox.position().n_branches > 1 => {
-                let _job = self.job.begin("saving");
-                self.sandbox.save(&to)
-            }
-            HistoryCommand::Save(to) => {
-                let path = self.recording.path(&to)?;
-                let _job = self.job.begin("saving");
-                let n_inputs = self.flight.save(schedscope_files::Output::new(&path), &self.job)?;
-                self.sandbox.unsaved = Unsaved::default();
-                Ok(Reply::Saved { file: path.to_string_lossy().as_ref().into(), n_inputs, n_branches: 1 })
+            HistoryCommand::Save(request) => self.save(&request),
+            HistoryCommand::StartJournal(journal) => {
+                self.sandbox.execute(RecordCommand::StartJournal(journal).into())
             }
             HistoryCommand::CountUnsavedNote => {
                 self.sandbox.unsaved.n_notes += 1;

@@ -40,14 +40,14 @@ use self::playback::Playback;
 use self::what_if::WhatIf;
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
-use crate::command::{
-    AnalysisCommand, RecordCommand, RecordTo, RunCommand, SessionCommand, SessionPreset, Speed,
-};
+use crate::command::{AnalysisCommand, RecordCommand, RunCommand, SessionCommand, SessionPreset, Speed};
 use crate::error::CommandError;
-use crate::export::{ExportSource, Exporter};
 use crate::input::{InputView, LoadMessages};
+use crate::journal::Journaling;
 use crate::recording::RecordingControl;
 use crate::reply::Reply;
+use crate::save::Save;
+use crate::save_request::{SaveContent, SaveRequest};
 use crate::scan::Scan;
 use crate::view::{
     AnalysisResult, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView, Unsaved,
@@ -75,7 +75,8 @@ pub struct SandboxBackend {
     was_running: bool,
     notices: Notices,
     note_view: Option<Arc<SavedView>>,
-    recording: RecordingControl,
+    pub(crate) recording: RecordingControl,
+    journal: Option<Journaling>,
     pub(crate) unsaved: Unsaved,
     inspector: Inspector,
     diagnosers: Diagnosers,
@@ -127,6 +128,7 @@ impl SandboxBackend {
             notices,
             note_view: saved_view(&opening),
             recording: RecordingControl::default(),
+            journal: None,
             unsaved: Unsaved::default(),
             inspector: Inspector::default(),
             diagnosers: Diagnosers::default(),
@@ -438,8 +440,15 @@ impl SandboxBackend {
                 let mut log = sandbox.input_log().ok_or(CommandError::NotRecordable)?;
                 self.recording.start(&mut log, self.debugger.history().machine(), &to)
             }
-            RecordCommand::Save(to) => self.save(&to),
-            RecordCommand::Export(exporter) => self.export(&exporter),
+            RecordCommand::Save(request) => self.save(&request),
+            RecordCommand::StartJournal(journal) => {
+                self.journal = Some(Journaling::new(journal));
+                Ok(Reply::Done)
+            }
+            RecordCommand::SetOpenedFile(stamp) => {
+                self.recording.set_opened_file(stamp);
+                Ok(Reply::Done)
+            }
             RecordCommand::Stop => {
                 let sandbox = self.debugger.sandbox().ok_or(CommandError::NotRecording)?;
                 let mut log = sandbox.input_log().ok_or(CommandError::NotRecording)?;
@@ -450,18 +459,40 @@ impl SandboxBackend {
         }
     }
 
-    /// Saves all branches.
-    pub(crate) fn save(&mut self, to: &RecordTo) -> Result<Reply, CommandError> {
-        let n_branches = self.position().n_branches;
-        let unforked = self.debugger.annotated_recording().filter(|it| it.branches.len() == n_branches);
+    fn save(&mut self, request: &SaveRequest) -> Result<Reply, CommandError> {
+        if !self.is_savable() && request.content != SaveContent::Cluster {
+            return Err(CommandError::NotRecordable);
+        }
+        self.save_with(request, |save, debugger| save.run(&request.content, debugger))
+    }
 
-        let reply = match unforked {
-            Some(recorded) => self.recording.save_copy(&recorded, to, &self.job)?,
-            None if self.is_savable() => self.recording.save(&self.debugger, to, &self.job)?,
-            None => return Err(CommandError::NotRecordable),
-        };
-        self.unsaved = Unsaved::default();
+    /// Lets `write` produce the file of a request.
+    pub(crate) fn save_with(
+        &mut self,
+        request: &SaveRequest,
+        write: impl FnOnce(Save<'_>, &Debugger) -> Result<Reply, CommandError>,
+    ) -> Result<Reply, CommandError> {
+        let reply = write(self.recording.prepare_save(request, &self.job)?, &self.debugger)?;
+
+        // Only a recording has all branches, and a copy with pseudonyms has no notes.
+        if request.content == SaveContent::Recording && (!request.redacts || self.recording.is_redacted()) {
+            self.unsaved = Unsaved::default();
+            self.journal.iter_mut().for_each(Journaling::reset);
+        }
         Ok(reply)
+    }
+
+    fn update_journal(&mut self) {
+        let Some(journal) = &mut self.journal else { return };
+        if self.unsaved == Unsaved::default() {
+            return;
+        }
+
+        let format = || self.recording.format(false).ok();
+        if let Err(error) = journal.update(&self.debugger, format, !self.playback.is_running()) {
+            tracing::warn!(target: "session", "the journal has stopped: {error}");
+            self.notices.reply(&Reply::JournalFailed { reason: error.to_string() });
+        }
     }
 
     /// Returns false in the sandbox of a lesson, which the session's header does not describe.
@@ -476,27 +507,6 @@ impl SandboxBackend {
             self.unsaved.n_notes += n_notes;
             self.unsaved.n_changes += n_changes;
         }
-    }
-
-    fn export(&self, exporter: &Exporter) -> Result<Reply, CommandError> {
-        if !self.is_savable() {
-            return Err(CommandError::NotRecordable);
-        }
-
-        let position = self.position();
-        let (recorded, branch) = match self.debugger.annotated_recording() {
-            Some(recorded) => (recorded, position.branch),
-            None => (self.recording.in_memory(&self.debugger)?, 0),
-        };
-        let registry = self.target().scheduler().registry();
-        let source = ExportSource { recorded: &recorded, branch, registry, job: &self.job };
-
-        let path = exporter.run(source).map_err(|error| CommandError::Export(error.to_string()))?;
-        Ok(Reply::Exported {
-            path,
-            n_branches: position.n_branches,
-            is_redacted: self.recording.is_redacted(),
-        })
     }
 
     fn mark(&mut self, kind: MarkKind, text: String, view: Option<Box<SavedView>>) -> Reply {
@@ -605,6 +615,16 @@ impl Backend for SandboxBackend {
     type View = SessionView;
 
     fn execute(&mut self, command: SessionCommand) -> Result<Reply, CommandError> {
+        // The console sends these as it starts, and they must not change what it shows.
+        if let SessionCommand::Record(
+            setup @ (RecordCommand::StartJournal(_) | RecordCommand::SetOpenedFile(_)),
+        ) = command
+        {
+            return self.record(setup);
+        }
+
+        // A command can take long, and must not delay what the previous one has added.
+        self.update_journal();
         if !matches!(
             command,
             SessionCommand::Run(RunCommand::SetSpeed(_) | RunCommand::Faster | RunCommand::Slower)
@@ -622,6 +642,7 @@ impl Backend for SandboxBackend {
         let is_forward = matches!(command, SessionCommand::Run(_) | SessionCommand::StepPod(..));
         let from = self.debugger.place().position;
         let n_changes = self.debugger.n_changes();
+        let was_unforked = self.debugger.is_unforked_replay();
         let mut result = self.dispatch(command);
         // A preset starts with no changes.
         self.count_unsaved(0, self.debugger.n_changes().saturating_sub(n_changes));
@@ -642,6 +663,9 @@ impl Backend for SandboxBackend {
             reply @ (Reply::Undone { .. } | Reply::Redone { .. }) => reply,
             reply => position_report.unwrap_or(reply),
         };
+        let is_first_fork =
+            was_unforked && !self.debugger.is_unforked_replay() && !self.debugger.position().is_recorded;
+        let reply = if is_first_fork { Reply::FirstFork(Box::new(reply)) } else { reply };
         Ok(if is_forward { navigation::with_repeated_changes(&self.debugger, from, reply) } else { reply })
     }
 
@@ -662,6 +686,7 @@ impl Backend for SandboxBackend {
         self.scan = self.scan.take().filter(|scan| self.apply_scan_results(scan) == TryRecvError::Empty);
         self.publish();
         self.log_controller_events();
+        self.update_journal();
         match (self.was_running, &self.scan) {
             (true, _) => Refresh::After(VIEW_INTERVAL),
             (false, Some(_)) => Refresh::After(SCAN_VIEW_INTERVAL),
@@ -672,7 +697,8 @@ impl Backend for SandboxBackend {
     fn next_poll(&self) -> Option<Duration> {
         let scan = self.scan.is_some().then_some(SCAN_INTERVAL);
         let what_if = self.what_if.is_running().then_some(WHAT_IF_INTERVAL);
-        [self.playback.next_tick(&self.debugger), scan, what_if].into_iter().flatten().min()
+        let journal = self.journal.as_ref().and_then(Journaling::next_poll);
+        [self.playback.next_tick(&self.debugger), scan, what_if, journal].into_iter().flatten().min()
     }
 
     fn view(&mut self, n_processed: u64) -> SessionView {
@@ -775,8 +801,10 @@ fn job_label(command: &SessionCommand) -> Option<String> {
         SessionCommand::Analyze(AnalysisCommand::CompareWithBaseline) => "comparing".to_owned(),
         SessionCommand::Debug(DebugCommand::RunBackTo(condition)) => format!("rewinding to {condition}"),
         SessionCommand::Run(RunCommand::Advance(_)) => "advancing time".to_owned(),
-        SessionCommand::Record(RecordCommand::Save(_)) => "saving".to_owned(),
-        SessionCommand::Record(RecordCommand::Export(_)) => "exporting".to_owned(),
+        SessionCommand::Record(RecordCommand::Save(request)) => match request.content {
+            SaveContent::Recording | SaveContent::Cluster => "saving".to_owned(),
+            SaveContent::Export(_) => "exporting".to_owned(),
+        },
         _ => return None,
     })
 }

@@ -6,12 +6,10 @@ use schedscope_api::Str;
 use schedscope_session::SessionView;
 
 use super::error::CommandLineError;
-use super::invocation::{Invocation, ParseResult, invalid};
+use super::invocation::{Invocation, ParseResult};
 use super::parsed::{LessonCommand, ParsedCommand, Setting};
 use crate::action::Action;
 use crate::console_view::ConsoleView;
-use crate::event_loop::files::typed_path;
-use crate::export::{ExportRequest, Format, Range};
 use crate::panes::PaneId;
 use crate::panes::map::Grouping;
 use crate::resource_list::{ResourceKind, ResourceList};
@@ -50,34 +48,6 @@ pub(super) fn pane(call: &Invocation<'_>) -> ParseResult {
 /// Returns the arguments of `:pane`.
 pub(super) fn pane_actions() -> Vec<String> {
     Action::TABLE.iter().filter_map(|info| info.name.strip_prefix("pane ")).map(str::to_owned).collect()
-}
-
-pub(super) fn export(call: &Invocation<'_>) -> ParseResult {
-    let mut name = None;
-    let mut range = Range::default();
-    // The names of files and markers can have spaces, so each lasts until the next flag.
-    for words in call.args.chunk_by(|_, next| !next.starts_with("--")) {
-        match words {
-            ["--from", position @ ..] => range.from = position.join(" ").parse()?,
-            ["--to", position @ ..] => range.to = position.join(" ").parse()?,
-            [flag, ..] if flag.starts_with("--") => return Err(call.usage()),
-            _ => name = Some(words.join(" ")),
-        }
-    }
-
-    if call.args.is_empty() {
-        return Ok(ParsedCommand::Export(None));
-    }
-    let name = name.ok_or_else(|| call.usage())?;
-    let path = typed_path(&name);
-    match Format::of_file(&path, &range) {
-        None => Err(invalid(
-            &name,
-            "the name of an .html, .md, .cast or .svg file; only :save-last saves the cluster",
-        )),
-        Some(Format::Svg) => Ok(ParsedCommand::Export(Some(name))),
-        Some(format) => Ok(ParsedCommand::ExportSession(ExportRequest { path, format, range })),
-    }
 }
 
 pub(super) fn group(call: &Invocation<'_>) -> ParseResult {

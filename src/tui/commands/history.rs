@@ -9,7 +9,7 @@ use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_sandbox::edit::parse::kind_named;
 use schedscope_session::{
-    Advance, AnalysisCommand, BackTo, NavigateCommand, RecordCommand, RecordTo, RunCommand, Speed,
+    Advance, AnalysisCommand, BackTo, NavigateCommand, RecordCommand, RunCommand, Speed,
 };
 
 use super::breakpoints::condition;
@@ -17,7 +17,6 @@ use super::error::{CommandLineError, DurationError};
 use super::invocation::{Invocation, ParseResult, invalid, kind_and_name, number, session};
 use super::parsed::ParsedCommand;
 use crate::action::Action;
-use crate::event_loop::files::typed_path;
 use crate::panes::{PaneId, Subject};
 
 const BRANCH_NUMBER: &str = "a branch number";
@@ -152,25 +151,4 @@ pub(super) fn mark(call: &Invocation<'_>) -> ParseResult {
         }
         _ => session(RecordCommand::Mark(call.text()?)),
     }
-}
-
-pub(super) fn record(call: &Invocation<'_>) -> ParseResult {
-    let stops = call.args == ["stop"] || (call.args.is_empty() && call.view.recorder.is_some());
-    session(if stops { RecordCommand::Stop } else { RecordCommand::Start(destination(call)?) })
-}
-
-pub(super) fn save_last(call: &Invocation<'_>) -> ParseResult {
-    session(RecordCommand::Save(destination(call)?))
-}
-
-fn destination(call: &Invocation<'_>) -> ParseResult<RecordTo> {
-    /// Extensions that promise another format.
-    const MISLEADING: [&str; 6] = ["cast", "html", "md", "svg", "yaml", "yml"];
-
-    let Some(name) = call.optional_text() else { return Ok(RecordTo::AnyFile) };
-    let path = typed_path(&name);
-    if path.extension().is_some_and(|extension| MISLEADING.iter().any(|it| extension == *it)) {
-        return Err(invalid(&name, "the name of a recording: use .rec or .rec.zst, or :export for a page"));
-    }
-    Ok(RecordTo::File(path))
 }

@@ -2,8 +2,7 @@
 
 use std::io::Write;
 
-use schedscope_files::Output;
-use schedscope_session::{Exporter, RecordCommand, SessionCommand};
+use schedscope_session::{Exporter, RecordCommand, RecordTo, SaveContent, SaveRequest, SessionCommand};
 
 use super::playback::Playback;
 use super::{
@@ -58,13 +57,14 @@ impl Export {
 
 /// Returns the command with which a session exports itself, as a job that shows its progress.
 pub fn export_command(request: ExportRequest, theme: Theme) -> SessionCommand {
-    let ExportRequest { path, format, range } = request;
+    let ExportRequest { path, format, range, redacts } = request;
     let export = Export::new(format, offscreen::RenderOptions::new(theme), Pacing::default());
 
-    let exporter = Exporter::new(path.clone(), move |source| {
+    let exporter = Exporter::new(move |source, out| {
         let range = Range { branch: Some(source.branch), ..range.clone() };
         let playback = Playback::new(source.recorded, source.registry, range, source.job)?;
-        Ok(Output::new(&path).write_with(|out| export.write(&playback, out))?)
+        Ok(export.write(&playback, out)?)
     });
-    RecordCommand::Export(exporter).into()
+    let content = SaveContent::Export(exporter);
+    RecordCommand::Save(SaveRequest { to: RecordTo::File(path), content, redacts, may_replace: true }).into()
 }

@@ -71,12 +71,14 @@ impl Format {
 /// The arguments of `:export` for a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExportRequest {
-    /// The new file.
+    /// The file.
     pub path: PathBuf,
     /// Its format.
     pub format: Format,
     /// The part of the current branch.
     pub range: Range,
+    /// Whether names become pseudonyms.
+    pub redacts: bool,
 }
 
 /// An error from exporting a recording.

@@ -28,7 +28,9 @@ use tokio::time::timeout;
 
 use schedscope_https::listener::{ConnectionTable, Peer};
 use schedscope_session::flight::{Download, FlightError, FlightRecorder};
-use schedscope_session::{LiveCommand, NoticeLevel, SessionCommand, SessionHandle};
+use schedscope_session::{
+    LiveCommand, NoticeLevel, RecordCommand, SaveContent, SessionCommand, SessionHandle,
+};
 
 use super::save::SaveRequest;
 use super::{FrameKind, Hello, PROTOCOL};
@@ -537,6 +539,15 @@ impl<'a> Console<'a> {
 
     fn apply_effect(&mut self, effect: ShellEffect) -> io::Result<()> {
         match effect {
+            // A client must not change a file of the server, or read the cluster with its credentials.
+            ShellEffect::Session(SessionCommand::Record(RecordCommand::Save(mut request))) => {
+                request.may_replace = false;
+                if request.content == SaveContent::Recording {
+                    self.send_command(RecordCommand::Save(request).into());
+                } else {
+                    self.shell.notify(NoticeLevel::Error, "an attached console saves only recordings");
+                }
+            }
             ShellEffect::Session(command) => self.send_command(command),
             // The client's files are not available here, and the client must not access the server's files.
             ShellEffect::LoadFile(..) | ShellEffect::Export(_) | ShellEffect::ExportSession(_) => {
