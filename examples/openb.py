@@ -11,6 +11,7 @@ import argparse
 import csv
 import json
 import random
+import re
 import sys
 
 DAY = 24 * 3600
@@ -18,19 +19,45 @@ DRIVER = "gpu.example.com"
 WHOLE_GPUS = "nvidia.com/gpu"
 # A score cannot read the devices of a node, so this resource repeats their thousandths.
 MILLI_GPUS = "example.com/milli-gpu"
+NAME = re.compile(r"[a-z0-9]([-.a-z0-9]*[a-z0-9])?")
 
 
-def read(path, columns):
-    """Returns the rows of a CSV file that must have these columns."""
+def read(path: str, name: str, numbers: list[str]) -> list[dict[str, str]]:
+    """Returns the rows of a CSV file that has a column of object names, and these columns of whole numbers."""
     try:
         with open(path, newline="", encoding="utf-8-sig") as file:
-            reader = csv.DictReader(file)
-            missing = [column for column in columns if column not in (reader.fieldnames or [])]
-            if missing:
-                sys.exit(f"{path}: no column {', '.join(missing)}; pass the list of nodes, and then that of pods")
-            return list(reader)
-    except OSError as error:
-        sys.exit(f"{path}: {error.strerror}")
+            lines = file.readlines()
+    except (OSError, UnicodeDecodeError) as error:
+        sys.exit(f"{path}: {error.strerror if isinstance(error, OSError) else 'not UTF-8 text'}")
+
+    # A spreadsheet saves with the separator of its locale.
+    delimiter = max(",;\t", key="".join(lines[:1]).count)
+    reader = csv.reader(lines, delimiter=delimiter, skipinitialspace=True)
+    titles = [title.strip().lower() for title in next(reader, [])]
+    if missing := [column for column in [name, *numbers] if column not in titles]:
+        sys.exit(f"{path}:1: no column {', '.join(missing)}; pass the list of nodes, and then that of pods")
+
+    rows = []
+    for cells in reader:
+        row = dict(zip(titles, (cell.strip() for cell in cells), strict=False))
+        if not any(row.values()):
+            continue
+
+        place = f"{path}:{reader.line_num}"
+        if not NAME.fullmatch(row.get(name, "")):
+            sys.exit(f"{place}: {name}: {row.get(name, '')!r} is not the name of a Kubernetes object")
+        rows.append({name: row[name], **{column: whole_number(row, column, place) for column in numbers}})
+
+    return rows or sys.exit(f"{path}: no rows")
+
+
+def whole_number(row: dict[str, str], column: str, place: str) -> str:
+    """Returns the digits of a cell. Only a pod that was never scheduled has an empty one."""
+    text = row.get(column, "")
+    digits = text.removesuffix(".0")
+    if not (digits.isascii() and digits.isdigit()) and (text or column != "scheduled_time"):
+        sys.exit(f"{place}: {column}: {text!r} is not a whole number in plain digits")
+    return digits
 
 
 def resources(row, gpus):
@@ -61,7 +88,7 @@ def arrivals(nodes, pods, day):
     steps = []
     for row in sorted(pods, key=lambda row: int(row["creation_time"])):
         manifest = pod(row["name"], row, {WHOLE_GPUS: row["num_gpu"]} if int(row["num_gpu"]) else {})
-        run_time = int(row["deletion_time"]) - int(float(row["scheduled_time"] or row["creation_time"]))
+        run_time = int(row["deletion_time"]) - int(row["scheduled_time"] or row["creation_time"])
         manifest["metadata"]["annotations"] = {"sandbox.schedscope.dev/run-time": f"{run_time}s"}
         steps.append({"at": f"{int(row['creation_time']) - start}s", "apply": manifest})
 
@@ -131,8 +158,9 @@ def main():
     parser.add_argument("--seed", type=int, default=1, help="filling: the seed that selects the pods")
     args = parser.parse_args()
 
-    nodes = read(args.node_list, ["sn", "cpu_milli", "memory_mib", "gpu"])
-    pods = read(args.pod_list, ["name", "cpu_milli", "memory_mib", "num_gpu", "gpu_milli", "creation_time"])
+    times = ["creation_time", "deletion_time", "scheduled_time"] if args.shape == "arrivals" else []
+    nodes = read(args.node_list, "sn", ["cpu_milli", "memory_mib", "gpu"])
+    pods = read(args.pod_list, "name", ["cpu_milli", "memory_mib", "num_gpu", "gpu_milli", *times])
     if args.nodes is not None:
         if not 0 < args.nodes <= len(nodes):
             parser.error(f"--nodes: {args.node_list} has {len(nodes)} nodes")

@@ -294,3 +294,33 @@ fn converter_turns_a_trace_into_both_workloads() {
         assert_eq!(found, [8, 3, 1_000]);
     }
 }
+
+#[test]
+#[ignore = "needs python3"]
+fn converter_reads_a_table_as_spreadsheets_save_it_or_names_the_cell() {
+    let nodes = "sn,cpu_milli,memory_mib,gpu\na,64000,262144,2\n";
+    let convert = |nodes: &str| {
+        let pods = "name,cpu_milli,memory_mib,num_gpu,gpu_milli\nweb,1000,1024,1,500\n";
+        let dir = TestDir::with(&[("nodes.csv", nodes), ("pods.csv", pods)]);
+        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/openb.py");
+        let mut python = Command::new("python3");
+        python.args([script, "filling", "nodes.csv", "pods.csv"]).current_dir(dir.path());
+        let done = python.output().unwrap();
+        String::from_utf8([done.stdout, done.stderr].concat()).unwrap()
+    };
+
+    let clean = convert(nodes);
+    assert!(clean.contains("64000m"), "{clean}");
+    for (from, to) in
+        [(",", ";"), (",", "\t"), (",", " , "), ("sn", "\u{feff}SN"), ("2\n", "2.0\r\n,,,\n \n")]
+    {
+        assert_eq!(convert(&nodes.replace(from, to)), clean, "{to:?}");
+    }
+    for (from, to, message) in [
+        ("64000", "64.000", "nodes.csv:2: cpu_milli: '64.000'"),
+        ("64000", "", "nodes.csv:2: cpu_milli: ''"),
+        ("2\n", "2\nTotal,64000,262144,2\n", "nodes.csv:3: sn: 'Total'"),
+    ] {
+        assert!(convert(&nodes.replace(from, to)).starts_with(message), "{message}");
+    }
+}
