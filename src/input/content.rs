@@ -145,7 +145,7 @@ pub(super) fn damage(kind: &str, head: &[u8]) -> Option<SkipReason> {
 /// Skips the empty lines, comments, document separators and kubectl messages at the start of `text`.
 fn skip_preamble(mut text: &str) -> &str {
     while !text.is_empty() {
-        let (line, rest) = text.split_once('\n').unwrap_or((text, ""));
+        let (line, rest) = text.split_once(['\n', '\r']).unwrap_or((text, ""));
         let is_empty = line.trim().is_empty() || line.starts_with(['#', '%']) || line.trim_end() == "---";
         if !is_empty && matches!(Noise::of(line.as_bytes()), None | Some(Noise::LogStart)) {
             break;

@@ -47,6 +47,19 @@ fn every_reader_gives_the_same_result_for_utf_16_and_for_a_byte_order_mark() {
 }
 
 #[test]
+fn a_comment_ends_at_every_kind_of_line_end() {
+    let text = format!("# Nodes\n{NODE}\n--- # more\n# The second\n{}\n...\n", NODE.replace("n1", "n2"));
+
+    for end in ["\n", "\r\n", "\r"] {
+        let dir = TestDir::with(&[("input/a.yaml", &text.replace('\n', end))]);
+        for path in ["input", "input/a.yaml"] {
+            let done = dir.run(&["pending", "-f", path]);
+            assert!(format!("{done:?}").contains("Loaded 2 nodes"), "{end:?}: {done:?}");
+        }
+    }
+}
+
+#[test]
 fn a_markdown_fence_and_the_log_of_helm_are_no_part_of_a_manifest() {
     let helm = "install.go:225: 2026-05-01 10:00:00 +0000 UTC [debug] Original chart version: \"\"\n\nNAME: web\nMANIFEST:\n---\n";
     for text in [format!("```yaml\n{FITS}```\n"), format!("{helm}{FITS}")] {

@@ -22,7 +22,7 @@ pub(super) fn split(text: &str) -> Vec<(usize, &str)> {
     let mut has_content = false;
     let mut has_directive = false;
     while let Some(rest) = text.get(line_start..).filter(|rest| !rest.is_empty()) {
-        let length = rest.find('\n').map_or(rest.len(), |newline| newline + 1);
+        let length = memchr::memchr2(b'\n', b'\r', rest.as_bytes()).map_or(rest.len(), |newline| newline + 1);
         let line = rest.get(..length).unwrap_or_default();
         let marked_by = |marker| {
             let after: Option<&str> = line.strip_prefix(marker);
