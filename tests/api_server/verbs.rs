@@ -394,6 +394,10 @@ fn deployment_controller_creates_scales_and_deletes_pods() {
     let (code, _) =
         served.call("PATCH", &format!("{path}/web/scale"), "application/merge-patch+json", &scale);
     assert_eq!((code, ready(3)), (200, 3));
+    let too_many = json!({"spec": {"replicas": 2_000_000_000}});
+    let (code, refusal) =
+        served.call("PATCH", &format!("{path}/web/scale"), "application/merge-patch+json", &too_many);
+    assert!(code == 403 && refusal["message"].as_str().unwrap().contains("--max-objects"), "{refusal}");
     let (_, kept) = served.get(&format!("{path}/web"));
     assert_eq!(kept["spec"]["template"]["spec"]["containers"][0]["env"][0]["name"], "A");
     let wrong =

@@ -17,10 +17,10 @@ use super::event_log::EventMessage;
 use super::manager::workloads::status::{self, WorkloadState};
 use super::manager::workloads::templates::default_template;
 use super::manager::workloads::{self, resource_of, unstructured_template};
-use crate::store::SandboxApi;
 use crate::store::requests::{self, ClientRequest, ClientVerb, StatusError};
 use crate::store::resources::ResourceId;
 use crate::store::unstructured::{self, UpdateScope, apply_defaults};
+use crate::store::{ApiError, SandboxApi};
 
 /// Returns the workload kind of a resource, if the controllers manage it.
 fn workload_kind(id: ResourceId) -> Option<WorkloadKind> {
@@ -66,7 +66,10 @@ pub(crate) fn validate(
         let message =
             format!("{} {name:?} is invalid: {path}: {reason}", request.resource.get().qualified_kind());
         StatusError::with_field(message, path, reason)
-    })
+    })?;
+
+    // The controller would create no pod, and the client would not learn why.
+    Ok(api.quota.limit.check_all(&[object]).map_err(ApiError::from)?)
 }
 
 /// Passes a client's write to a workload on to the controllers.
