@@ -70,7 +70,7 @@ fn a_saved_cluster_has_the_pods_the_nodes_and_the_causes_of_the_session() {
     let sources: [&[&str]; 4] =
         [&["--sample=empty"], &["--sample=workloads"], &["--sample"], &["-f", "shop.yaml"]];
     let mut n_compared = 0;
-    for seed in Sweep::one_in(7).select(0..56) {
+    for seed in Sweep::one_in(7).select(0..70) {
         let dir = TestDir::with(&[("shop.yaml", &shop())]);
         let script = random_script(&mut Rng::new(seed)) + "save a.rec\nsave a.yaml\nwhere\n";
         let source = sources[seed as usize % sources.len()];

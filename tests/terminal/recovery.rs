@@ -162,11 +162,25 @@ fn the_next_console_names_the_command_that_brings_back_the_branches() {
     next.wait_text(OFFER);
     next.quit_without_saving();
 
-    let (code, output) = state.run(&["replay", "unsaved", "--plain"], "branch\nnext marker\n");
+    let (code, output) = state.run(&["replay", "unsaved", "--plain"], "branch\ngoto start\nnext marker\n");
     assert_eq!(code, 0, "{output}");
     assert!(output.contains("cordoned a-1") && output.contains("look here"), "{output}");
     assert!(!state.is_offering());
     assert_eq!(state.run(&["replay", "--check", "unsaved"], "").0, 0);
+}
+
+#[test]
+fn a_journal_opens_where_the_work_ended() {
+    let state = State::new();
+    let mut terminal = state.console(&["sandbox", "--sample=empty"]);
+    terminal.send(":create node a\r:create pod p count=2\rnnb:create node b\rn:create node c\r");
+    state.wait_for_mark("node/c");
+    terminal.signal("KILL");
+    terminal.wait_exit();
+
+    let saved = state.path("a.yaml");
+    let (_, output) = state.run(&["replay", "unsaved", "--plain"], &format!("fork\nsave {saved}\n"));
+    assert!(output.contains("3 nodes and 2 pods"), "{output}");
 }
 
 #[test]

@@ -12,7 +12,7 @@ use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_files::FileStamp;
 use schedscope_recording::{CheckReport, Compression, Divergence, Gap, ReplayError, check};
-use schedscope_session::{RecordCommand, SessionHandle, spawn_replay, spawn_replay_at};
+use schedscope_session::{NavigateCommand, RecordCommand, SessionHandle, spawn_replay, spawn_replay_at};
 use schedscope_tui::TuiError;
 use serde::Serialize;
 
@@ -114,7 +114,8 @@ fn list() -> String {
     text
 }
 
-/// Starts a session at the beginning of the recording, or of its rerun for another `version`.
+/// Starts a session at the beginning of the recording, or of its rerun for another `version`. A journal
+/// starts at its end.
 fn start(
     recorded: &RecordingSource,
     version: Option<SelectedVersion>,
@@ -137,10 +138,12 @@ fn start(
     if let Some(stamp) = stamp {
         handle.send(RecordCommand::SetOpenedFile(stamp));
     }
-    if let RecordingSource::Journal(journal) = recorded
-        && let Err(error) = journal.set_opened()
-    {
-        print_notice(&format!("{}: {error}", journal.path.display()));
+    if let RecordingSource::Journal(journal) = recorded {
+        // From there, `:fork` continues the work.
+        handle.send(NavigateCommand::ToBranch(session.final_branch));
+        if let Err(error) = journal.set_opened() {
+            print_notice(&format!("{}: {error}", journal.path.display()));
+        }
     }
     Ok(handle)
 }
