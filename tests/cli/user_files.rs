@@ -1,7 +1,7 @@
 //! Tests files as people save, cut and copy them.
 
 use super::{FITS, NODE, TestDir, placements, shop};
-use crate::support::process::{Command, Process, program};
+use crate::support::process::{Command, Process};
 use crate::support::wait::wait_for;
 
 fn utf16(text: &str) -> Vec<u8> {
@@ -226,8 +226,12 @@ fn input_past_the_limit_is_refused_within_2_gib_of_address_space() {
 
     for arguments in ["run -f -", "run --sample --config -", "run -f large.yaml"] {
         let line = format!("ulimit -v 2097152; {endless} | \"$0\" {arguments}");
-        let output =
-            Command::new("sh").current_dir(dir.path()).args(["-c", &line]).arg(program()).output().unwrap();
+        let output = Command::new("sh")
+            .current_dir(dir.path())
+            .args(["-c", &line])
+            .arg(crate::support::process::program())
+            .output()
+            .unwrap();
 
         let done = super::done(output);
         assert!(
