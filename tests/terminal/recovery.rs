@@ -190,7 +190,8 @@ fn work_after_a_long_run_is_kept_without_that_run() {
 
     terminal.send(":create node a pods=2000\r:create pod p cpu=1m memory=1Ki count=550\r");
     terminal.send(":create pod q cpu=1m memory=1Ki count=550\r:speed max\r ");
-    terminal.wait_text("cycle 1100");
+    // A run takes longer than a key, so it has the general deadline.
+    wait_for("the end of the run", || terminal.text().contains("cycle 1100"));
     terminal.send(" :mark --note late\r").sync();
     terminal.send(":goto 500\r:mark --note middle\r:goto start\r:mark --note early\r");
 
