@@ -167,8 +167,10 @@ impl JournalFeed {
 
         for position in start..=stop {
             self.feed_marks(source, position);
-            let entry = source.history().entry_of(source.branch, position).filter(|_| position < stop);
-            let Some(entry) = entry else { break };
+            if position == stop {
+                break;
+            }
+            let Some(entry) = source.history().entry_of(source.branch, position) else { break };
 
             let to = point(source.history(), source.branch, position + 1);
             self.points.insert(to);

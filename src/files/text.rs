@@ -23,7 +23,7 @@ pub fn decoded(reader: impl Read) -> impl Read {
     DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(reader)
 }
 
-/// Like [`decoded`], for input that a person may be typing.
+/// Like [`decoded`], for input that the user may be typing.
 ///
 /// # Errors
 /// Returns an error if the first read fails.

@@ -59,7 +59,8 @@ pub(crate) struct Save<'a> {
 impl Save<'_> {
     /// Writes the file.
     pub fn run(mut self, content: &SaveContent, debugger: &Debugger) -> Result<Reply, CommandError> {
-        let as_read = debugger.annotated_recording().filter(|_| !self.format.is_redacted);
+        // The recording as it was read has the real names.
+        let as_read = if self.format.is_redacted { None } else { debugger.annotated_recording() };
         let n_branches = debugger.position().n_branches;
 
         match content {
@@ -109,7 +110,9 @@ impl Save<'_> {
     /// Executes all branches again.
     fn history(&mut self, debugger: &Debugger) -> Result<Reply, CommandError> {
         let history = SavedHistory::of_session(debugger).ok_or(CommandError::NoHistory)?;
-        let (format, job, file) = (self.format.clone(), self.job, self.name());
+        let format = self.format.clone();
+        let job = self.job;
+        let file = self.name();
 
         let (n_inputs, n_branches) = self.write(|output| {
             let staged = output.begin()?;
@@ -135,8 +138,9 @@ impl Save<'_> {
         let is_opened = self.files.role_of(&self.path) == Some(FileRole::Opened);
         let role =
             if is_opened && is_complete { FileRole::Opened } else { FileRole::Saved { is_redacted: false } };
-        let (job, file) = (self.job, self.name());
 
+        let job = self.job;
+        let file = self.name();
         let n_inputs = self.write_as(role, |output| {
             match output.write_with(|sink| recorded.write(sink, Compression::from_file_name(&file), job)) {
                 Err(_) if job.has_stopped() => Err(CommandError::SaveCanceled { file }),

@@ -97,7 +97,7 @@ fn a_saved_cluster_has_the_pods_the_nodes_and_the_causes_of_the_session() {
 const FROM_EVENTS_OR_LEASES: [&str; 3] = ["not-retried", "preemption-loop", "scheduler-down"];
 
 #[test]
-fn saving_a_dump_changes_no_cause_and_loads_without_a_complaint() {
+fn saving_a_dump_changes_no_cause_and_loads_without_an_error() {
     let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data");
     let entries =
         |path: &Path| std::fs::read_dir(path).into_iter().flatten().map(|entry| entry.unwrap().path());
