@@ -1,8 +1,8 @@
 //! Decides whether a write may be sent to the cluster at this moment.
 //!
-//! The transport sends no write without a [`WritePass`], and checks it when a connection is ready, after every wait
-//! and before every retry. The check reads only clocks and shared state, so it holds even if the session's thread and the
-//! election have not run since the process was suspended.
+//! The transport sends no write without a [`WritePass`], and checks it when a connection is ready, after every wait,
+//! before every retry, and again at the socket. The check reads only clocks and shared state, so it holds even if the
+//! session's thread and the election have not run since the process was suspended.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -132,15 +132,36 @@ impl WritePass {
     }
 }
 
-/// Checks that a request to the API server has a valid pass, or needs none.
-pub(crate) fn check_request(request: &Parts) -> Result<(), WriteDenied> {
+/// A write whose pass was valid when a connection accepted it.
+#[derive(Debug)]
+pub(crate) struct AdmittedWrite {
+    pass: WritePass,
+    /// The last renewal at that time.
+    renewal: Option<Stopwatch>,
+}
+
+impl AdmittedWrite {
+    /// Checks that the write may still leave the process. Until the renewal that admitted it is too old, it may do so even
+    /// if the gate has closed, so that disarming does not lose the responses to the writes in flight.
+    pub fn check(&self) -> Result<(), WriteDenied> {
+        match self.renewal.zip(self.pass.gate.renew_deadline) {
+            Some((renewal, deadline)) if renewal.elapsed() >= deadline => self.pass.check(),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Checks that a request to the API server has a valid pass. Returns `None` if it needs none.
+pub(crate) fn admit(request: &Parts) -> Result<Option<AdmittedWrite>, WriteDenied> {
     if let Some(pass) = request.extensions.get::<WritePass>() {
-        return pass.check();
+        let renewal = pass.gate.state().renewal;
+        pass.check()?;
+        return Ok(Some(AdmittedWrite { pass: pass.clone(), renewal }));
     }
 
     // The URL of a server behind a proxy can have a path of its own.
     let is_ungated = UNGATED_PATHS.iter().any(|path| request.uri.path().contains(path));
-    if request.method == Method::GET || is_ungated { Ok(()) } else { Err(WriteDenied::Disarmed) }
+    if request.method == Method::GET || is_ungated { Ok(None) } else { Err(WriteDenied::Disarmed) }
 }
 
 #[cfg(test)]

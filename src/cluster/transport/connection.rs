@@ -22,6 +22,7 @@ use tokio::time::{sleep, timeout};
 use tower::BoxError;
 
 use super::dialer::Stream;
+use super::fence::Fence;
 use super::find_cause;
 use crate::write_gate::{self, WriteDenied};
 
@@ -91,16 +92,21 @@ struct Status {
 pub(super) struct Connection {
     sender: Sender,
     status: Arc<Status>,
+    fence: Fence,
 }
 
 impl Connection {
     /// Starts the protocol that TLS has negotiated.
     pub async fn open(stream: Box<dyn Stream>, health_check: HealthCheck) -> Result<Self, BoxError> {
         let status = Arc::new(Status::default());
-        if !stream.connected().is_negotiated_h2() {
+        let is_http2 = stream.connected().is_negotiated_h2();
+        let fence = Fence::default();
+        let stream = fence.around(stream);
+
+        if !is_http2 {
             let (sender, driver) = http1::handshake(stream).await?;
             spawn_driver(&status, async { Ok(driver.await?) });
-            return Ok(Self { sender: Sender::Http1(Mutex::new(sender)), status });
+            return Ok(Self { sender: Sender::Http1(Mutex::new(sender)), status, fence });
         }
 
         let (sender, mut driver) = h2::client::Builder::new()
@@ -128,7 +134,7 @@ impl Connection {
                 error = failure => Err(error),
             }
         });
-        Ok(Self { sender: Sender::Http2(sender), status })
+        Ok(Self { sender: Sender::Http2(sender), status, fence })
     }
 
     pub(crate) const fn is_multiplexed(&self) -> bool {
@@ -153,7 +159,7 @@ impl Connection {
         parts: &Parts,
         body: &Bytes,
     ) -> Result<Response<ResponseBody>, TransportError> {
-        write_gate::check_request(parts)?;
+        let _watched = write_gate::admit(parts)?.map(|write| self.fence.watch(write));
 
         let mut request = Request::new(());
         *request.method_mut() = parts.method.clone();

@@ -7,6 +7,7 @@
 
 mod connection;
 mod dialer;
+mod fence;
 mod gzip;
 mod pool;
 pub(crate) mod proxy;

@@ -19,7 +19,9 @@ use tokio_rustls::server::TlsStream;
 use schedscope_https::certs::self_signed;
 
 use super::*;
+use crate::clock::Stopwatch;
 use crate::connect::describe_error;
+use crate::heartbeat::Heartbeat;
 use crate::write_gate::WriteGate;
 
 /// Fails a test that would otherwise wait forever.
@@ -118,6 +120,35 @@ async fn interrupting(frames: Vec<u8>) -> Server {
         }
     })
     .await
+}
+
+#[tokio::test]
+async fn a_write_that_was_accepted_before_the_process_stopped_is_not_sent_after_the_renew_deadline() {
+    const RENEW_DEADLINE: Duration = Duration::from_millis(500);
+    let server = Server::start("h2", |_, stream| serve_http2(stream, 100)).await;
+    let pool = Pool::new(Dialer::new(&server.config).unwrap(), HEALTH_CHECK);
+    let body = Bytes::from_static(b"binding");
+    let request = |gate: &WriteGate| {
+        let url = format!("{}echo", server.config.cluster_url);
+        Request::post(url).extension(gate.pass()).body(()).unwrap().into_parts().0
+    };
+    pool.send(&request(&WriteGate::open()), &body).await.unwrap();
+
+    let gate = WriteGate::new(Some(RENEW_DEADLINE), Heartbeat::default());
+    gate.set_renewal(Some(Stopwatch::start()));
+    gate.set_armed(true);
+    let write = request(&gate);
+    let mut response = std::pin::pin!(pool.send(&write, &body));
+    let early = futures::FutureExt::now_or_never(response.as_mut());
+
+    // Real time: this blocks the only thread of the runtime, so the task of the connection has not run either.
+    std::thread::sleep(RENEW_DEADLINE);
+
+    let result = match early {
+        Some(result) => result,
+        None => tokio::time::timeout(DEADLINE, response).await.unwrap(),
+    };
+    assert!(result.is_err(), "the server has answered the write");
 }
 
 #[tokio::test]
