@@ -142,6 +142,7 @@ async fn a_write_that_was_accepted_before_the_process_stopped_is_not_sent_after_
     let early = futures::FutureExt::now_or_never(response.as_mut());
 
     // Real time: this blocks the only thread of the runtime, so the task of the connection has not run either.
+    #[expect(clippy::disallowed_methods, reason = "stands for a suspended process")]
     std::thread::sleep(RENEW_DEADLINE);
 
     let result = match early {
