@@ -135,15 +135,17 @@ async fn a_write_that_was_accepted_before_the_process_stopped_is_not_sent_after_
     pool.send(&request(&WriteGate::open()), &body).await.unwrap();
 
     let gate = WriteGate::new(Some(RENEW_DEADLINE), Heartbeat::default());
-    gate.set_renewal(Some(Stopwatch::start()));
+    let renewal = Stopwatch::start();
+    gate.set_renewal(Some(renewal));
     gate.set_armed(true);
     let write = request(&gate);
     let mut response = std::pin::pin!(pool.send(&write, &body));
     let early = futures::FutureExt::now_or_never(response.as_mut());
 
-    // Real time: this blocks the only thread of the runtime, so the task of the connection has not run either.
-    #[expect(clippy::disallowed_methods, reason = "stands for a suspended process")]
-    std::thread::sleep(RENEW_DEADLINE);
+    // This blocks the only thread of the runtime, so the task of the connection has not run either.
+    while renewal.elapsed() < RENEW_DEADLINE {
+        std::thread::yield_now();
+    }
 
     let result = match early {
         Some(result) => result,
