@@ -38,6 +38,7 @@ mod observed;
 mod output;
 mod pending;
 mod placement;
+mod proof;
 mod recording;
 mod releases;
 mod remedies;

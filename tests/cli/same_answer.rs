@@ -17,8 +17,8 @@ fn stored(name: &str) -> String {
 }
 
 pub(super) fn stored_clusters() -> Vec<PathBuf> {
-    let groups =
-        ["sources", "verdicts", "advice", "kubelets"].map(|group| Path::new("tests/data").join(group));
+    let groups = ["sources", "verdicts", "advice", "kubelets", "proof"]
+        .map(|group| Path::new("tests/data").join(group));
     let cases = groups.iter().flat_map(|group| group.read_dir().unwrap());
     let mut files: Vec<PathBuf> = cases.map(|case| case.unwrap().path().join("cluster.yaml")).collect();
     files.retain(|file| file.exists());
