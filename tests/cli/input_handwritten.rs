@@ -188,18 +188,22 @@ fn kubelet_rejects_a_bound_pod_that_lost_a_race() {
     let script = "fault bind slow 5s\ncycle\napply rival.yaml\nadvance 60s\nshow log\n";
     let done = dir.run_with(&["--plain", "-f", "cluster.yaml", "--controllers"], script);
 
-    assert!(!done.stdout.contains("default/early: cannot start"), "{done:?}");
-    assert!(done.stdout.contains("default/late: cannot start: the kubelet rejects it"), "{done:?}");
+    assert!(!done.stdout.contains("kubelet: Pod default/early"), "{done:?}");
+    assert!(
+        done.stdout.contains("kubelet: Pod default/late: has failed: the kubelet rejects it"),
+        "{done:?}"
+    );
 }
 
 #[test]
-fn prediction_of_a_node_says_if_other_pending_pods_can_change_it() {
+fn prediction_of_a_node_says_if_other_pending_pods_come_first() {
     let alone = node("a", "") + &node("b", "") + &pod("one", "1", "");
     let dir = TestDir::with(&[("alone.yaml", &alone), ("rival.yaml", &pod("two", "1", ""))]);
-    let has_note = |args: &[&str]| dir.run(args).stdout.contains("Other Pending pods can change the choice");
+    let has_note = |args: &[&str]| dir.run(args).stdout.contains("after 1 pod ahead of it in the queue");
 
     assert!(!has_note(&["explain", "one", "-f", "alone.yaml"]));
-    assert!(has_note(&["explain", "one", "-f", "alone.yaml", "-f", "rival.yaml"]));
+    assert!(!has_note(&["explain", "one", "-f", "alone.yaml", "-f", "rival.yaml"]));
+    assert!(has_note(&["explain", "two", "-f", "alone.yaml", "-f", "rival.yaml"]));
 }
 
 #[test]

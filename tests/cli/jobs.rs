@@ -219,7 +219,7 @@ fn a_report_names_what_it_assumes_about_a_job() {
         "podFailurePolicy: {rules: [{action: FailJob, onExitCodes: {operator: In, values: [137]}}]}";
 
     for (cluster, change, verdict, limit) in [
-        (nodes() + &pod("a", ""), "drain a", "safe", "job-spec"),
+        (nodes() + &pod("a", ""), "drain a", "unknown", "job-spec"),
         (nodes() + &job("", "backoffLimit: 6"), "drain a b --controllers=all", "safe", "job-run-time"),
         (running(by_exit_code, 0), "drain a", "unsafe", "job-exit-code"),
         (running(&by_exit_code.replace("137", "1"), 0), "drain a", "safe", "job-exit-code"),

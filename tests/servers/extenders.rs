@@ -286,15 +286,15 @@ fn a_live_console_calls_extenders_only_while_it_is_armed() {
 }
 
 #[test]
-fn an_omitted_extender_changes_no_answer() {
+fn an_omitted_extender_changes_no_placement_and_makes_it_inconclusive() {
     let bench = Bench::start();
-    let pods = |flags: &str| {
+    let pods = |flags: &str, code| {
         let output = bench.command(&format!("run -f cluster.json -o json {flags}")).output().unwrap();
-        assert_eq!(output.status.code(), Some(0), "every pod is bound: {output:?}");
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
         serde_json::from_slice::<Value>(&output.stdout).unwrap()["pods"].take()
     };
 
-    assert_eq!(pods("--config config.json --record omitted.rec"), pods(""));
+    assert_eq!(pods("--config config.json --record omitted.rec", 3), pods("", 0));
     assert!(bench.command("replay --check omitted.rec").output().unwrap().status.success());
     for recording in ["called.rec", "omitted.rec"] {
         let output = bench.run(&format!("capacity web --rec {recording}"));

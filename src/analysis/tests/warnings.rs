@@ -288,7 +288,7 @@ fn skipped_objects_matter_by_their_kind() {
     };
     assert_eq!(found(&warnings("Pod")), [(Inconclusive, "objects-skipped", vec!["Pod"])]);
     assert_eq!(found(&warnings("PersistentVolume")), []);
-    assert_eq!(found(&warnings("")), [(Warning, "files-unreadable", vec![])]);
+    assert_eq!(found(&warnings("")), [(Inconclusive, "files-unreadable", vec![])]);
 }
 
 #[test]
@@ -313,7 +313,7 @@ fn chosen_namespaces_are_a_note_unless_all_belong_to_the_platform() {
 }
 
 #[test]
-fn omissions_and_approximations_are_reported_but_conclusive() {
+fn an_omitted_plugin_makes_a_placement_inconclusive_and_an_approximation_does_not() {
     let inventory = Inventory {
         omitted_plugins: vec!["Coscheduling".to_owned()],
         approximations: [
@@ -326,7 +326,7 @@ fn omissions_and_approximations_are_reported_but_conclusive() {
     let warnings = run(sandbox(&(node("a", "4") + &pod("web", "1", "", ""))).with_inventory(inventory));
     assert_eq!(
         found(&warnings),
-        [(Warning, "plugins-omitted", vec![]), (Note, "profile-approximate", vec![])]
+        [(Inconclusive, "plugins-omitted", vec![]), (Note, "profile-approximate", vec![])]
     );
 }
 
