@@ -46,6 +46,10 @@ def collection_path(item):
 class ControlPlane(contextlib.ExitStack):
     """Runs while its `with` block does."""
 
+    def __init__(self, *apiserver_flags):
+        super().__init__()
+        self.apiserver_flags = " ".join(apiserver_flags)
+
     def __enter__(self):
         with contextlib.ExitStack() as on_failure:
             on_failure.push(self)
@@ -56,7 +60,7 @@ class ControlPlane(contextlib.ExitStack):
     def start(self):
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory()))
         self.kubeconfig = self.directory / "kubeconfig"
-        command = [program("SCHEDSCOPE_CONTROLPLANE"), "--dir", self.directory, "--scheduler"]
+        command = [program("SCHEDSCOPE_CONTROLPLANE"), "--dir", self.directory, "--scheduler", "--apiserver-flags", self.apiserver_flags]
         server = self.spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         if not select.select([server.stdout], [], [], DEADLINE_SECONDS)[0] or not server.stdout.readline():
             sys.exit("error: the control plane did not start")

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Compares the verdicts of `schedscope whatif` with what a real control plane then does.
 
-Each seed is a case: a few nearly full nodes with random workloads, budgets, spread, priorities and a quota, and a
-drain, an outage or a release. The cases of a batch share the cluster, on disjoint nodes. The exit code is 1 if a
+Each seed is a case: a few nearly full nodes with random workloads, budgets, spread, priorities, quotas and
+admission that changes pods, and a drain, an outage or a release.
+The cases of a batch share the cluster, on disjoint nodes. The exit code is 1 if a
 verdict or a workload's availability that is stated as certain is wrong, or more than a tenth of the verdicts are not
 stated as certain. The length of a downtime is not compared, because the simulated kubelets stop pods at once.
 With --mid-rollout, each change is a drain, and the dump is taken after the first step of a release. That is either held
@@ -24,6 +25,9 @@ from hunt import ROOT, TIMEOUT_SECONDS, seed_range
 
 ZONE, HOSTNAME = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 UNREACHABLE = "node.kubernetes.io/unreachable"
+GPU = "example.com/gpu"
+NAMESPACE_SELECTOR = "scheduler.alpha.kubernetes.io/node-selector"
+ADMISSION_PLUGINS = "--enable-admission-plugins=PodNodeSelector,ExtendedResourceToleration"
 PRIORITIES = {"high": 100, "normal": 0, "low": -10}
 # kubectl repeats a refused eviction after 5 s, and the scheduler's longest backoff is 10 s.
 QUIET_SECONDS = 12
@@ -55,6 +59,36 @@ class Case:
             # The grace period must end before the cluster counts as quiet.
             for workload in self.workloads:
                 workload["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 1
+
+        self.annotations = self.reserve_pool() if self.random.random() < 0.3 else {}
+        if self.random.random() < 0.3:
+            self.add_gpus()
+        # A rollout that cannot start is not one in progress.
+        self.spare_replica_sets = None if is_mid_rollout else self.random.choice([None, None, None, 0, 1])
+        self.spare_millicores = self.random.choice([None, None, None, None, 0, 1000])
+
+    def reserve_pool(self):
+        """Returns the annotations with which PodNodeSelector keeps the pods off some of the nodes."""
+        for node in self.random.sample(self.nodes, self.random.randint(2, len(self.nodes) - 1)):
+            node["metadata"]["labels"]["pool"] = "team"
+        return {NAMESPACE_SELECTOR: "pool=team"}
+
+    def add_gpus(self):
+        """Taints nodes for a workload whose toleration comes from ExtendedResourceToleration."""
+        for node in self.random.sample(self.nodes, 2):
+            node["spec"] = {"taints": [{"key": GPU, "effect": "NoSchedule"}]}
+            node["status"]["capacity"][GPU] = self.random.choice(["1", "2", "4"])
+        container = self.random.choice(self.workloads[:2])["spec"]["template"]["spec"]["containers"][0]
+        container["resources"]["limits"] = {GPU: "1"}
+
+    def hard_limits(self):
+        """Returns the limits of the quota, which leave a little or nothing beyond what the workloads use."""
+        usage = [
+            ("pods", self.spare_quota, "", sum(it["spec"]["replicas"] for it in self.workloads)),
+            ("count/replicasets.apps", self.spare_replica_sets, "", sum(it["kind"] == "Deployment" for it in self.workloads)),
+            ("requests.cpu", self.spare_millicores, "m", sum(it["spec"]["replicas"] * millicores(it) for it in self.workloads)),
+        ]
+        return {name: f"{used + spare}{unit}" for name, spare, unit, used in usage if spare is not None}
 
     def node(self, index):
         name = f"{self.name}-{index}"
@@ -105,6 +139,11 @@ class Case:
         return workload
 
 
+def millicores(workload):
+    cpu = workload["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["cpu"]
+    return int(cpu.removesuffix("m")) if cpu.endswith("m") else int(cpu) * 1000
+
+
 def ready_replicas(workload):
     return workload["status"].get("readyReplicas", 0)
 
@@ -112,7 +151,7 @@ def ready_replicas(workload):
 def establish(cluster, cases):
     """Creates the cases, and scales their workloads down to what fits, which leaves the nodes nearly full."""
     for case in cases:
-        cluster.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": case.name}})
+        cluster.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": case.name, "annotations": case.annotations}})
         for item in case.nodes + case.workloads + case.budgets:
             cluster.create(item)
     while True:
@@ -126,9 +165,8 @@ def establish(cluster, cases):
             workload["spec"]["replicas"] = n_ready
             cluster.patch(workload, {"spec": {"replicas": n_ready}})
     for case in cases:
-        if case.spare_quota is not None:
-            limit = sum(workload["spec"]["replicas"] for workload in case.workloads) + case.spare_quota
-            cluster.create(case.namespaced("v1", "ResourceQuota", "pods", {"hard": {"pods": str(limit)}}))
+        if hard := case.hard_limits():
+            cluster.create(case.namespaced("v1", "ResourceQuota", "team", {"hard": hard}))
     cluster.wait_until_quiet(2)
 
 
@@ -278,7 +316,9 @@ def real_verdict(cluster, case, drain, is_preempted, workloads, expected):
     if case.change == "release":
         released = cluster.get(case.workloads[0])
         counts = {released["status"].get(field, 0) for field in ("replicas", "updatedReplicas", "readyReplicas")}
-        if counts != {released["spec"]["replicas"]}:
+        # A Deployment that cannot create its ReplicaSet keeps its old counts. kubectl rollout status waits for it too.
+        is_observed = released["status"]["observedGeneration"] == released["metadata"]["generation"]
+        if not is_observed or counts != {released["spec"]["replicas"]}:
             return "stalls"
     if any(it.after < n for it, n in zip(workloads, expected)):
         return "degraded"
@@ -290,7 +330,7 @@ def real_verdict(cluster, case, drain, is_preempted, workloads, expected):
 def run_batch(options, cases, workload_outcomes):
     results = []
     dump = options.directory / f"{cases[0].name}-dump.json"
-    with ControlPlane() as cluster:
+    with ControlPlane(ADMISSION_PLUGINS) as cluster:
         for name, value in PRIORITIES.items():
             cluster.create({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": value})
         establish(cluster, cases)
