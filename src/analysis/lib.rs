@@ -32,6 +32,7 @@
 //! | Modules | Purpose |
 //! |---|---|
 //! | [`json`], [`subject`], [`warnings`] | The JSON form of a report, what the name in a question refers to, and why an answer may not hold |
+//! | [`limits`] | What is not simulated, and in which direction that can change an answer |
 //! | [`rollout`], [`placement`], [`traces`] | Whether a rollout finishes, why running pods are on their nodes, and sentences about one scheduling cycle |
 //! | `next_steps`, [`diagnosis`] | What to do where no simulation can verify a change, and everything that is known about one pod |
 //! | [`evidence`], [`autoscaling`], [`causes`] | Where a cause comes from, whether a new node would end it, and why a pod does not run |
@@ -73,6 +74,7 @@ mod event_log;
 pub mod evidence;
 pub mod instruction;
 pub mod json;
+pub mod limits;
 mod next_steps;
 mod past;
 pub mod placement;

@@ -17,6 +17,7 @@ use crate::finished_pod::{FinishedPod, is_start_error};
 use crate::lifecycle::{LifecycleEvent, NodeTransition};
 use crate::manifest::ManifestError;
 use crate::objects::{ObjectMeta, Pod, PodReadiness};
+use crate::omissions::Omissions;
 use crate::reported::Reported;
 use crate::startup::StartupError;
 use crate::webhooks::PodWebhook;
@@ -383,7 +384,7 @@ pub struct Inventory {
     pub leases: BTreeMap<Str, Lease>,
     /// The node of each pod whose binding is in flight. Set only if this process is the cluster's active scheduler.
     pub own_bindings: Option<BTreeMap<Uid, Str>>,
-    /// The webhooks for new pods and evictions, by the kind and name of their configuration.
+    /// The webhooks for new pods, bindings and evictions, by the kind and name of their configuration.
     pub pod_webhooks: BTreeMap<(&'static str, Str), Vec<Arc<PodWebhook>>>,
     /// The policies that can deny new pods.
     pub admission_policies: AdmissionPolicies,
@@ -413,6 +414,8 @@ pub struct Inventory {
     pub omitted_plugins: Vec<String>,
     /// The URLs, without credentials, of the configuration's extenders that were omitted.
     pub omitted_extenders: Vec<String>,
+    /// Which pods those can reject, and whether the whole configuration is missing.
+    pub omissions: Omissions,
     /// The profiles that only approximate the cluster's scheduler, by scheduler name.
     pub approximations: BTreeMap<Str, Approximation>,
     /// The settings of the control plane that the simulation does not use.

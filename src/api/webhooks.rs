@@ -1,4 +1,4 @@
-//! The admission webhooks that decide whether a pod is created or evicted.
+//! The admission webhooks that decide whether a pod is created, bound or evicted.
 //!
 //! See <https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/>.
 
@@ -28,6 +28,8 @@ pub enum PodRequest {
     Creation,
     /// `CREATE` of `pods/eviction`.
     Eviction,
+    /// `CREATE` of `pods/binding`.
+    Binding,
 }
 
 impl PodRequest {
@@ -36,6 +38,7 @@ impl PodRequest {
         match self {
             Self::Creation => ["pods", "*", "pods/*", "*/*"],
             Self::Eviction => ["pods/eviction", "*/eviction", "pods/*", "*/*"],
+            Self::Binding => ["pods/binding", "*/binding", "pods/*", "*/*"],
         }
     }
 }
@@ -91,10 +94,10 @@ impl Selectors {
         let mut labels = object.map(|it| it.metadata.labels.clone()).unwrap_or_default();
         labels.insert(NAME_LABEL.into(), namespace.clone());
 
-        // The object of an eviction is the Eviction, to which kubectl gives no labels.
+        // kubectl gives an Eviction no labels, and kube-scheduler gives none to a Binding.
         let object_labels = match request {
             PodRequest::Creation => &pod.metadata.labels,
-            PodRequest::Eviction => &Labels::default(),
+            PodRequest::Eviction | PodRequest::Binding => &Labels::default(),
         };
 
         let matches = |selector, labels: &Labels| {
@@ -145,7 +148,7 @@ impl Configuration {
     ) -> Vec<Arc<PodWebhook>> {
         let mut found = Vec::new();
         for webhook in self.webhooks.iter().flatten() {
-            for request in [PodRequest::Creation, PodRequest::Eviction] {
+            for request in [PodRequest::Creation, PodRequest::Eviction, PodRequest::Binding] {
                 found.extend(webhook.for_request(request, (kind, name.into()), created).map(Arc::new));
             }
         }

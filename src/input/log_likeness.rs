@@ -18,8 +18,11 @@ impl LogLikeness {
         let directories = path.rsplit('/').take(depth).skip(1);
         let is_for_logs = |(name, parent): &(&str, &str)| {
             let name = name.to_ascii_lowercase();
+            // A name such as `log-shipper` is that of an application.
+            let words = || name.split(['-', '_', '.']);
             *parent != "namespaces"
-                && name.split(['-', '_', '.']).any(|word| matches!(word, "log" | "logs" | "podlogs"))
+                && (words().any(|word| matches!(word, "logs" | "podlogs"))
+                    || words().next_back() == Some("log"))
         };
         // Collectors sort logs into directories, while people save objects under any name.
         let may_be_log = depth > 1 || depth == 1 && has_log_name(path);

@@ -14,7 +14,7 @@ use serde_json::Value;
 use schedscope_api::objects::{EVICTION_ANNOTATIONS, Labels, ObjectMeta, OpaqueDeviceConfiguration, Pod};
 use schedscope_api::time::parse_human_duration;
 use schedscope_api::url::mask_url;
-use schedscope_api::{Object, Str, Url};
+use schedscope_api::{Object, Str, Url, namespace_selector};
 use schedscope_scheduler::framework::extender::{ExtenderResponse, first_value};
 
 use crate::placeholders::Placeholders;
@@ -175,6 +175,7 @@ impl Masking {
         let is_switch = DEFAULT_CLASS_ANNOTATIONS.contains(&key) || EVICTION_ANNOTATIONS.contains(&key);
         is_switch && matches!(value, "true" | "false")
             || DURATION_ANNOTATIONS.contains(&key) && parse_human_duration(value).is_some()
+            || namespace_selector::ANNOTATIONS.contains(&key) && namespace_selector::parse(value).is_some()
             || READ_ANNOTATIONS.contains(&key)
             || self.preserved_annotations.contains(key)
     }

@@ -41,6 +41,7 @@ mod file_order;
 pub mod generate;
 pub mod job;
 pub mod missed_requeue;
+pub mod overflowing_pods;
 pub mod pod_purpose;
 pub mod pod_timing;
 mod preemption_loop;

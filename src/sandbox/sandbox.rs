@@ -40,7 +40,7 @@ use crate::store::object_limit::ObjectLimit;
 use crate::store::requests::{self, ClientRequest, ClientVerb, RequestResult};
 use crate::store::{ApiError, Applied, SandboxApi, writes};
 use crate::variation::{HeldPods, Variation};
-use crate::workloads::{JobFailure, Workloads};
+use crate::workloads::{JobFailure, UncertainSidecars, Workloads};
 
 /// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.
 pub const TICK: Duration = Duration::from_micros(1);
@@ -468,6 +468,17 @@ impl Sandbox {
         self.deliver_events_in(&order);
         self.settle();
         Ok(summary)
+    }
+
+    /// Returns what is uncertain about the containers of a new pod, if no other pod of its workload shows them.
+    pub fn uncertain_sidecars(&self, pod: &Pod) -> UncertainSidecars {
+        workloads::neighbors::uncertain_sidecars(self.controllers.workloads(), &self.api, pod)
+            .unwrap_or_default()
+    }
+
+    /// Gives new pods the containers that are otherwise [withheld](UncertainSidecars::withheld).
+    pub const fn presume_all_sidecars(&mut self) {
+        self.controllers.presume_all_sidecars();
     }
 
     /// Ends the warning about an invalid object of the input, which has been replaced or deleted.
@@ -1073,7 +1084,7 @@ impl Sandbox {
                 self.deliver_events();
                 return self.handle(Input::Written { id, result: result.map_err(ApiFailure::from) });
             }
-            EffectKind::Bind { pod, uid, node } => self.api.bind(&pod, &uid, &node, self.now),
+            EffectKind::Bind { pod, uid, node } => self.api.admit_and_bind(&pod, &uid, &node, self.now),
             EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, .. } => {
                 self.api.patch_pod_status(&pod, &uid, condition, nominated_node_name, self.now)
             }

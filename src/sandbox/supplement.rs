@@ -114,6 +114,7 @@ impl Supplement {
             version: watched.version,
             omitted_plugins: watched.omitted_plugins,
             omitted_extenders: watched.omitted_extenders,
+            omissions: watched.omissions,
             approximations: watched.approximations,
             unused_settings: watched.unused_settings,
             untrusted_schedulers: watched.untrusted_schedulers,

@@ -7,6 +7,7 @@ use schedscope_api::workloads::{JobSpec, Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, Str};
 
 pub use crate::controllers::manager::workloads::job_failure::JobFailure;
+pub use crate::controllers::manager::workloads::neighbors::UncertainSidecars;
 pub use crate::controllers::manager::workloads::progress::{RolloutPod, RolloutProgress};
 pub use crate::controllers::manager::workloads::store::WorkloadOrigin;
 use crate::controllers::manager::workloads::store::{Managed, WorkloadStore};

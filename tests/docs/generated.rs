@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use schedscope_analysis::whatif::{LimitKind, LimitRow};
+use schedscope_analysis::limits::{LimitKind, LimitRow};
 use schedscope_tui::commands::COMMANDS;
 use strum::VariantArray;
 

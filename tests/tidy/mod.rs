@@ -25,8 +25,8 @@ const SCHEDULER_LAYERS: &[(&str, &[&str])] = &[
 const ANALYSIS_ORDER: &str = "
     wording document analysis provenance instruction cluster event_log past rerun
     causes autoscaling evidence diagnosis next_steps
-    traces placement rollout warnings subject json
-    questions/capacity questions/pending questions/explain questions/whatif questions/compare questions/fix questions/audit";
+    traces placement rollout limits warnings subject json
+    questions/pending questions/explain questions/whatif questions/capacity questions/compare questions/fix questions/audit";
 
 /// The module of the scheduler crate that every layer may import.
 const SHARED_MACROS: &str = "named_enum";

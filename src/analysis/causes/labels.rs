@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use schedscope_api::Str;
+use schedscope_api::namespace_selector::{DEFAULT_ANNOTATION, NamespaceSelector};
 use schedscope_api::node_selector::{NodeRequirement, required_terms};
 use schedscope_api::objects::{Node, NodeSelectorRequirement, Pod};
 use schedscope_api::workload_name::controller_of;
 use schedscope_api::workloads::{Workload, WorkloadSpec};
-use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::plugins::names::NODE_AFFINITY;
 
 use super::assessment::Nodes;
@@ -26,10 +27,6 @@ const REPLACED: [(&str, &str); 6] = [
     ("failure-domain.beta.kubernetes.io/region", "topology.kubernetes.io/region"),
     ("node-role.kubernetes.io/master", "node-role.kubernetes.io/control-plane"),
 ];
-
-/// The annotations of a namespace from which admission adds to the `nodeSelector` of its pods.
-const SELECTOR_ANNOTATIONS: [&str; 2] =
-    ["openshift.io/node-selector", "scheduler.alpha.kubernetes.io/node-selector"];
 
 /// Returns the existing name of which `wanted` is probably a misspelling.
 ///
@@ -128,15 +125,13 @@ pub(super) fn author(cluster: ClusterState<'_>, pod: &Pod, mismatch: &SelectorMi
     if mismatch.source != SelectorSource::NodeSelector || is_in_template {
         return SelectorAuthor::User;
     }
-    let namespace =
-        cluster.objects().namespaces.get(&NamespacedName::cluster(pod.metadata.namespace.clone()));
-    let sets_key = |annotation: &&str| {
-        let selector = namespace.and_then(|it| it.metadata.annotations.get(*annotation));
-        selector
-            .is_some_and(|it| it.split(',').any(|entry| entry.split('=').next().map(str::trim) == Some(key)))
-    };
-    if let Some(annotation) = SELECTOR_ANNOTATIONS.into_iter().find(sets_key) {
-        return SelectorAuthor::Namespace(annotation);
+    if let Some(selector) = NamespaceSelector::of(cluster.objects(), &pod.metadata.namespace)
+        && selector.labels.contains_key(key)
+    {
+        return match selector.annotation {
+            DEFAULT_ANNOTATION => SelectorAuthor::Admission,
+            annotation => SelectorAuthor::Namespace(annotation),
+        };
     }
 
     let controller = declared.filter(|it| it.kind_name() == kind && *it.metadata.name == *name);

@@ -174,6 +174,9 @@ impl Need {
             Cause::Outside(OutsideCause::NotCreated(failure)) => {
                 SilentWebhook::of_rejection(cluster, &failure.message).map(|it| Self::Webhook(Box::new(it)))
             }
+            Cause::Outside(OutsideCause::BindingFailed { message, .. }) => {
+                SilentWebhook::of_rejection(cluster, message).map(|it| Self::Webhook(Box::new(it)))
+            }
             Cause::PodAffinity { targets: AffinityTargets::Pending(other), .. } => {
                 Some(Self::Neighbor(other.clone()))
             }

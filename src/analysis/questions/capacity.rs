@@ -25,6 +25,7 @@ use crate::document::{Column, Document, Table, Tone};
 use crate::rollout::working_copy;
 use crate::traces::{FilterSummary, failure_message};
 use crate::warnings::{Action, Answer, Aspect, StatedOutcome, Warnings};
+use crate::whatif::limits_of_copies;
 use crate::wording::{counted, first_and_more};
 
 /// Maximum number of nodes listed in the text report.
@@ -191,7 +192,8 @@ impl Analysis for CapacityQuery {
         run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true)?;
         sandbox.suspend_owners(&self.pod);
 
-        let before = sandbox.api().objects().pods.clone();
+        let start = sandbox.clone();
+        let before = &start.api().objects().pods;
         let mut report = CapacityReport::new(self.pod.key(), self.may_preempt);
         report.n_pending_before = sandbox.scheduler().n_unscheduled();
 
@@ -231,6 +233,10 @@ impl Analysis for CapacityQuery {
                 rejected = Some(Arc::clone(pod));
                 break;
             }
+            if let Some(failure) = sandbox.start_failure(&key) {
+                report.message = format!("it is bound to {}, but {failure}", pod.spec.node_name);
+                break;
+            }
             copies.push(Arc::clone(pod));
         }
 
@@ -240,7 +246,7 @@ impl Analysis for CapacityQuery {
             // Do not count copies that were later preempted.
             copies.retain(|copy| is_running(after.get(&copy.key())));
             // The replacement of a StatefulSet's pod has the same name.
-            let stopped = after.changes_since(&before).filter(|it| {
+            let stopped = after.changes_since(before).filter(|it| {
                 let same = it.new.filter(|new| it.old.is_some_and(|old| old.uid() == new.uid()));
                 is_running(it.old) && !is_running(same)
             });
@@ -248,6 +254,10 @@ impl Analysis for CapacityQuery {
         }
 
         report.n = copies.len();
+        let examples = BTreeMap::from_iter(copies.iter().map(|copy| (&copy.spec.node_name, copy)));
+        let workload = ClusterState::of(&sandbox).replica_owner(&self.pod);
+        let limits = limits_of_copies(&start, &sandbox, &workload, examples.into_values());
+
         let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
         for copy in copies {
             *by_node.entry(copy.spec.node_name.clone()).or_default() += 1;
@@ -260,6 +270,9 @@ impl Analysis for CapacityQuery {
         }
 
         report.warnings = warnings(&sandbox, self.pod, &report, rejected);
+        if report.n > 0 {
+            report.warnings.add_limits(limits, sandbox.inventory());
+        }
         Ok(report)
     }
 }

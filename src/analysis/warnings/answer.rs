@@ -34,6 +34,7 @@ use crate::cluster::recorded::{
     ComparedVerdict, RecordedVerdict, VerdictAgreement, VerdictComparison, VerdictDifference,
     is_caused_by_pods, is_known_reason,
 };
+use crate::limits::{Limit, input};
 
 /// Maximum number of pending pods that are evaluated to confirm that pods are missing.
 const MAX_SAMPLES: usize = 8;
@@ -128,6 +129,7 @@ impl<'a> Answer<'a> {
     /// Returns the warnings for an answer whose verdict depends on these actions of the simulation.
     pub(crate) fn warnings_after(&self, actions: &[Action<'_>]) -> Warnings {
         let PremiseCheck { mut warnings, unschedulable, .. } = self.evidence(actions);
+        warnings.add_limits(self.limits(), self.sandbox.inventory());
 
         if self.has(Aspect::Expectations) {
             warnings.set_conclusive_except(|subject| {
@@ -138,6 +140,22 @@ impl<'a> Answer<'a> {
             warnings.set_conclusive();
         }
         warnings
+    }
+
+    /// Returns the limits that follow from what the input and the configuration leave out.
+    fn limits(&self) -> BTreeSet<Limit> {
+        let inventory = self.sandbox.inventory();
+        let placed = self
+            .pods
+            .iter()
+            .filter(|(_, it)| matches!(it, StatedOutcome::Scheduled | StatedOutcome::Counted));
+        let placed: Vec<&Pod> = placed.map(|(pod, _)| &**pod).collect();
+
+        let mut limits = input::of_placing(inventory, placed.iter().copied());
+        if self.has(Aspect::AllPods) || !placed.is_empty() {
+            limits.extend(input::of_objects(inventory));
+        }
+        limits
     }
 
     /// Returns what the input shows against the outcomes of the pods, and against these actions of the simulation.
@@ -368,6 +386,9 @@ impl<'a> Review<'a> {
                 needs.insert(Unwatched::Workloads);
             }
             if matches!(outcome, StatedOutcome::Scheduled | StatedOutcome::Counted) {
+                if assumptions.contains(&Assumption::AdmittedUnchanged(PodSource::of(pod))) {
+                    needs.extend(Unwatched::classes_of(pod));
+                }
                 match self.admission(pod) {
                     Admission::Done => {}
                     Admission::Replica => needs.extend([Unwatched::Quotas]),

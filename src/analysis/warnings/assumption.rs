@@ -82,13 +82,7 @@ impl Action<'_> {
             Self::Creates(pod) => {
                 let controller =
                     pod.metadata.controller().map(|_| Assumption::ControllerActs(PodSource::of(pod)));
-                let webhooks = inventory
-                    .pod_webhooks
-                    .values()
-                    .flatten()
-                    .filter(|it| !it.fails_open && it.intercepts(PodRequest::Creation, pod, objects));
-                let webhooks = webhooks.map(|webhook| Assumption::WebhookAnswers(webhook.name.clone()));
-                webhooks
+                required_webhooks(PodRequest::Creation, pod, objects, inventory)
                     .chain(controller)
                     .chain([Assumption::AdmittedUnchanged(PodSource::of(pod))])
                     .collect()
@@ -97,7 +91,8 @@ impl Action<'_> {
                 let drivers = claim_keys(pod).filter_map(|claim| csi_driver(objects, &claim));
                 let scheduler = Assumption::SchedulerRuns(pod.spec.scheduler_name.clone());
                 let binding = Assumption::BindingSucceeds(PodSource::of(pod));
-                drivers.map(Assumption::DriverRuns).chain([scheduler, binding]).collect()
+                let webhooks = required_webhooks(PodRequest::Binding, pod, objects, inventory);
+                drivers.map(Assumption::DriverRuns).chain(webhooks).chain([scheduler, binding]).collect()
             }
             Self::Starts(pod) => vec![Assumption::ContainersStart(PodSource::of(pod))],
             Self::Awaits(pod) => vec![Assumption::BecomesReady(PodSource::of(pod))],
@@ -110,6 +105,18 @@ impl Action<'_> {
             Self::LeavesPending(pool) => vec![Assumption::NoNodeAdded(pool.cloned())],
         }
     }
+}
+
+/// Returns the assumptions that the webhooks answer, without which a request fails.
+fn required_webhooks(
+    request: PodRequest,
+    pod: &Pod,
+    objects: &ObjectStore,
+    inventory: &Inventory,
+) -> impl Iterator<Item = Assumption> {
+    let all = inventory.pod_webhooks.values().flatten();
+    let required = all.filter(move |it| !it.fails_open && it.intercepts(request, pod, objects));
+    required.map(|webhook| Assumption::WebhookAnswers(webhook.name.clone()))
 }
 
 impl PodSource {

@@ -10,6 +10,7 @@ use super::unread::{Unread, UnreadKind, UnreadReason, Unwatched};
 use super::warning::{GapEffect, Severity, Warning, WarningSubject};
 use crate::cluster::gaps::GapEvidence;
 use crate::cluster::recorded::{ComparedVerdict, VerdictAgreement};
+use crate::limits::{Bearing, Limit};
 
 /// The warnings of an answer or a cluster, and the cluster's verdicts that belong beside the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -120,6 +121,27 @@ impl Warnings {
         self.assumptions.extend(other.assumptions);
     }
 
+    /// Makes a pass inconclusive if one of these limits can overturn it. No other case is simulated.
+    pub(crate) fn add_limits(&mut self, limits: impl IntoIterator<Item = Limit>, inventory: &Inventory) {
+        let mut builder = WarningsBuilder::default();
+        for limit in
+            limits.into_iter().filter(|it| matches!(it.row().bearing, Bearing::Worse | Bearing::Both))
+        {
+            // Every answer has a warning about an omission, which only becomes more severe.
+            let subject = match limit {
+                Limit::OmittedPlugin(_) => WarningSubject::OmittedPlugins(inventory.omitted_plugins.clone()),
+                Limit::OmittedExtender(_) => {
+                    WarningSubject::OmittedExtenders(inventory.omitted_extenders.clone())
+                }
+                Limit::UnreadConfiguration(unread) => WarningSubject::UnreadConfiguration(unread),
+                Limit::SkippedFile(_) => WarningSubject::UnreadableFiles(unreadable_files(inventory)),
+                other => WarningSubject::Limit(other),
+            };
+            builder.add_general(Severity::Inconclusive, subject);
+        }
+        self.merge(builder.finish());
+    }
+
     /// Declares that the verdict does not depend on any of the warnings.
     pub(crate) fn set_conclusive(&mut self) {
         self.set_conclusive_except(|_| false);
@@ -139,6 +161,11 @@ impl Warnings {
             warning.pods = warning.pods.iter().map(&name_of).collect::<BTreeSet<_>>().into_iter().collect();
         }
     }
+}
+
+fn unreadable_files(inventory: &Inventory) -> Vec<String> {
+    let unreadable = inventory.skipped_objects.iter().filter(|object| object.kind.is_empty());
+    Vec::from_iter(BTreeSet::from_iter(unreadable.map(|object| object.file.clone())))
 }
 
 fn sort(warnings: &mut [Warning]) {
@@ -208,10 +235,12 @@ impl WarningsBuilder {
             self.add_general(Severity::Note, WarningSubject::UntrustedSchedulers(objects));
         }
 
-        let unreadable = inventory.skipped_objects.iter().filter(|object| object.kind.is_empty());
-        let files: BTreeSet<String> = unreadable.map(|object| object.file.clone()).collect();
+        let files = unreadable_files(inventory);
         if !files.is_empty() {
-            self.add_general(Severity::Warning, WarningSubject::UnreadableFiles(files.into_iter().collect()));
+            self.add_general(Severity::Warning, WarningSubject::UnreadableFiles(files));
+        }
+        if let Some(unread) = &inventory.omissions.unread_configuration {
+            self.add_general(Severity::Warning, WarningSubject::UnreadConfiguration(unread.clone()));
         }
 
         self.add_unapplied(Severity::Warning, inventory);

@@ -5,6 +5,7 @@
 
 use schedscope_api::admission_policies::ADMISSION_KINDS;
 use schedscope_api::inventory::{Coverage, Inventory};
+use schedscope_api::objects::{Pod, PriorityClass};
 
 use super::assumption::Assumption;
 use super::code::WarningCode;
@@ -16,6 +17,9 @@ pub(super) enum Unwatched {
     Quotas,
     LimitRanges,
     Webhooks,
+    Namespaces,
+    PriorityClasses,
+    RuntimeClasses,
     Workloads,
     NodeGroups,
     Leases,
@@ -42,6 +46,19 @@ impl Unwatched {
                 Row { name: "LimitRanges", kinds: &[("LimitRange", "limitranges")], decides: ADMISSION }
             }
             Self::Webhooks => Row { name: "webhooks", kinds: &ADMISSION_KINDS, decides: ADMISSION },
+            Self::Namespaces => {
+                Row { name: "Namespaces", kinds: &[("Namespace", "namespaces")], decides: ADMISSION }
+            }
+            Self::PriorityClasses => Row {
+                name: "PriorityClasses",
+                kinds: &[("PriorityClass", "priorityclasses")],
+                decides: ADMISSION,
+            },
+            Self::RuntimeClasses => Row {
+                name: "RuntimeClasses",
+                kinds: &[("RuntimeClass", "runtimeclasses")],
+                decides: ADMISSION,
+            },
             Self::Workloads => Row {
                 name: "workloads",
                 kinds: &[
@@ -69,10 +86,23 @@ impl Unwatched {
     /// Returns the groups of unwatched kinds whose objects could disprove an assumption.
     pub(super) const fn behind(assumption: &Assumption) -> &'static [Self] {
         match assumption {
-            Assumption::AdmittedUnchanged(_) => &[Self::Quotas, Self::LimitRanges, Self::Webhooks],
+            Assumption::AdmittedUnchanged(_) => {
+                &[Self::Quotas, Self::LimitRanges, Self::Webhooks, Self::Namespaces]
+            }
             Assumption::NoNodeAdded(None) => &[Self::NodeGroups],
             _ => &[],
         }
+    }
+
+    /// Returns the groups of the classes that a new pod names. Admission rejects the pod if one has been deleted.
+    pub(super) fn classes_of(pod: &Pod) -> impl Iterator<Item = Self> {
+        let priority = &pod.spec.priority_class_name;
+        let has_priority = !priority.is_empty() && PriorityClass::built_in_value(priority).is_none();
+        let has_runtime = pod.spec.runtime_class_name.is_some();
+        has_priority
+            .then_some(Self::PriorityClasses)
+            .into_iter()
+            .chain(has_runtime.then_some(Self::RuntimeClasses))
     }
 
     /// Returns the kinds of the group that the source has not read, and why.

@@ -2,6 +2,7 @@
 
 use schedscope_api::fact::Outage;
 use schedscope_api::inventory::{Approximation, IgnoredInput, InputPart, UnusedSetting, WorkloadWithoutPods};
+use schedscope_api::omissions::UnreadConfiguration;
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 use schedscope_scheduler::config::{Behavior, NotEvaluated, Release};
 
@@ -14,6 +15,7 @@ use super::unknown_value::UnknownValue;
 use super::unread::Unread;
 use crate::cluster::gaps::GapEvidence;
 use crate::cluster::recorded::VerdictDifference;
+use crate::limits::Limit;
 use crate::wording::{counted, listed};
 
 /// Maximum number of names in a sentence.
@@ -82,7 +84,7 @@ pub enum WarningSubject {
     Missing(Kind, GapEvidence),
     /// The source has not read kinds that no scheduler watches.
     Unread(Unread),
-    /// These files could not be parsed to their end, so objects of any kind may be missing.
+    /// These files are skipped, or could not be parsed to their end, so objects of any kind may be missing.
     UnreadableFiles(Vec<String>),
     /// These handwritten files are invalid or not rendered, so their workloads are missing or differ.
     UnappliedFiles(Vec<String>),
@@ -98,6 +100,10 @@ pub enum WarningSubject {
     OmittedPlugins(Vec<String>),
     /// These extenders of the configuration are not called.
     OmittedExtenders(Vec<String>),
+    /// The cluster's scheduler has a configuration that is not in the input.
+    UnreadConfiguration(UnreadConfiguration),
+    /// Something else that is not simulated can overturn the answer.
+    Limit(Limit),
     /// The plugins accept a pod, and the extenders that were called do not. Holds the scheduler's message.
     ExtenderRejects(String),
     /// The profile with this scheduler name only approximates the cluster's scheduler.
@@ -171,6 +177,7 @@ impl Warning {
             WarningSubject::UnreadableFiles(_) => WarningCode::FilesUnreadable,
             WarningSubject::NotEvaluated(_) => WarningCode::SchedulerNotEvaluated,
             WarningSubject::NotSimulated(_)
+            | WarningSubject::Limit(_)
             | WarningSubject::UnappliedFiles(_)
             | WarningSubject::UnknownValue(_)
             | WarningSubject::UnsimulatedFeature(_) => WarningCode::NotSimulated,
@@ -183,7 +190,9 @@ impl Warning {
             WarningSubject::UnknownPatch(..) | WarningSubject::UnsupportedVersion(_) => {
                 WarningCode::VersionUnsupported
             }
-            WarningSubject::UnusedSetting(_) => WarningCode::SettingUnused,
+            WarningSubject::UnusedSetting(_) | WarningSubject::UnreadConfiguration(_) => {
+                WarningCode::SettingUnused
+            }
             WarningSubject::UntrustedSchedulers(_) => WarningCode::SchedulerUntrusted,
         }
     }
@@ -246,6 +255,8 @@ impl Warning {
             WarningSubject::OmittedPlugins(plugins) => {
                 format!("{} omitted", counted(plugins.len(), "plugin"))
             }
+            WarningSubject::UnreadConfiguration(_) => "scheduler configuration not read".to_owned(),
+            WarningSubject::Limit(limit) => limit.row().summary.to_owned(),
             WarningSubject::ExtenderRejects(_) => "no node passes the extenders".to_owned(),
             WarningSubject::OmittedExtenders(extenders) => {
                 format!("{} omitted", counted(extenders.len(), "extender"))
@@ -319,7 +330,7 @@ impl Warning {
             }
             WarningSubject::UnreadableFiles(files) => {
                 format!(
-                    "Objects of any kind may be missing because of syntax errors in {}.",
+                    "Objects of any kind may be missing, because not all of {} is loaded.",
                     listed(files, N_NAMES)
                 )
             }
@@ -350,6 +361,12 @@ impl Warning {
                 "Plugins omitted from the configuration: {}. The cluster's scheduler may reject or prefer other nodes.",
                 plugins.join(", ")
             ),
+            WarningSubject::UnreadConfiguration(UnreadConfiguration { pod, .. }) => {
+                format!(
+                    "The configuration of the scheduler {pod} could not be read, so the default is assumed."
+                )
+            }
+            WarningSubject::Limit(limit) => limit.to_string(),
             WarningSubject::ExtenderRejects(message) => {
                 format!("The nodes that pass the plugins do not pass the extenders: {message}")
             }
@@ -434,6 +451,7 @@ impl Warning {
                 "The known values are {}. Check that the cluster accepts this one: kubectl apply --dry-run=server",
                 listed(value.known, usize::MAX)
             ),
+            WarningSubject::UnreadConfiguration(unread) => format!("Pass a copy of {} with --config.", unread.path),
             WarningSubject::UnknownPatch(..) => "Check the release notes of that version.".to_owned(),
             WarningSubject::Missing(kind, GapEvidence::Forbidden) => {
                 format!(

@@ -68,6 +68,16 @@ pub enum ConversionError {
         /// The supported versions, newest first.
         supported: Vec<&'static str>,
     },
+    /// The object is to be created in a version that no supported release serves.
+    #[error("Kubernetes no longer serves {kind} in {version}: use {current}")]
+    RemovedVersion {
+        /// The object's `apiVersion`.
+        version: String,
+        /// The object's kind.
+        kind: String,
+        /// The version that replaces it.
+        current: &'static str,
+    },
     /// The object declares resource.k8s.io/v1beta1 but has the structure of a later version.
     #[error(
         "resource.k8s.io/v1beta1 has no field {field:?} in {parent}: use resource.k8s.io/v1, or the structure of v1beta1"
@@ -108,6 +118,20 @@ impl Conversion {
                 supported: supported_versions(kind),
             }),
         }
+    }
+
+    /// Checks that an API server of some supported release can create the object in its old version.
+    ///
+    /// See <https://kubernetes.io/docs/reference/using-api/deprecation-guide/>.
+    pub(crate) fn require_served(self, version: &str, kind: &str) -> Result<Self, ConversionError> {
+        if api_group(version) == "resource.k8s.io" || kind == "PodGroup" {
+            return Ok(self);
+        }
+        Err(ConversionError::RemovedVersion {
+            version: version.to_owned(),
+            kind: kind.to_owned(),
+            current: self.current,
+        })
     }
 
     /// Converts an object, including its `apiVersion`. Values of the wrong type are left for the decoder to report.

@@ -69,6 +69,7 @@ const ANNOTATIONS: &[&str] = &[
     "sandbox.schedscope.dev/",
     removed_facts::APPLIED_REPLICAS,
     removed_facts::NO_READINESS_PROBE,
+    removed_facts::POLICY_FIELDS,
     "scheduler.alpha.kubernetes.io/node-selector",
     "scheduling.k8s.io/group-name",
     "storage.alpha.kubernetes.io/migrated-plugins",

@@ -181,6 +181,12 @@ pub struct SchedulerPod {
 }
 
 impl SchedulerPod {
+    /// Whether it is the control plane's own scheduler. That of OpenShift has another name, and its operator permits no
+    /// configuration that rejects other pods than the default does.
+    pub fn is_kube_scheduler(&self) -> bool {
+        self.pod.starts_with("kube-system/kube-scheduler")
+    }
+
     /// Returns whether the pod is in a namespace of the control plane, so that its settings may be used.
     pub fn is_trusted(&self) -> bool {
         self.pod.split_once('/').is_some_and(|(namespace, _)| control_plane::is_trusted(namespace))

@@ -1,7 +1,8 @@
-//! Two facts about a workload that follow from fields which a dump removes. A dump states them as annotations.
+//! Facts about an object that follow from fields which a dump removes. A dump states them as annotations.
 
 use serde_json::Value;
 
+use crate::admission_policies::{POLICY, mentioned_fields};
 use crate::objects::{Labels, ObjectMeta};
 
 /// Marks a workload whose last applied manifest had `spec.replicas`.
@@ -9,6 +10,8 @@ pub const APPLIED_REPLICAS: &str = "schedscope.dev/applied-replicas";
 /// Marks a workload whose containers have no readiness probe and no startup probe.
 pub const NO_READINESS_PROBE: &str = "schedscope.dev/no-readiness-probe";
 
+/// Lists the fields of pods that the expressions of a ValidatingAdmissionPolicy mention.
+pub const POLICY_FIELDS: &str = "schedscope.dev/policy-fields";
 /// The manifest with which the next `kubectl apply` compares its own, to find the fields that it has to remove.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
@@ -49,21 +52,28 @@ pub(crate) fn lacks_readiness_probe(template: &Value, is_stored: bool) -> bool {
 
 /// Adds the annotations that apply to an object which is about to be reduced.
 pub(super) fn annotate(kind: &str, object: &mut Value) {
-    if !matches!(kind, "DaemonSet" | "Deployment" | "StatefulSet") {
-        return;
-    }
-
-    let last_applied = object["metadata"]["annotations"][LAST_APPLIED].as_str();
-    let facts = [
-        (APPLIED_REPLICAS, last_applied.is_some_and(has_replicas)),
-        (NO_READINESS_PROBE, lacks_readiness_probe(&object["spec"]["template"], true)),
-    ];
+    let facts = match kind {
+        "DaemonSet" | "Deployment" | "StatefulSet" => of_workload(object),
+        _ if kind == POLICY.0 => Vec::from_iter(
+            mentioned_fields(object).map(|names| (POLICY_FIELDS, Vec::from_iter(names).join(","))),
+        ),
+        _ => return,
+    };
 
     let Some(Value::Object(metadata)) = object.get_mut("metadata") else { return };
-    for (key, _) in facts.into_iter().filter(|(_, holds)| *holds) {
+    for (key, value) in facts {
         let annotations = metadata.entry("annotations").or_insert_with(|| Value::Object(Default::default()));
         if let Value::Object(annotations) = annotations {
-            annotations.insert(key.to_owned(), "true".into());
+            annotations.insert(key.to_owned(), value.into());
         }
     }
+}
+
+fn of_workload(workload: &Value) -> Vec<(&'static str, String)> {
+    let last_applied = workload["metadata"]["annotations"][LAST_APPLIED].as_str();
+    let facts = [
+        (APPLIED_REPLICAS, last_applied.is_some_and(has_replicas)),
+        (NO_READINESS_PROBE, lacks_readiness_probe(&workload["spec"]["template"], true)),
+    ];
+    facts.into_iter().filter(|(_, holds)| *holds).map(|(key, _)| (key, "true".to_owned())).collect()
 }

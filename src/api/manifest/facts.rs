@@ -13,7 +13,7 @@ use super::tree::{Anchors, Builder, Node, entries, get, get_path, items, text, t
 use super::yaml::Yaml;
 use super::{lifecycle, observations};
 use crate::Str;
-use crate::admission_policies::{BINDING, POLICY, PolicyObject};
+use crate::admission_policies::{BINDING, POLICY, PolicyObject, mentioned_fields};
 use crate::conversion::api_group;
 use crate::dump::{SchedulerPod, scheduler_flags};
 use crate::finished_pod::is_start_error;
@@ -103,7 +103,7 @@ pub(super) fn scheduler_pod(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Optio
     if pod.status.phase != "Running" {
         return None;
     }
-    let mut flags = items(nodes, get_path(nodes, root, &["spec", "containers"])?).find_map(|container| {
+    let flags = items(nodes, get_path(nodes, root, &["spec", "containers"])?).find_map(|container| {
         let lists = ["command", "args"].into_iter().filter_map(|key| get(nodes, container, key));
         let arguments = lists.flat_map(|list| items(nodes, list)).filter_map(|item| text(nodes, item));
         scheduler_flags(text_at(nodes, container, &["image"]).unwrap_or_default(), arguments)
@@ -114,9 +114,13 @@ pub(super) fn scheduler_pod(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Optio
     if !control_plane::is_trusted(&pod.metadata.namespace) {
         return Some(SchedulerPod { pod: pod.key().to_string(), ..SchedulerPod::default() });
     }
-    // Only `schedscope dump` records whether the file of this flag is among the objects.
-    flags.remove("config");
-    (!flags.is_empty()).then(|| SchedulerPod { pod: pod.key().to_string(), flags, config_map: None })
+
+    let mut scheduler = SchedulerPod { pod: pod.key().to_string(), flags, config_map: None };
+    // Only `schedscope dump` records whether the file of another scheduler is among the objects.
+    if !scheduler.is_kube_scheduler() {
+        scheduler.flags.remove("config");
+    }
+    (!scheduler.flags.is_empty()).then_some(scheduler)
 }
 
 /// Returns the newest time in an object's `status.conditions`.
@@ -178,6 +182,9 @@ pub(super) fn collect(
             if let Some(profile) = text_at(nodes, root, &["spec", "profile"]) {
                 into.push(Item::OpenShiftProfile(profile.to_owned()));
             }
+            if let Some(selector) = text_at(nodes, root, &["spec", "defaultNodeSelector"]) {
+                into.push(Item::DefaultNodeSelector(selector.to_owned()));
+            }
         }
         _ => {}
     }
@@ -210,7 +217,11 @@ pub(super) fn admission(
 
     if kind == POLICY.0 || kind == BINDING.0 {
         let policy = PolicyObject::deserialize(object);
-        return Some(policy.map(|it| Item::AdmissionPolicies(Box::new(it.for_pods(name, created)))));
+        let fields = serde_json::Value::deserialize(Decoder::new(nodes, root))
+            .ok()
+            .as_ref()
+            .and_then(mentioned_fields);
+        return Some(policy.map(|it| Item::AdmissionPolicies(Box::new(it.for_pods(name, created, fields)))));
     }
 
     let (kind, _) = webhooks::CONFIGURATIONS.into_iter().find(|it| it.0 == kind)?;

@@ -194,6 +194,8 @@ pub(super) enum Item {
     SimulatorConfiguration,
     /// The `spec.profile` of OpenShift's `Scheduler` object.
     OpenShiftProfile(String),
+    /// Its `spec.defaultNodeSelector`.
+    DefaultNodeSelector(String),
 }
 
 impl Item {
@@ -235,6 +237,7 @@ impl Item {
                 | Self::ServerVersion(_)
                 | Self::Dump(_)
                 | Self::OpenShiftProfile(_)
+                | Self::DefaultNodeSelector(_)
         )
     }
 

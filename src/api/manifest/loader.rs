@@ -222,6 +222,8 @@ pub struct Loader {
     capture_time: CaptureTime,
     dump_ends: DumpEnds,
     autoscalers: Vec<Autoscaler>,
+    /// OpenShift's node selector for the namespaces without one, or an empty string.
+    default_node_selector: String,
     interner: RefCell<Interner>,
     worker: Option<Worker>,
     selector_check: Option<SelectorCheck>,
@@ -466,6 +468,7 @@ impl Loader {
             }
             Item::SimulatorConfiguration => report.warn(file, || WarningKind::SimulatorConfiguration),
             Item::OpenShiftProfile(profile) => self.loaded.openshift_profile = Some(profile),
+            Item::DefaultNodeSelector(selector) => self.default_node_selector = selector,
         }
     }
 
@@ -608,6 +611,7 @@ impl Loader {
             autoscalers,
             is_verbatim,
             mut unnamed_invalid,
+            default_node_selector,
             ..
         } = self;
         dump_ends.errors().for_each(|error| errors.add(|| error));
@@ -651,11 +655,17 @@ impl Loader {
             }
             loaded.controller_objects.extend(controller_object);
 
-            let Some(object) = object else { continue };
-            match &object {
+            let Some(mut object) = object else { continue };
+            match &mut object {
                 Object::Pod(pod) if pod.is_terminal() => loaded.report.finished_pods += 1,
                 Object::Namespace(namespace) => {
                     namespaces.insert(namespace.metadata.name.clone());
+                    if !default_node_selector.is_empty() && !is_verbatim {
+                        crate::namespace_selector::set_default(
+                            Arc::make_mut(namespace),
+                            &default_node_selector,
+                        );
+                    }
                 }
                 _ => {}
             }

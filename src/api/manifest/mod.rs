@@ -56,6 +56,7 @@ pub use item::{Join, TypeMeta};
 use item::{ReadOptions, Rules, Scrutiny};
 pub use loaded::{FoundConfiguration, LoadReport, LoadWarning, Loaded, Origin, Source, WarningKind};
 pub use loader::{FileOptions, FileOutcome, LoadOptions, Loader};
+pub(crate) use schema::is_pod_field;
 pub use watched::{read_last_status, read_preempted_event};
 
 /// Returns every object of the sources in unstructured form, with `apiVersion` and `kind` set, including

@@ -153,7 +153,12 @@ impl<'t> ObjectReader<'t, '_> {
         if !self.is_verbatim()
             && let Some(conversion) = Conversion::find(version, kind).transpose()
         {
-            let is_unsupported = conversion.is_err() && facts::is_stored(self.nodes, root);
+            let is_stored = facts::is_stored(self.nodes, root);
+            let is_unsupported = conversion.is_err() && is_stored;
+            let is_created = matches!(self.options.scrutiny, Scrutiny::All) && !is_stored;
+            let conversion =
+                conversion.and_then(|it| if is_created { it.require_served(version, kind) } else { Ok(it) });
+
             match self.convert(root, kind, conversion) {
                 Ok(nodes) => ObjectReader { nodes: &nodes, ..*self }.object(0, into),
                 Err(error) => {

@@ -49,6 +49,16 @@ pub(super) fn type_names() -> impl Iterator<Item = &'static str> {
     TYPES.keys().copied()
 }
 
+/// Whether a pod has a field with this name, at any depth.
+pub(crate) fn is_pod_field(name: &str) -> bool {
+    fn has_field(type_name: &str, name: &str) -> bool {
+        let fields = fields_of(type_name);
+        find(fields, name).is_some()
+            || fields.iter().filter_map(|it| it.child).any(|child| has_field(child, name))
+    }
+    root_type("v1", "Pod").is_some_and(|pod| has_field(pod, name))
+}
+
 pub(super) fn fields_of(type_name: &str) -> &'static [Field] {
     TYPES.get(type_name).map_or(&[], Vec::as_slice)
 }

@@ -34,7 +34,7 @@ pub struct AuditArgs {
     /// Leave out the findings that this YAML file lists, and report entries that no longer match
     #[arg(long, value_name = "FILE")]
     pub accept: Option<PathBuf>,
-    /// Repeat every check in other orders and timings, not only those that fail
+    /// Repeat every check in other orders and timings, even where they cannot change its verdict
     #[arg(long)]
     pub exhaustive: bool,
     /// Try this many nodes for removal, emptiest first

@@ -308,6 +308,7 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<(Run
         let inventory = sandbox.inventory_mut();
         inventory.omitted_plugins.clone_from(&omissions.omitted_plugins);
         inventory.omitted_extenders.clone_from(&omissions.omitted_extenders);
+        inventory.omissions.clone_from(&omissions.omissions);
         inventory.approximations.clone_from(&omissions.approximations);
         inventory.ignored.extend(omissions.ignored.iter().cloned());
         sandbox = sandbox.with_extenders(setup::extender_policy(configuration, &input.profiles)?);

@@ -4,7 +4,7 @@
 //! Flags take precedence over a configuration in the input, which takes precedence over the presets that
 //! scheduler names identify. A scheduler that writes to a cluster uses none of this.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 
 use anyhow::{Context as _, anyhow, bail};
@@ -14,6 +14,7 @@ use schedscope_analysis::provenance::ConfigurationSource;
 use schedscope_api::control_plane::{OPENSHIFT_NAMESPACE, OWN_NAME};
 use schedscope_api::inventory::{Approximation, IgnoredInput, InputPart, Inventory};
 use schedscope_api::manifest::{FoundConfiguration, Loaded, Source};
+use schedscope_api::omissions::{Reach, UnreadConfiguration};
 use schedscope_api::workloads::ControllerObject;
 use schedscope_api::{Object, SelectedVersion, Str};
 use schedscope_recording::{BranchReader, Open, ReplayError};
@@ -45,7 +46,8 @@ pub struct ProfileArgs {
     /// be repeated
     #[arg(long = "scheduler-profile", value_name = "SCHEDULER=PROFILE", value_parser = scheduler_and_profile)]
     pub substitutes: Vec<(String, String)>,
-    /// Omit the configuration's out-of-tree plugins instead of failing; results have a warning
+    /// Omit the configuration's out-of-tree plugins instead of failing; a pass that they can overturn is
+    /// inconclusive
     #[arg(long)]
     pub ignore_unknown_plugins: bool,
     /// Send pods and nodes to the configuration's extenders instead of omitting them; they may modify the cluster,
@@ -80,6 +82,8 @@ pub(crate) struct ClusterSchedulers {
     names: BTreeSet<Str>,
     configurations: Vec<FoundConfiguration>,
     openshift_profile: Option<String>,
+    /// Set if kube-scheduler runs with `--config`.
+    configuration_flag: Option<UnreadConfiguration>,
     /// The versions and the nodes' label keys, which tenants cannot set. Empty unless the input has the API server's
     /// version and a node.
     distribution: BTreeSet<String>,
@@ -100,6 +104,9 @@ impl ClusterSchedulers {
             names,
             configurations: loaded.scheduler_configurations.clone(),
             openshift_profile: loaded.openshift_profile.clone(),
+            configuration_flag: loaded.schedulers.iter().filter(|it| it.is_kube_scheduler()).find_map(|it| {
+                Some(UnreadConfiguration { pod: it.pod.clone(), path: it.flags.get("config")?.clone() })
+            }),
             distribution: distribution(loaded),
             is_sandbox: loaded.dumps.iter().any(|dump| dump.sandbox.is_some()),
         }
@@ -175,6 +182,7 @@ pub(crate) struct ConfigSelection {
     notes: Vec<String>,
     omitted_plugins: Vec<String>,
     omitted_extenders: Vec<String>,
+    reach: BTreeMap<String, Reach>,
 }
 
 /// The configuration with which a cluster is analyzed.
@@ -206,6 +214,7 @@ impl ConfigSelection {
     /// Selects a configuration that has been parsed.
     pub fn new(config: SchedulerConfig, version: SelectedVersion, flags: &ProfileArgs) -> Self {
         Self {
+            reach: reach_of_extenders(&config).collect(),
             config,
             version,
             origin: ConfigurationSource::Default,
@@ -232,6 +241,7 @@ impl ConfigSelection {
             is_verbatim: !flags.is_set() && !imported.is_embedded && imported.notes.is_empty(),
             notes: imported.notes.iter().map(|note| format!("{}: {note}", source.name)).collect(),
             omitted_plugins: imported.omitted_plugins,
+            reach: reach_of_extenders(&imported.config).chain(imported.reach).collect(),
             ..Self::new(imported.config, version, flags)
         }
     }
@@ -262,6 +272,9 @@ impl ConfigSelection {
         let catalog = program.registry.catalog(self.gates());
         if self.is_default {
             self.use_cluster_configuration(cluster, inventory.is_snapshot, &catalog, program)?;
+            if self.origin == ConfigurationSource::Default {
+                inventory.omissions.unread_configuration.clone_from(&cluster.configuration_flag);
+            }
         }
 
         if let Some(preset) = self.flags.preset {
@@ -299,8 +312,10 @@ impl ConfigSelection {
             flags,
             omitted_plugins,
             omitted_extenders,
+            reach,
             ..
         } = self;
+        inventory.omissions.reach.extend(reach);
         for (all, new) in [
             (&mut inventory.omitted_plugins, omitted_plugins),
             (&mut inventory.omitted_extenders, omitted_extenders),
@@ -523,6 +538,24 @@ pub(crate) fn import(
     let catalog = program.registry.catalog(gates);
     let options = ConfigReadOptions { source: &source.name, gates, catalog: &catalog };
     ImportedConfig::read(&source.text, options, unknown)
+}
+
+/// Returns the pods that each extender of a configuration can reject, by its URL.
+fn reach_of_extenders(config: &SchedulerConfig) -> impl Iterator<Item = (String, Reach)> {
+    let urls = config.extender_urls();
+    let reaches = config.extenders.iter().map(|extender| Reach {
+        only_ranks: [&extender.filter_verb, &extender.preempt_verb, &extender.bind_verb]
+            .iter()
+            .all(|it| it.is_empty()),
+        resources: extender.managed_resources.iter().map(|it| Str::from(it.name.as_str())).collect(),
+        ..Reach::default()
+    });
+
+    // Extenders that share a URL get no entry, so they can reject any pod.
+    urls.clone()
+        .into_iter()
+        .zip(reaches)
+        .filter(move |(url, _)| urls.iter().filter(|it| *it == url).count() == 1)
 }
 
 /// Returns the warnings of a configuration, without the lines that they quote.

@@ -85,7 +85,7 @@ impl LiveSchedulers {
                 )),
             }
         }
-        resolved.notes.extend(dump::unread_configuration_notes(&self.pods));
+        resolved.notes.extend(dump::other_configuration_notes(&self.pods));
         let gates = resolved.config.gates;
         inventory.unused_settings.extend(dump::unused_settings(
             &self.pods,

@@ -95,7 +95,7 @@ pub(crate) fn failure_notes(metadata: &DumpMetadata) -> impl Iterator<Item = Str
 pub(crate) fn load_notes(loaded: &Loaded, args: &InputArgs) -> Vec<String> {
     let mut notes: Vec<String> = loaded.dumps.iter().flat_map(failure_notes).collect();
     if args.config.is_none() {
-        notes.extend(unread_configuration_notes(&loaded.schedulers));
+        notes.extend(other_configuration_notes(&loaded.schedulers));
     }
     notes
 }
@@ -136,6 +136,12 @@ pub(crate) fn unused_settings(
     }
 
     settings
+}
+
+/// Like [`unread_configuration_notes`], without kube-scheduler, about whose configuration each answer has a warning.
+pub(crate) fn other_configuration_notes(schedulers: &[SchedulerPod]) -> Vec<String> {
+    let others: Vec<SchedulerPod> = schedulers.iter().filter(|it| !it.is_kube_scheduler()).cloned().collect();
+    unread_configuration_notes(&others).collect()
 }
 
 /// Returns a notice for each scheduler whose configuration file could not be read.

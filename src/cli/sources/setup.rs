@@ -20,6 +20,7 @@ use schedscope_recording::{Compression, Header, HeaderError, Masking};
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::controllers::device_drivers::DeviceDrivers;
 use schedscope_sandbox::controllers::manager::{ControllerKind, ControllerSettings};
+use schedscope_sandbox::overflowing_pods::fail_overflowing_pods;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::{Sandbox, sample};
 use schedscope_scheduler::SchedulerOptions;
@@ -234,6 +235,8 @@ pub(crate) fn assemble(
     let schedulers = std::mem::take(&mut loaded.schedulers);
     let unused = dump::unused_settings(&schedulers, configuration.gates.release(), &args.gates.list);
     loaded.inventory.unused_settings.extend(unused);
+
+    fail_overflowing_pods(&mut loaded);
 
     let limit = args.limit.max_objects;
     // Otherwise a workload of a dump is only data, and may have any size.

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use schedscope_api::inventory::{Approximation, Coverage, Inventory};
+use schedscope_api::omissions::{Omissions, UnreadConfiguration};
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, Str};
 
@@ -24,6 +25,8 @@ pub struct RecordedInventory {
     kinds: BTreeMap<Str, Coverage>,
     omitted_plugins: Vec<String>,
     omitted_extenders: Vec<String>,
+    #[serde(skip_serializing_if = "Omissions::is_empty")]
+    omissions: Omissions,
     approximations: BTreeMap<Str, Approximation>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     handwritten: bool,
@@ -46,7 +49,9 @@ impl RecordedInventory {
         let has_more_than_objects = inventory.is_snapshot
             || has_workloads(inventory)
             || inventory.invalid_objects.values().any(|it| it.is_decisive)
+            || !inventory.omitted_plugins.is_empty()
             || !inventory.omitted_extenders.is_empty()
+            || !inventory.skipped_objects.is_empty()
             || !inventory.pod_webhooks.is_empty()
             || !inventory.admission_policies.is_empty()
             || !inventory.autoscaling.groups.is_empty();
@@ -54,6 +59,7 @@ impl RecordedInventory {
             kinds: inventory.kinds.clone(),
             omitted_plugins: inventory.omitted_plugins.clone(),
             omitted_extenders: inventory.omitted_extenders.clone(),
+            omissions: inventory.omissions.clone(),
             approximations: inventory.approximations.clone(),
             handwritten: !inventory.is_snapshot,
             status: (!inventory.has_only_watches).then(|| Box::new(RecordedStatus::of(inventory))),
@@ -62,14 +68,22 @@ impl RecordedInventory {
 
     /// `is_observed` is whether the source was a scheduler's watches, and not a sandbox.
     pub(crate) fn to_inventory(&self, is_observed: bool) -> Inventory {
-        let Self { kinds, omitted_plugins, omitted_extenders, approximations, handwritten, status } =
-            self.clone();
+        let Self {
+            kinds,
+            omitted_plugins,
+            omitted_extenders,
+            omissions,
+            approximations,
+            handwritten,
+            status,
+        } = self.clone();
         let mut inventory = Inventory {
             is_snapshot: !handwritten,
             has_only_watches: status.is_none(),
             kinds,
             omitted_plugins,
             omitted_extenders,
+            omissions,
             approximations,
             ..status.map(|status| status.into_inventory()).unwrap_or_default()
         };
@@ -104,6 +118,13 @@ impl RecordedInventory {
         }
 
         self.omitted_extenders = (0..self.omitted_extenders.len()).map(redacted_extender_url).collect();
+        self.omissions.reach.clear();
+        if let Some(unread) = &mut self.omissions.unread_configuration {
+            *unread = UnreadConfiguration {
+                pod: "kube-system/kube-scheduler".to_owned(),
+                path: "its file".to_owned(),
+            };
+        }
         self.approximations.retain(|scheduler, _| &**scheduler == "default-scheduler");
         for approximation in self.approximations.values_mut() {
             if let Approximation::Substitute(profile) = approximation {

@@ -12,7 +12,7 @@ use schedscope_api::inventory::{
     UnprocessedWorkload, UnusedSetting, WorkloadWithoutPods,
 };
 use schedscope_api::objects::Pod;
-use schedscope_api::webhooks::PodWebhook;
+use schedscope_api::webhooks::{PodRequest, PodWebhook};
 use schedscope_api::{NamespacedName, Str, Time};
 
 use super::events::{RecordedEvents, has_private_name};
@@ -44,6 +44,9 @@ pub(super) struct RecordedStatus {
     min_members: BTreeMap<NamespacedName, usize>,
     leases: BTreeMap<Str, Lease>,
     webhooks: Vec<Arc<PodWebhook>>,
+    /// They have a key of their own, which a reader that does not know their `request` ignores.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    binding_webhooks: Vec<Arc<PodWebhook>>,
     #[serde(skip_serializing_if = "AdmissionPolicies::is_empty")]
     admission_policies: AdmissionPolicies,
     events: RecordedEvents,
@@ -107,6 +110,7 @@ impl RecordedStatus {
             version: _,
             omitted_plugins: _,
             omitted_extenders: _,
+            omissions: _,
             approximations: _,
             // This is lost. Only lists of objects show it.
             workloads_created: _,
@@ -119,6 +123,8 @@ impl RecordedStatus {
             ignored: _,
         } = inventory.clone();
 
+        let (binding_webhooks, webhooks) =
+            pod_webhooks.into_values().flatten().partition(|it| it.request == PodRequest::Binding);
         for (key, pod) in &mut pending_pods {
             if let Some(container) = &mut pod.container {
                 container.error.take_if(|error| has_private_name(error));
@@ -142,7 +148,8 @@ impl RecordedStatus {
             pod_autoscalers: pod_autoscalers.into_iter().collect(),
             min_members,
             leases,
-            webhooks: pod_webhooks.into_values().flatten().collect(),
+            webhooks,
+            binding_webhooks,
             admission_policies,
             events: RecordedEvents::of(inventory),
             autoscaling: RecordedAutoscaling::of(&autoscaling),
@@ -180,7 +187,7 @@ impl RecordedStatus {
 
     pub fn into_inventory(self) -> Inventory {
         let mut pod_webhooks: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for webhook in self.webhooks {
+        for webhook in self.webhooks.into_iter().chain(self.binding_webhooks) {
             pod_webhooks.entry(webhook.configuration.clone()).or_default().push(webhook);
         }
 

@@ -1,7 +1,8 @@
 //! What a kubelet checks before it starts a pod.
 //!
-//! A real kubelet fails a pod that it rejects, and the pod's controller creates another one, without end. Here, one pod
-//! that stays unready stands for all of them, and is tried again when its node changes or loses a pod.
+//! A kubelet fails a pod that it rejects. A controller then creates another one, which may be rejected too, without end.
+//! In a prediction, and if the next pod is sure to be rejected, one pod that stays unready stands for all of them. It is
+//! tried again when its node changes or loses a pod.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
@@ -184,7 +185,7 @@ fn pressure(node: &Node, pod: &Pod) -> Option<KubeletRejection> {
 
 /// Returns the first resource of which the node has too little left for `pod`. Like the kubelet, ignores an extended
 /// resource that the node does not advertise, or that a ResourceClaim provides (KEP-5004).
-fn exhausted_resource(node: &Node, others: &[&Pod], pod: &Pod) -> Option<Str> {
+pub(crate) fn exhausted_resource(node: &Node, others: &[&Pod], pod: &Pod) -> Option<Str> {
     let requests = |pod: &Pod| {
         let mut list = pod_requests(pod, RequestOptions::default(), None);
         list.insert("pods".into(), Quantity::from_value(1));

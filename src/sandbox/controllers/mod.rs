@@ -51,7 +51,7 @@ use crate::edit::{EditError, EditOutcome, UpgradeStrategy};
 use crate::file_order::FileOrder;
 use crate::pod_timing::StartTime;
 use crate::store::requests::ClientRequest;
-use crate::store::{Applied, SandboxApi};
+use crate::store::{ApiError, Applied, ObjectRef, SandboxApi};
 use crate::workloads::JobFailure;
 use context::{Controller, ControllerContext, Item, SharedState};
 use device_drivers::DeviceDrivers;
@@ -465,6 +465,27 @@ impl Controllers {
                 self.running.manager.get_or_insert_default().apply(cx, *group)
             }
         }
+    }
+
+    /// Checks that the quotas have room for an object of a manifest, if it is a new workload.
+    pub(crate) fn admit(
+        &mut self,
+        api: &mut SandboxApi,
+        now: Time,
+        object: &ControllerObject,
+    ) -> Result<(), ApiError> {
+        let cx = &mut self.state.context(api, now);
+        match object.as_workload() {
+            Some(new) if cx.workloads.get(&(new.kind(), new.key())).is_none() => {
+                workloads::object_counts::admit(cx, new, &ObjectRef::new(new.kind_name(), new.key()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Lets the workloads that have no pods yet get every container that admission adds to another in their namespace.
+    pub(crate) const fn presume_all_sidecars(&mut self) {
+        self.state.workloads.neighbors.gives_all_containers = true;
     }
 
     /// Starts draining nodes. Unless `is_forced`, fails if one of their pods has no controller.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use schedscope_api::digest::fnv1a;
 use schedscope_api::names::random_suffix;
+use schedscope_api::namespace_selector::NamespaceSelector;
 use schedscope_api::objects::{ObjectMeta, PersistentVolumeClaim, Pod, PodStatus};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{NamespacedName, Object, Rng, Str, Time, Uid};
@@ -100,7 +101,7 @@ impl Controller for PodReplacement {
         for old in self.due.drain(..) {
             let name = if is_stateful(&old) { old.metadata.name.clone() } else { free_name(cx.api, &old) };
             let mut new = recreated_pod(&old, name);
-            new.spec.node_name = node_in_template(cx, &old).unwrap_or_default();
+            restore_declared_placement(cx, &mut new);
             let key = new.key();
             let controller = controller_reference(&old);
 
@@ -132,11 +133,21 @@ impl Controller for PodReplacement {
     }
 }
 
-/// Returns the `nodeName` in the template of a pod's controller. An inferred ReplicaSet has none, but its Deployment may.
-fn node_in_template(cx: &ControllerContext<'_>, pod: &Pod) -> Option<Str> {
-    let owner = cx.workloads.controller_of(&pod.metadata)?;
-    let declared = if owner.origin == WorkloadOrigin::Inferred { cx.workloads.parent(owner)? } else { owner };
-    Some(declared.workload.template().spec.node_name.clone())
+/// Gives a copy the `nodeName` of its template, and removes the labels that admission takes from its namespace, whose
+/// selector may have changed. An inferred ReplicaSet does not show either, but its Deployment may.
+fn restore_declared_placement(cx: &ControllerContext<'_>, copy: &mut Pod) {
+    let owner = cx.workloads.controller_of(&copy.metadata);
+    let owner = owner.and_then(|it| {
+        if it.origin == WorkloadOrigin::Inferred { cx.workloads.parent(it) } else { Some(it) }
+    });
+    let Some(declared) = owner.map(|it| &it.workload.template().spec) else { return };
+
+    copy.spec.node_name = declared.node_name.clone();
+    if let Some(selector) = NamespaceSelector::of(cx.api.objects(), &copy.metadata.namespace) {
+        for key in selector.labels.keys().filter(|key| !declared.node_selector.contains_key(*key)) {
+            copy.spec.node_selector.remove(key);
+        }
+    }
 }
 
 /// Returns the controller of a pod, or the pod if it has none.

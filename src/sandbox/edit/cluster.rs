@@ -15,9 +15,6 @@ use crate::controllers::pod_replacement::{
 use crate::store::admission::UNREACHABLE_TAINT;
 use crate::store::{ApiError, SandboxApi};
 
-/// Key prefix of the taints for node conditions and cordoning.
-pub(crate) const CONDITION_TAINTS: &str = "node.kubernetes.io/";
-
 /// Returns the pods bound to a node, sorted by name.
 pub fn pods_on(api: &SandboxApi, node: &Str) -> Vec<Arc<Pod>> {
     api.objects().pods.on_node(node).into_iter().cloned().collect()

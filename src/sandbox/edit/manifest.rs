@@ -108,7 +108,10 @@ pub(crate) fn apply(
     let labels: Vec<String> = simulated.iter().map(ControllerObject::label).collect();
     let mut summary = apply_objects(api, loaded.objects, &labels, now)?;
     for (label, object) in labels.iter().zip(simulated) {
-        summary.add(label, controllers.apply(api, now, object));
+        match controllers.admit(api, now, &object) {
+            Ok(()) => summary.add(label, controllers.apply(api, now, object)),
+            Err(error) => summary.add_forbidden(&error),
+        }
     }
 
     unmet.retain(|(target, it)| is_below_minimum(controllers, target, it.min_replicas) == Some(true));

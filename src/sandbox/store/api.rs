@@ -239,8 +239,35 @@ impl SandboxApi {
         self.webhooks = Webhooks::new(inventory);
     }
 
+    /// Enables the admission plugin ExtendedResourceToleration.
+    pub(crate) const fn tolerate_extended_resources(&mut self) {
+        self.admission.tolerates_extended_resources = true;
+    }
+
+    /// Whether a webhook may add containers to a new pod.
+    pub(crate) fn may_inject_into(&self, pod: &Pod) -> bool {
+        self.webhooks.may_inject_into(&self.objects, pod)
+    }
+
+    /// Binds a pod for the scheduler, unless a webhook for bindings cannot answer.
+    pub(crate) fn admit_and_bind(
+        &mut self,
+        key: &NamespacedName,
+        uid: &Uid,
+        node: &Str,
+        now: Time,
+    ) -> Result<(), ApiError> {
+        let pod = self.pod_with_uid(key, uid)?;
+        self.check_webhooks(PodRequest::Binding, &pod)
+            .map_err(|denial| ApiError::forbidden(Kind::Pod, &key.name, denial))?;
+        self.bind(key, uid, node, now)
+    }
+
     /// Checks that the webhooks for a request can answer.
-    pub(super) fn check_webhooks(&self, request: PodRequest, pod: &Pod) -> Result<(), Denial> {
+    ///
+    /// # Errors
+    /// In a prediction, returns the denial by a webhook that has no serving pod.
+    pub fn check_webhooks(&self, request: PodRequest, pod: &Pod) -> Result<(), Denial> {
         if self.prediction.is_none() {
             return Ok(());
         }

@@ -8,7 +8,7 @@ use schedscope_api::objects::ResourceList;
 use schedscope_api::webhooks::PodWebhook;
 use schedscope_api::{Kind, NamespacedName, Quantity, Str};
 
-/// Why an admission plugin denies a pod or a claim.
+/// Why an admission plugin denies a pod, a claim or a workload.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Denial {
     /// The object would raise the usage of a ResourceQuota above its limit. The lists contain only the exceeded
@@ -66,6 +66,9 @@ pub enum Denial {
         /// The value that the pod requires.
         pod_value: Str,
     },
+    /// The node selectors of the pod and of this namespace require different values for a label.
+    #[error("pod node label selector conflicts with its namespace node label selector")]
+    NamespaceSelectorConflict(Str),
     /// The pod violates a Pod Security Standard. kube-apiserver's message also names the offending containers.
     #[error("violates PodSecurity {policy:?}: {}", .violations.join(", "))]
     PodSecurity {
@@ -96,7 +99,7 @@ impl Denial {
             Self::ExceededQuota { quota, .. } | Self::UnspecifiedResources { quota, .. } => {
                 (Kind::ResourceQuota.as_str(), quota.clone())
             }
-            Self::PodSecurity { namespace, .. } => {
+            Self::PodSecurity { namespace, .. } | Self::NamespaceSelectorConflict(namespace) => {
                 (Kind::Namespace.as_str(), NamespacedName::cluster(namespace.clone()))
             }
             Self::OutOfRange { range, .. } => (Kind::LimitRange.as_str(), range.clone()),

@@ -4,7 +4,7 @@
 //! and can omit plugins that are not registered. The changes are made to the parsed tree, so errors keep their
 //! locations. The conversions follow "Scheduler configuration migrations" on kubernetes.io.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::default_plugins::{default_plugins, merge_plugins};
@@ -13,11 +13,15 @@ use super::plugin_names as names;
 use super::plugins::{ExtensionPoint, PluginRef, PluginSet};
 use super::rule::RULE_KIND;
 use super::scheduler_config::{ConfigReadOptions, SchedulerConfig};
-use super::v1::{API_VERSION, KIND, KubeSchedulerConfiguration, KubeSchedulerProfile};
+use super::v1::{
+    API_VERSION, DEFAULT_SCHEDULER_NAME, KIND, KubeSchedulerConfiguration, KubeSchedulerProfile,
+};
 use super::validation::REMOVED_PLUGINS;
+use schedscope_api::Str;
 use schedscope_api::go_text::quoted;
 use schedscope_api::manifest::Place;
 use schedscope_api::manifest::value::{Document, Node, Value};
+use schedscope_api::omissions::Reach;
 
 const V1BETA2: &str = "kubescheduler.config.k8s.io/v1beta2";
 const V1BETA3: &str = "kubescheduler.config.k8s.io/v1beta3";
@@ -90,6 +94,8 @@ pub struct ImportedConfig {
     pub notes: Vec<ImportNote>,
     /// The sorted names of the plugins that were omitted because they are not registered.
     pub omitted_plugins: Vec<String>,
+    /// The pods that each of them can reject.
+    pub reach: BTreeMap<String, Reach>,
     /// Whether the source is a manifest that contains the configuration, rather than the configuration itself.
     pub is_embedded: bool,
 }
@@ -251,6 +257,7 @@ fn convert(
     let rules = if unknown == UnknownPlugins::OmitWithRules { Vec::new() } else { rule_names(root) };
     let is_known =
         |name: &str| options.catalog.contains(name, options.gates) || rules.iter().any(|rule| rule == name);
+    let rejecting = rejecting_plugins(root);
     let dropped = remove_plugins(root, &|name| !name.is_empty() && !is_known(name));
     let (removed, omitted): (Vec<_>, Vec<_>) =
         dropped.into_iter().partition(|(name, _)| REMOVED_PLUGINS.contains(&name.as_str()));
@@ -281,8 +288,33 @@ fn convert(
         }
     })?;
 
-    let omitted_plugins = omitted.into_iter().map(|(name, _)| name).collect();
-    Ok(ImportedConfig { config, notes, omitted_plugins, is_embedded: false })
+    let omitted_plugins: Vec<String> = omitted.into_iter().map(|(name, _)| name).collect();
+    let reach = omitted_plugins.iter().map(|name| (name.clone(), reach_of(name, &rejecting))).collect();
+    Ok(ImportedConfig { config, notes, omitted_plugins, reach, is_embedded: false })
+}
+
+/// Returns the plugins that each profile enables at an extension point where they can keep a pod from being bound.
+fn rejecting_plugins(root: &mut Node) -> BTreeMap<Str, Vec<String>> {
+    let can_reject = |point: &str| !["queueSort", "preScore", "score", "postBind"].contains(&point);
+
+    let mut by_scheduler = BTreeMap::new();
+    for profile in list_mut(root, "profiles").into_iter().flatten() {
+        let scheduler = Some(text_of(field(profile, "schedulerName"))).filter(|name| !name.is_empty());
+        let names: &mut Vec<String> =
+            by_scheduler.entry(scheduler.unwrap_or(DEFAULT_SCHEDULER_NAME).into()).or_default();
+
+        let sets = field_mut(profile, "plugins").map(|plugins| values_mut(plugins, can_reject));
+        for list in sets.into_iter().flatten().filter_map(|set| list_mut(set, "enabled")) {
+            names.extend(list.iter().map(|plugin| text_of(field(plugin, "name")).to_owned()));
+        }
+    }
+    by_scheduler
+}
+
+fn reach_of(plugin: &String, rejecting: &BTreeMap<Str, Vec<String>>) -> Reach {
+    let exempt = rejecting.iter().filter(|(_, plugins)| !plugins.contains(plugin));
+    let exempt_schedulers: BTreeSet<Str> = exempt.map(|(scheduler, _)| scheduler.clone()).collect();
+    Reach { only_ranks: exempt_schedulers.len() == rejecting.len(), exempt_schedulers, ..Reach::default() }
 }
 
 /// Returns the names of the rules that the profiles define.

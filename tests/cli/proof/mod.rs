@@ -1,6 +1,7 @@
 //! A pass means the same from every command, and survives what the input does not show.
 
 mod agreement;
+mod cases;
 mod clusters;
 mod knowing_less;
 

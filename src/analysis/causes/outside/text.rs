@@ -8,6 +8,7 @@ use schedscope_api::inventory::{ContainerProgress, FailingContainer, UnreadyCont
 use schedscope_api::startup::StartupError;
 use schedscope_api::time::format_age;
 use schedscope_api::url::mask_urls;
+use schedscope_api::webhooks::unreachable_webhook;
 
 use super::cause::{CreateFailure, Gate, GateOwner, OutsideCause, TerminationBlock, Unreadiness};
 use crate::wording::{counted, listed};
@@ -53,9 +54,12 @@ impl Display for OutsideCause {
                     "The scheduler may be paused: {leader} holds the Lease of {name} and attempts no pod"
                 )
             }
-            Self::BindingFailed { name, .. } => {
-                write!(f, "The pod fits, but {name} has failed to bind it")
-            }
+            Self::BindingFailed { name, message } => match unreachable_webhook(message) {
+                Some(webhook) => {
+                    write!(f, "The pod fits, but the webhook {webhook} for its binding does not answer")
+                }
+                None => write!(f, "The pod fits, but {name} has failed to bind it"),
+            },
             Self::Unexplained { name } => {
                 write!(f, "The pod fits, but {name} attempts only other pods")
             }

@@ -7,7 +7,8 @@ use schedscope_sandbox::Sandbox;
 use super::disruption::Disruption;
 use super::importance::Importance;
 use crate::causes::WorkloadName;
-use crate::whatif::{Bearing, Harm, Impact, Limit, Problem, ProblemCause, Runs, Verdict, WhatIfReport, text};
+use crate::limits::{Bearing, Limit};
+use crate::whatif::{Harm, Impact, Problem, ProblemCause, Runs, Verdict, WhatIfReport, text};
 
 /// The result of the what-if for one disruption.
 #[derive(Clone, Debug, PartialEq)]
@@ -38,7 +39,7 @@ impl Check {
     /// Reduces the report of a what-if that began in `cluster`.
     pub(super) fn new(disruption: Disruption, report: &WhatIfReport, cluster: &Sandbox) -> Self {
         let restarting = report.workloads.iter().filter(|it| it.impact() == Impact::BriefDowntime);
-        let limits = report.qualifications().filter(|it| it.row().bearing != Bearing::Worse);
+        let limits = report.qualifications().filter(|it| report.bearing(it) != Bearing::Worse);
         Self {
             disruption,
             verdict: report.verdict(),

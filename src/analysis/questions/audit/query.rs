@@ -24,7 +24,7 @@ use crate::whatif::{MAX_BACKLOG, ProblemCause, Run, Sampling, StartedCluster, Ve
 pub struct AuditQuery {
     /// The threads. The report does not depend on their number.
     pub workers: Workers,
-    /// Whether a what-if runs all variations even if the first one finds nothing.
+    /// Whether a what-if runs all variations even if a bound shows that they agree with the first.
     pub is_exhaustive: bool,
     /// The number of nodes that the search for removable nodes tries.
     pub max_candidates: usize,

@@ -17,6 +17,7 @@ mod missing_pods;
 mod model;
 mod query;
 mod summary;
+mod turn;
 
 pub use build::explain;
 pub use codes::*;

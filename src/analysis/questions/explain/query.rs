@@ -13,6 +13,7 @@ use super::document::{write_explanation, write_history};
 use super::history::{HistoryError, HistoryQuery, HistoryReport, NotRebuilt, explain_from_events};
 use super::model::{Explanation, SCHEMA};
 use super::summary::Summary;
+use super::turn::Turn;
 use crate::analysis::{Analysis as _, AnalysisError};
 use crate::causes::{MissingPods, missing_pods};
 use crate::cluster::ClusterState;
@@ -20,11 +21,13 @@ use crate::diagnosis::diagnose;
 use crate::document::Document;
 use crate::explain::MissingPodsReport;
 use crate::instruction::NextStep;
+use crate::limits::input;
 use crate::past::Past;
 use crate::pending::{PendingQuery, PendingReason, PendingReport};
 use crate::placement::PlacementReport;
 use crate::subject::Subject;
 use crate::warnings::{Answer, Aspect, StatedOutcome, Warnings};
+use crate::wording::counted;
 
 const ALONE_NOTE: &str =
     "The results for single nodes are for the pod alone. --run schedules the other Pending pods first.";
@@ -171,11 +174,7 @@ impl ExplainQuery {
         job: &JobHandle,
     ) -> Result<PresentReport, AnalysisError> {
         let key = pod.key();
-        let mut explanation = if self.is_detailed || self.against.is_some() {
-            explain(cluster, &key, self.against.as_ref())?
-        } else {
-            Explanation { diagnosis: Summary::new(pod, &diagnose(cluster, pod)), ..Explanation::default() }
-        };
+        let mut explanation = self.diagnose(cluster, pod)?;
 
         let competition = match &self.competition {
             _ if !explanation.diagnosis.expects_node => Arc::default(),
@@ -186,13 +185,13 @@ impl ExplainQuery {
             competition.find(&key).is_some_and(|(_, it)| matches!(*it.reason, PendingReason::Displaced(_)));
         let warnings = self.warnings(cluster, pod, &explanation.diagnosis, is_displaced);
 
-        let mut listed = competition.groups.iter().flat_map(|group| &group.pods);
-        let has_rivals = listed.any(|other| other.key != key && other.reason.is_schedulable());
+        let has_choice =
+            !pod.is_assigned() && explanation.diagnosis.is_placed && explanation.diagnosis.feasible > 1;
         if is_displaced {
             explanation.status = PodStatus::Pending;
             explanation.notes.push(ALONE_NOTE.to_owned());
-        } else if has_rivals && !pod.is_assigned() && explanation.diagnosis.feasible > 1 {
-            explanation.diagnosis.remarks.push(CHOICE_NOTE.to_owned());
+        } else if has_choice && cluster.scheduler.n_pending() > 1 {
+            self.follow_queue(&mut explanation, cluster, pod, &competition, job)?;
         }
         self.word_for_subject(&mut explanation, cluster, pod, &competition);
 
@@ -209,6 +208,37 @@ impl ExplainQuery {
         Ok(PresentReport { explanation, warnings, pod, next_step: None, not_rebuilt: None })
     }
 
+    fn diagnose(&self, cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Result<Explanation, AnalysisError> {
+        if self.is_detailed || self.against.is_some() {
+            return explain(cluster, &pod.key(), self.against.as_ref());
+        }
+        Ok(Explanation { diagnosis: Summary::new(pod, &diagnose(cluster, pod)), ..Explanation::default() })
+    }
+
+    /// Replaces the explanation for the pod alone with that of its turn, in which the scheduler may select another node.
+    fn follow_queue(
+        &self,
+        explanation: &mut Explanation,
+        cluster: ClusterState<'_>,
+        pod: &Arc<Pod>,
+        competition: &PendingReport,
+        job: &JobHandle,
+    ) -> Result<(), AnalysisError> {
+        let mut listed = competition.groups.iter().flat_map(|group| &group.pods);
+        let has_rivals = listed.any(|other| other.key != pod.key() && other.reason.is_schedulable());
+
+        match Turn::of(cluster.sandbox, pod, job) {
+            Some(Turn { n_ahead: 0, .. }) => {}
+            Some(Turn { sandbox, n_ahead }) => {
+                *explanation = self.diagnose(ClusterState::of(&sandbox), pod)?;
+                let remark = format!("That is after {} ahead of it in the queue.", counted(n_ahead, "pod"));
+                explanation.diagnosis.remarks.extend(has_rivals.then_some(remark));
+            }
+            None => explanation.diagnosis.remarks.extend(has_rivals.then(|| CHOICE_NOTE.to_owned())),
+        }
+        Ok(())
+    }
+
     fn warnings(
         &self,
         cluster: ClusterState<'_>,
@@ -223,7 +253,15 @@ impl ExplainQuery {
         if matches!(self.subject, Subject::Replica(_)) && summary.is_placed && !is_displaced {
             answer.aspects.push(Aspect::Workloads);
         }
-        answer.warnings()
+
+        let mut warnings = answer.warnings();
+        if summary.preempts && !is_displaced {
+            let limits = input::of_placing(cluster.inventory, [&**pod])
+                .into_iter()
+                .chain(input::of_objects(cluster.inventory));
+            warnings.add_limits(limits, cluster.inventory);
+        }
+        warnings
     }
 
     fn word_for_subject(

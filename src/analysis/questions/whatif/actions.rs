@@ -13,6 +13,7 @@ use schedscope_sandbox::store::node_state::is_out_of_service;
 
 use super::budgets::{Blocker, budgets_of};
 use super::effect::{PodEffect, PodOutcome};
+use super::problem_cause::ProblemCause;
 use super::report::{Verdict, WhatIfReport};
 use crate::autoscaling::Arrival;
 use crate::causes::Cause;
@@ -106,12 +107,15 @@ pub(super) fn refused_eviction(blocker: &Blocker) -> Option<Action<'_>> {
 
 /// Returns the action of leaving a pod Pending, unless no new node can take it.
 pub(super) fn left_pending<'a>(
-    effect: &PodEffect,
+    effect: &'a PodEffect,
     report: &'a WhatIfReport,
     end: &Sandbox,
 ) -> Option<Action<'a>> {
     if effect.outcome != PodOutcome::Pending {
         return None;
+    }
+    if let Some(ProblemCause::BindingWebhook(webhook)) = &effect.other_cause {
+        return Some(Action::FailsToCall(webhook));
     }
 
     let pod = end.api().objects().pods.get(effect.current());

@@ -6,7 +6,7 @@ use schedscope_sandbox::variation::Variation;
 use crate::causes::WorkloadName;
 
 /// The longest downtime that counts as a restart: twice the default termination grace period.
-const MAX_BRIEF_DOWNTIME: Duration = Duration::from_secs(60);
+pub(super) const MAX_BRIEF_DOWNTIME: Duration = Duration::from_secs(60);
 /// What timestamps in whole seconds and the reactions of the control plane can add. The end of a range allows for it.
 const ESTIMATE_ERROR: Duration = Duration::from_secs(5);
 /// The smallest number of members with which a quorum survives the loss of one.

@@ -57,6 +57,8 @@ pub struct BudgetRefusal {
     pub shortage: BudgetShortage,
     /// The custom resource that owns the budget or the pod.
     pub operator: Option<WorkloadName>,
+    /// Whether the pod has a volume claim, and its controller has no other pod that could take over.
+    pub is_only_instance: bool,
 }
 
 /// Why a budget allows no disruption.
@@ -159,7 +161,14 @@ pub(super) fn refusal(sandbox: &Sandbox, pod: &Pod, unavailable: &[&Arc<Pod>]) -
         budget: Arc::clone(budget),
         shortage,
         operator: operator_of(sandbox, budget, pod),
+        is_only_instance: is_only_instance(api, pod),
     }))
+}
+
+fn is_only_instance(api: &SandboxApi, pod: &Pod) -> bool {
+    let mut others = api.objects().pods_in(&pod.metadata.namespace).filter(|it| it.uid() != pod.uid());
+    pod.claim_names().next().is_some()
+        && !others.any(|it| it.metadata.controller() == pod.metadata.controller())
 }
 
 /// A custom resource that is simulated as a workload, such as an Argo Rollout, only keeps replicas, and does not count.

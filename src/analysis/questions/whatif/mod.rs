@@ -13,6 +13,8 @@ mod growth;
 mod limits;
 mod lineage;
 mod measures;
+mod order;
+mod other_cases;
 mod peers;
 mod problem;
 mod problem_cause;
@@ -36,13 +38,15 @@ pub(crate) use drain::{autoscaler_annotations, has_host_data};
 pub use effect::{PodEffect, PodOutcome};
 pub use growth::Growth;
 pub(crate) use growth::GrowthScope;
-pub use limits::{Bearing, Limit, LimitKind, LimitRow};
 pub use measures::{LazyMeasures, Measures, ResourceMeasure, Totals};
+pub use other_cases::{Condition, OtherCase};
 pub(crate) use peers::services_of;
 pub use problem::{Certainty, Harm, Problem};
 pub use problem_cause::ProblemCause;
 pub use query::WhatIfQuery;
-pub(crate) use query::{MAX_BACKLOG, Sampling, effects_since, simulate, warnings_on_success};
+pub(crate) use query::{
+    MAX_BACKLOG, Sampling, effects_since, limits_of_copies, simulate, warnings_on_success,
+};
 pub use repair::RepairOutcome;
 pub use report::{Verdict, WhatIfReport};
 pub use runs::{Chance, Runs};

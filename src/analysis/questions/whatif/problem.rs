@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::availability::{Availability, Impact};
 use super::effect::{PodEffect, PodOutcome};
-use super::limits::Bearing;
 use super::problem_cause::ProblemCause;
 use super::report::{Verdict, WhatIfReport, unavailable_webhook};
 use crate::causes::WorkloadName;
+use crate::limits::Bearing;
 use crate::rollout::RolloutState;
 use crate::warnings::Warning;
 
@@ -189,7 +189,7 @@ fn of_rollouts(report: &WhatIfReport) -> Vec<Problem> {
 }
 
 fn of_limits(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
-    let decisive = report.limits.iter().filter(|limit| limit.row().bearing == Bearing::Worse);
+    let decisive = report.limits.iter().filter(|limit| report.bearing(limit) == Bearing::Worse);
     decisive.map(|limit| Problem::new(Harm::Unknown, limit.workload(), ProblemCause::Limit(limit.clone())))
 }
 

@@ -1,14 +1,17 @@
 //! The closed list of reasons for which a change does harm, with their stable codes.
 
+use std::sync::Arc;
+
 use schedscope_api::NamespacedName;
 use schedscope_api::autoscaling::GroupId;
+use schedscope_api::webhooks::PodWebhook;
 use schedscope_sandbox::controllers::kubelet_admission::StartFailure;
 use schedscope_sandbox::workloads::JobFailure;
 
 use super::budgets::Blocker;
-use super::limits::Limit;
 use crate::causes::Cause;
 use crate::cluster::control_plane::ComponentState;
+use crate::limits::Limit;
 
 /// Why a change harms a workload or one of its pods.
 #[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
@@ -43,6 +46,8 @@ pub enum ProblemCause {
     NoControllers,
     /// No scheduler runs that could find a node for it.
     NoScheduler,
+    /// This webhook for bindings fails closed, and has no ready pod.
+    BindingWebhook(Arc<PodWebhook>),
     /// The pod is created during the change, and takes the room that a later pod of higher priority needs.
     ScheduledFirst,
     /// The pod tolerates its unreachable node, so it is never evicted.

@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use schedscope_api::node_selector::RequiredNodeAffinity;
 use schedscope_api::objects::Pod;
+use schedscope_api::webhooks::PodRequest;
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::backlog::schedule_ahead;
 use schedscope_sandbox::controllers::pod_replacement::{controller_reference, is_controlled_by};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::{Canceled, JobHandle};
+use schedscope_sandbox::store::denial::Denial;
 use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::store::{CreateRejection, ObjectRef};
@@ -26,7 +28,9 @@ use super::comparison::Comparison;
 use super::drain::{DrainNote, upgrade_report};
 use super::effect::{PodEffect, PodOutcome};
 use super::growth::{Growth, GrowthScope};
-use super::limits::{FinishedRun, Limit, limits_of};
+use super::limits::{FinishedRun, limits_of};
+use super::order;
+use super::other_cases::{Condition, OtherCase, Release, with_limits};
 use super::problem::Problem;
 use super::problem_cause::ProblemCause;
 use super::readiness::ServingPods;
@@ -37,9 +41,10 @@ use super::simulation::{Run, apply_edit};
 use super::start::StartedCluster;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
-use crate::causes::{Cause, Causes, find_causes};
+use crate::causes::{Cause, Causes, WorkloadName, find_causes};
 use crate::cluster::ClusterState;
 use crate::cluster::control_plane::ComponentState;
+use crate::limits::{Bearing, Limit};
 use crate::placement::UnmetRule;
 use crate::rollout::{Rollout, rollouts, working_copy};
 use crate::warnings::{Answer, Aspect, StatedOutcome, Warnings};
@@ -84,7 +89,7 @@ impl Analysis for WhatIfQuery {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sampling {
     All,
-    /// Only the first, if its answer is yes. Any other answer is the same as with all.
+    /// Only the first, if its answer is yes and a bound shows that the others agree. The verdict is the same as with all.
     Screening,
     /// Only the first.
     Once,
@@ -98,13 +103,50 @@ pub(crate) fn simulate(
     job: &JobHandle,
 ) -> Result<(WhatIfReport, Sandbox), AnalysisError> {
     let start = working_copy(base);
-    let changes = &Changes::new(&start, edits)?;
+    let changes = Changes::new(&start, edits)?;
+    let (mut report, end) = simulate_case(base, &start, &changes, sampling, job)?;
+
+    let simulate_other = |base: &Sandbox, edits: Vec<Edit>| {
+        let start = working_copy(base);
+        simulate_case(base, &start, &Changes::new(&start, edits)?, sampling, job)
+    };
+
+    if let Some(release) = Release::of(&report, &start, &changes.vacated) {
+        let (mut released, released_end) = simulate_other(&release.apply(base), changes.edits.to_vec())?;
+        let case = release.case(&released);
+
+        // What goes wrong even then does not depend on the operator.
+        if case.verdict < report.verdict().min(Verdict::Unknown) {
+            released.assumed = Some(case.condition);
+            return Ok((released, released_end));
+        }
+        report.other_cases.push(case);
+    }
+
+    let limits = Vec::from_iter(report.limits.iter().filter(|it| it.row().bearing == Bearing::Both).cloned());
+    if !limits.is_empty() && report.verdict().is_positive() {
+        let (cluster, edits) = with_limits(base, &changes.edits, &limits);
+        let (other, _) = simulate_other(&cluster, edits)?;
+        report.other_cases.push(OtherCase { condition: Condition::Limits(limits), verdict: other.verdict() });
+        report.problems = Problem::all(&report);
+    }
+    Ok((report, end))
+}
+
+/// Like [`simulate`], without the other cases. `start` is the working copy of `base`.
+fn simulate_case(
+    base: &Sandbox,
+    start: &Sandbox,
+    changes: &Changes,
+    sampling: Sampling,
+    job: &JobHandle,
+) -> Result<(WhatIfReport, Sandbox), AnalysisError> {
     let components = &[&BTreeMap::new(), &changes.node_states]
         .map(|states| ComponentState::affected(base.api().objects(), base.inventory(), states));
 
     let is_scheduling = components.iter().all(|it| !ComponentState::halted(it).scheduling);
     let ahead = match changes.closed_nodes() {
-        Some(closed) if is_scheduling => without_backlog(&start, &closed, job)?,
+        Some(closed) if is_scheduling => without_backlog(start, &closed, job)?,
         _ => None,
     };
 
@@ -112,23 +154,24 @@ pub(crate) fn simulate(
         Experiment { base, components, start, serving: &ServingPods::default(), changes, job }
             .worst_sample(sampling)
     };
-    let mut worst = sample(ahead.as_ref().unwrap_or(&start))?;
+    let mut worst = sample(ahead.as_ref().unwrap_or(start))?;
     // A pod that preempts may have been ahead of the backlog in the queue, and have found room.
     if ahead.is_some() && worst.report.totals[1].preempted > 0 {
-        worst = sample(&start)?;
+        worst = sample(start)?;
     }
 
     let WorstRun { mut report, end, problems_by_run } = worst;
-    add_causes(&start, &end, &mut report.pods, job)?;
-    let evidence = answer(&report, &start, &end).evidence(&actions(&report, &start, &end));
+    add_causes(start, &end, &mut report.pods, job)?;
+    let evidence = answer(&report, start, &end).evidence(&actions(&report, start, &end));
     certainty::assess(&mut report, &problems_by_run, evidence, &end);
     use_known_names(&mut report.warnings, &report.pods);
 
     if sampling == Sampling::Screening
+        && report.runs.total == 1
         && report.simulated_verdict().is_positive()
         && !report.verdict().is_positive()
     {
-        return simulate(base, changes.edits.to_vec(), Sampling::All, job);
+        return simulate_case(base, start, changes, Sampling::All, job);
     }
     Ok((report, end))
 }
@@ -167,7 +210,9 @@ impl Experiment<'_> {
         count_unmet_rules(&mut unmet_rules, &worst.rollouts, &end.sandbox);
 
         let mut worst_variation = Variation::default();
-        let is_screened = sampling == Sampling::Screening && worst.simulated_verdict().is_positive();
+        let is_screened = sampling == Sampling::Screening
+            && worst.simulated_verdict().is_positive()
+            && order::cannot_matter(&worst, self.start, &end.sandbox);
         if !is_screened && sampling != Sampling::Once {
             for variation in Variation::repeats(n_cycles) {
                 let (report, run) = self.sample(variation, None)?;
@@ -326,6 +371,21 @@ pub(crate) fn effects_since(start: &Sandbox, changed: &Run, edits: Arc<[Edit]>) 
     }
 }
 
+/// Returns the limits of adding these bound pods of one workload to `start`, which has given `end`.
+pub(crate) fn limits_of_copies<'a>(
+    start: &Sandbox,
+    end: &Sandbox,
+    workload: &WorkloadName,
+    copies: impl Iterator<Item = &'a Arc<Pod>>,
+) -> BTreeSet<Limit> {
+    let added = |pod: &Arc<Pod>| PodEffect {
+        to: Some(pod.spec.node_name.clone()),
+        ..PodEffect::new(pod.key(), workload.clone(), PodOutcome::Added)
+    };
+    let report = &WhatIfReport { pods: copies.map(added).collect(), ..WhatIfReport::default() };
+    limits_of(FinishedRun { start, end, changes: &Changes::default(), report })
+}
+
 /// Returns why the pods that a run has started may not start in the cluster.
 pub(crate) fn warnings_on_success(report: &WhatIfReport, start: &Sandbox, end: &Sandbox) -> Warnings {
     let mut answer = answer(report, start, end);
@@ -333,6 +393,8 @@ pub(crate) fn warnings_on_success(report: &WhatIfReport, start: &Sandbox, end: &
     answer.aspects.retain(|aspect| matches!(aspect, Aspect::Evictions | Aspect::Replicas));
 
     let mut warnings = answer.warnings_after(&successes(report, start, end));
+    let changes = &Changes { edits: Arc::clone(&report.edits), ..Changes::default() };
+    warnings.add_limits(limits_of(FinishedRun { start, end, changes, report }), end.inventory());
     use_known_names(&mut warnings, &report.pods);
     warnings
 }
@@ -380,6 +442,12 @@ fn add_causes(
         if end.halted().scheduling {
             effect.other_cause = Some(ProblemCause::NoScheduler);
             effect.message = None;
+            continue;
+        }
+        if let Err(Denial::WebhookUnavailable { webhook, .. }) =
+            end.api().check_webhooks(PodRequest::Binding, pod)
+        {
+            effect.other_cause = Some(ProblemCause::BindingWebhook(webhook));
             continue;
         }
 

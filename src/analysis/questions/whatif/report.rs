@@ -15,14 +15,15 @@ use super::budgets::BudgetViolation;
 use super::drain::{DrainReport, UpgradeProgress};
 use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
-use super::limits::{Bearing, Limit};
 use super::measures::Totals;
+use super::other_cases::{Condition, OtherCase};
 use super::problem::{Harm, Problem};
 use super::repair::RepairOutcome;
 use super::runs::Runs;
 use super::start::Startup;
 use crate::causes::WorkloadName;
 use crate::cluster::control_plane::{ComponentState, Outage};
+use crate::limits::{Bearing, Limit};
 use crate::placement::UnmetRule;
 use crate::rollout::Rollout;
 use crate::warnings::{Checked, Warning, Warnings};
@@ -121,6 +122,10 @@ pub struct WhatIfReport {
     pub static_pods: Vec<NamespacedName>,
     /// What is not simulated, and can change this answer.
     pub limits: BTreeSet<Limit>,
+    /// The verdicts of the cases that the input leaves open.
+    pub other_cases: Vec<OtherCase>,
+    /// Set if the report describes another case, because the answer is no even then.
+    pub assumed: Option<Condition>,
     /// Whether other orders and timings lead to the same verdict.
     pub runs: Runs,
     /// Totals without and with the changes.
@@ -187,10 +192,21 @@ impl WhatIfReport {
             && self.qualifications().next().is_none()
     }
 
+    /// Returns how a limit can change this verdict. That is `Both` only if the other case was not simulated.
+    pub fn bearing(&self, limit: &Limit) -> Bearing {
+        let other = self.other_cases.iter().find(|it| matches!(it.condition, Condition::Limits(_)));
+        match (limit.row().bearing, other) {
+            (Bearing::Both, Some(other)) if other.verdict.is_positive() => Bearing::Unmeasured,
+            (Bearing::Both, Some(_)) => Bearing::Worse,
+            (bearing, _) => bearing,
+        }
+    }
+
     /// Returns the limits by which the cluster can have another outcome than the verdict states.
     pub fn qualifications(&self) -> impl Iterator<Item = &Limit> {
         let verdict = self.verdict();
-        self.limits.iter().filter(move |limit| match limit.row().bearing {
+        self.limits.iter().filter(move |limit| match self.bearing(limit) {
+            Bearing::Both => false,
             Bearing::Worse | Bearing::Unmeasured => verdict != Verdict::Blocked,
             Bearing::Better => !verdict.is_positive(),
             Bearing::Faster => matches!(verdict, Verdict::Downtime | Verdict::Stalls),

@@ -11,7 +11,7 @@ use super::budgets::Blocker;
 use super::drain::{DrainNote, DrainReport, UpgradeProgress};
 use super::effect::PodOutcome;
 use super::growth::Growth;
-use super::limits::{Bearing, Limit, LimitRow};
+use super::other_cases::OtherCase;
 use super::problem::{Harm, Problem};
 use super::problem_cause::ProblemCause;
 use super::repair::RepairOutcome;
@@ -19,6 +19,7 @@ use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that, time_range};
 use crate::cluster::control_plane::Outage;
+use crate::limits::{Bearing, Limit};
 use crate::rollout::{Replicas, Rollout, RolloutState, Stall};
 use crate::warnings::Warning;
 use crate::wording::{counted, first_and_more, listed};
@@ -194,13 +195,13 @@ fn worded(report: &WhatIfReport, reasons: &Reasons, separator: &str, pods: Strin
     // An unknown verdict starts with what makes it so.
     let is_unknown = report.verdict() == Verdict::Unknown;
     let (decisive, others): (Vec<_>, Vec<_>) =
-        report.qualifications().map(Limit::row).partition(|row| is_unknown && row.bearing == Bearing::Worse);
+        report.qualifications().partition(|limit| is_unknown && report.bearing(limit) == Bearing::Worse);
 
     let doubt = doubt_sentence(report, &reasons.doubted);
     let label = if doubt.is_some() { "Also not certain" } else { "Not certain" };
     let qualification = summaries(&others).map(|it| format!("{label}: {it}"));
     let alternatives = [doubt, qualification, repair_sentence(report)];
-    sentences.splice(1..1, alternatives.into_iter().flatten());
+    sentences.splice(1..1, other_case_sentences(report).chain(alternatives.into_iter().flatten()));
     sentences.extend(waiting_sentence(&report.growth));
     sentences.extend(unmet_sentence(report));
 
@@ -230,8 +231,16 @@ fn worded(report: &WhatIfReport, reasons: &Reasons, separator: &str, pods: Strin
     verdict_line(report, &sentences.join(". "))
 }
 
-fn summaries(rows: &[LimitRow]) -> Option<String> {
-    let mut clauses: Vec<&str> = rows.iter().map(|row| row.summary).collect();
+/// Returns what the verdict is in the cases that the input leaves open, unless it is the same.
+fn other_case_sentences(report: &WhatIfReport) -> impl Iterator<Item = String> {
+    let is_news = |case: &&OtherCase| case.verdict != report.verdict() && case.verdict != Verdict::Unknown;
+    let others = report.other_cases.iter().filter(is_news);
+    let others = others.map(|case| format!("{} if {}", case.verdict.label(), case.condition));
+    others.chain(report.assumed.iter().map(|condition| format!("That holds even if {condition}")))
+}
+
+fn summaries(limits: &[&Limit]) -> Option<String> {
+    let mut clauses: Vec<&str> = limits.iter().map(|limit| limit.row().summary).collect();
     clauses.dedup();
     (!clauses.is_empty()).then(|| clauses.join(", "))
 }

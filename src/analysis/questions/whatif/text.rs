@@ -14,13 +14,13 @@ use super::budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
 use super::drain::DrainNote;
 use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
-use super::limits::Limit;
 use super::problem_cause::ProblemCause;
 use super::start::Startup;
 pub use super::summary::summary;
 use crate::causes::Cause;
 use crate::cluster::control_plane::{ComponentState, Outage};
 use crate::document::Detail;
+use crate::limits::Limit;
 use crate::wording::{counted, first_and_more};
 
 /// Maximum number of names in a sentence.
@@ -189,6 +189,9 @@ pub fn cause_message(cause: &ProblemCause) -> String {
         ProblemCause::NoNode => "The change leaves no node available.".to_owned(),
         ProblemCause::NoControllers => "It is replaced only when the control plane works again.".to_owned(),
         ProblemCause::NoScheduler => "It gets a node only when the control plane works again.".to_owned(),
+        ProblemCause::BindingWebhook(webhook) => {
+            format!("It cannot be bound, because the webhook {} for bindings has no ready pod.", webhook.name)
+        }
         ProblemCause::ScheduledFirst => {
             "This new pod is scheduled before a pod of higher priority needs its room.".to_owned()
         }
@@ -311,6 +314,10 @@ fn rule(budget: &PodDisruptionBudget) -> String {
 /// Returns how to unblock a drain without bypassing a budget.
 pub fn blocker_advice(blocker: &Blocker) -> String {
     let advice = match blocker {
+        Blocker::Budget(BudgetRefusal { is_only_instance: true, .. }) if blocker.may_yield_to_cordon() => {
+            "An operator manages the budget or the pod, but has no other instance to switch over to. Add one first, or \
+             use its maintenance procedure."
+        }
         _ if blocker.may_yield_to_cordon() => {
             "An operator manages the budget or the pod, and may release it once the node is cordoned. If it does not, \
              use its switchover or maintenance procedure."

@@ -57,6 +57,8 @@ pub(super) const RULES: Table = &[
         &[
             required("name", &[DNS_LABEL]),
             required("image", &[]),
+            nullable("command", &[With(list_of_words)]),
+            nullable("args", &[With(list_of_words)]),
             optional("imagePullPolicy", &[OneOf(&["Always", "IfNotPresent", "Never"])]),
             nullable("restartPolicy", &[RESTART_POLICY]),
         ],
@@ -138,6 +140,13 @@ fn quoted(value: Cursor<'_>, report: &mut Report) {
     if !value.is_text() {
         report.add(value, "Invalid value", "must be a string: write it in quotes");
     }
+}
+
+fn list_of_words(value: Cursor<'_>, report: &mut Report) {
+    if !value.is_list() {
+        report.add(value, "Invalid value", "must be a list of strings, such as [sleep, \"3600\"]");
+    }
+    value.items().filter(Cursor::exists).for_each(|word| quoted(word, report));
 }
 
 fn unbound_while_gated(spec: Cursor<'_>, report: &mut Report) {

@@ -109,6 +109,7 @@ impl Check {
                 report.invalid(value, "must be a string")
             }
             Self::Format(_) => strings(value).for_each(|item| self.apply_to_text(item.text(), item, report)),
+            Self::Range(..) if value.is_text() => report.invalid(value, "must be a number, without quotes"),
             Self::Range(min, max, message) if !(min..=max).contains(&value.integer()) => {
                 report.add(value, format_args!("Invalid value: {}", value.integer()), message);
             }

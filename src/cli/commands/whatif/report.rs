@@ -36,6 +36,9 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         document
     });
     let limits = report.limits.iter().map(|it| json!({"code": it.code(), "message": it.to_string()}));
+    let other_cases = report.other_cases.iter().map(|it| {
+        json!({"code": it.condition.code(), "message": it.condition.to_string(), "verdict": it.verdict.code()})
+    });
     let missed_requeue = report.missed_requeue.as_ref().map(|it| {
         json!({"pod": it.pod.to_string(), "seconds": it.delay.as_secs(), "plugins": it.plugins, "message": it.to_string()})
     });
@@ -59,6 +62,8 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "drain": report.drain.as_ref().map(|drain| drain_document(drain, kubectl)),
         "upgrade": report.upgrade().map(|it| json!({"nodes": it.nodes, "inPlace": it.is_in_place, "replaced": it.n_replaced, "stopsAt": it.stops_at()})),
         "ifReplaced": report.repair.as_ref().map(|it| json!({"groups": it.groups, "verdict": it.verdict.code()})),
+        "otherCases": other_cases.collect::<Vec<_>>(),
+        "evenIf": report.assumed.as_ref().map(|it| json!({"code": it.code(), "message": it.to_string()})),
         "components": components.collect::<Vec<_>>(),
         "workloads": report.workloads.iter().map(|it| availability_document(it, report)).collect::<Vec<_>>(),
         "pods": report.pods.iter().map(effect_document).collect::<Vec<_>>(),

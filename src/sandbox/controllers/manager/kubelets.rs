@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use serde_json::json;
 
+use schedscope_api::finished_pod::KubeletRejection;
 use schedscope_api::objects::{Container, Pod, PodReadiness};
 use schedscope_api::time::parse_human_duration;
 use schedscope_api::watch::WatchEvent;
@@ -22,6 +23,7 @@ use super::pods::{annotation, changed_pod, set_condition};
 use super::settings::{ControllerKind, ControllerSettings};
 use crate::controllers::context::{Controller, ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
+use crate::controllers::kubelet_admission::StartFailure;
 use crate::controllers::pod_replacement::is_controlled_by;
 use crate::controllers::timers::Timer;
 use crate::edit::{EditError, EditOutcome, kubectl};
@@ -360,13 +362,34 @@ fn admit(cx: &mut ControllerContext<'_>, pod: &Pod) -> bool {
     let previous = cx.admission.failure(&key).cloned();
     let Some(failure) = cx.admission.admit(cx.api.objects(), pod) else { return true };
 
-    if previous.as_ref() != Some(&failure) {
+    if let StartFailure::Rejected(rejection) = &failure
+        && cx.api.prediction.is_none()
+        && !is_replaced_in_vain(cx, pod, rejection)
+    {
+        cx.log_event(NAME, "Pod", &key, EventMessage::warning("Failed", format!("has failed: {failure}")));
+        let mut failed = pod.clone();
+        "Failed".clone_into(&mut failed.status.phase);
+        cx.api.end_pod(failed.clone(), None);
+        cx.on_pod_finished(&failed);
+    } else if previous.as_ref() != Some(&failure) {
         cx.log_event(NAME, "Pod", &key, EventMessage::warning("Failed", format!("cannot start: {failure}")));
         let mut pending = pod.clone();
         "Pending".clone_into(&mut pending.status.phase);
         cx.update_pod(pod, pending);
     }
     false
+}
+
+/// Whether the replacements of a rejected pod would be rejected too, without end.
+fn is_replaced_in_vain(cx: &ControllerContext<'_>, pod: &Pod, rejection: &KubeletRejection) -> bool {
+    if pod.metadata.controller().is_none() || is_controlled_by(pod, "Job") {
+        return false;
+    }
+
+    // The scheduler repeats all other checks of a kubelet, so a pod that it has bound has only lost a race.
+    let owner = cx.workloads.controller_of(&pod.metadata).filter(|it| it.is_simulated);
+    owner.is_none_or(|it| !it.workload.template().spec.node_name.is_empty())
+        || matches!(rejection, KubeletRejection::Pressure(_) | KubeletRejection::Other(_))
 }
 
 /// Writes the status of a running pod.

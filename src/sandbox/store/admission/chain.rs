@@ -11,7 +11,7 @@ use schedscope_scheduler::framework::RequestOptions;
 
 use super::storage::{default_class_for, is_default_class};
 use super::{PodLevelDefaulting, PriorityClasses, admit, default_pod_with, default_tolerations};
-use super::{label_keys, limit_range, pod_security, quota, runtime_class, validation};
+use super::{label_keys, limit_range, placement, pod_security, quota, runtime_class, validation};
 use crate::store::denial::Denial;
 use crate::store::error::ApiError;
 
@@ -70,6 +70,8 @@ pub(crate) fn in_creation_order(objects: Vec<Object>) -> Vec<(usize, Object)> {
 pub(in crate::store) struct AdmissionChain {
     /// Whether pods are evicted from lost nodes. If so, new pods get the cluster's default tolerations.
     pub has_node_controllers: bool,
+    /// Whether the pods of the input show that the plugin ExtendedResourceToleration is enabled.
+    pub tolerates_extended_resources: bool,
     /// The API server's feature gates.
     pub gates: FeatureGates,
     /// The kinds of classes of which the store has every object.
@@ -183,6 +185,13 @@ impl AdmissionChain {
             Object::Pod(pod) => {
                 let pod = Arc::make_mut(pod);
                 ranges().for_each(|range| limit_range::apply_defaults(range, &mut pod.spec));
+                if old.is_none() && !pod.is_static() {
+                    placement::add_namespace_selector(objects, pod).map_err(forbidden)?;
+                }
+                if self.tolerates_extended_resources {
+                    placement::tolerate_extended_resources(&mut pod.spec);
+                }
+
                 class = self.runtime_class(objects, pod, is_copy).map_err(forbidden)?;
                 if let Some(class) = class {
                     if is_copy {
@@ -235,13 +244,20 @@ impl AdmissionChain {
     }
 
     fn is_priority_class_gone(&self, objects: &ObjectStore, pod: &Pod) -> bool {
-        self.complete_kinds.contains(&Kind::PriorityClass) && names_missing_class(objects, pod)
+        names_missing_class(objects, pod) && self.has_all_priority_classes(objects)
+    }
+
+    /// An API server creates the system classes itself, so an input that has them has the whole list.
+    fn has_all_priority_classes(&self, objects: &ObjectStore) -> bool {
+        let is_stored = |name| objects.priority_classes.contains_key(&NamespacedName::cluster(name));
+        self.complete_kinds.contains(&Kind::PriorityClass)
+            || ["system-cluster-critical", "system-node-critical"].into_iter().all(is_stored)
     }
 
     /// Sets the priority of a pod from the loaded pods of its class, if the input lacks the class.
     fn infer_priority(&self, objects: &ObjectStore, pod: &mut Pod) {
-        if !self.complete_kinds.contains(&Kind::PriorityClass)
-            && lacks_priority_class(objects, pod)
+        if lacks_priority_class(objects, pod)
+            && !self.has_all_priority_classes(objects)
             && let Some((priority, policy)) = self.observed_priorities.get(&pod.spec.priority_class_name)
         {
             pod.spec.priority = Some(*priority);

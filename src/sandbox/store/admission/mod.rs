@@ -9,9 +9,11 @@ mod amounts;
 pub(crate) mod chain;
 mod label_keys;
 mod limit_range;
+mod placement;
 mod pod_level;
 mod pod_security;
 pub(super) mod quota;
+mod reversal;
 mod runtime_class;
 mod storage;
 mod validation;
@@ -28,9 +30,12 @@ use schedscope_api::{NamespacedName, Object, Quantity, Str, Time};
 
 use super::error::ApiError;
 use amounts::{fill, needs_rounding, round_up};
+pub(crate) use placement::extended_resource_tolerations;
 pub use pod_level::PodLevelDefaulting;
 pub use pod_security::is_safe_sysctl;
 pub(crate) use quota::is_best_effort;
+pub(crate) use reversal::is_default_toleration;
+pub use reversal::unmerge_label_keys;
 pub use storage::CLAIM_PROTECTION;
 pub(crate) use storage::default_class_for;
 use storage::{default_pod_disks, default_storage};
@@ -171,6 +176,14 @@ impl<'a> PriorityClasses<'a> {
 
         let class = self.stored.get(&NamespacedName::cluster(name))?;
         Some((class.value, class.preemption_policy.clone()))
+    }
+
+    /// Returns the priority of a pod that names this class, or no class. Returns `None` if the class is missing.
+    pub fn priority_of(&self, name: &str) -> Option<i32> {
+        if name.is_empty() {
+            return Some(self.global_default().map_or(0, |class| class.value));
+        }
+        Some(self.find(name)?.0)
     }
 
     /// Returns the global default class. If there are several, the lowest value wins.

@@ -1,4 +1,4 @@
-//! Rejects new pods and evictions while a webhook that has to admit them has no serving pod. No webhook is called.
+//! Rejects new pods, bindings and evictions while a webhook that has to admit them has no serving pod. No webhook is called.
 
 use std::sync::Arc;
 
@@ -10,9 +10,13 @@ use schedscope_api::{NamespacedName, ObjectStore};
 use crate::store::denial::Denial;
 use crate::store::node_state::is_serving;
 
-/// The admission webhooks with `failurePolicy: Fail` whose backing pods can be identified in the input.
+/// The admission webhooks that a simulation takes into account.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::store) struct Webhooks(Vec<Arc<PodWebhook>>);
+pub(in crate::store) struct Webhooks {
+    /// Those with `failurePolicy: Fail` whose backing pods can be identified in the input.
+    required: Vec<Arc<PodWebhook>>,
+    mutating: Vec<Arc<PodWebhook>>,
+}
 
 impl Webhooks {
     pub fn new(inventory: &Inventory) -> Self {
@@ -20,12 +24,21 @@ impl Webhooks {
             let coverages = ["Service", "Pod"].map(|kind| inventory.coverage(kind));
             coverages.iter().all(|it| **it == Coverage::Present || it.is_complete_in(&service.namespace))
         };
-        let all = inventory.pod_webhooks.values().flatten().filter(|webhook| !webhook.fails_open);
-        Self(all.filter(|webhook| webhook.service.as_ref().is_some_and(is_visible)).cloned().collect())
+        let all = || inventory.pod_webhooks.values().flatten();
+        let required = all().filter(|it| !it.fails_open && it.service.as_ref().is_some_and(is_visible));
+        let mutating = all().filter(|it| it.is_mutating() && it.request == PodRequest::Creation);
+        Self { required: required.cloned().collect(), mutating: mutating.cloned().collect() }
+    }
+
+    /// Whether a webhook may add containers to a pod. An input without any mutating webhook does not show which pods
+    /// get them.
+    pub fn may_inject_into(&self, objects: &ObjectStore, pod: &Pod) -> bool {
+        self.mutating.is_empty()
+            || self.mutating.iter().any(|it| it.intercepts(PodRequest::Creation, pod, objects))
     }
 
     pub fn check(&self, request: PodRequest, objects: &ObjectStore, pod: &Pod) -> Result<(), Denial> {
-        for webhook in self.0.iter().filter(|webhook| webhook.intercepts(request, pod, objects)) {
+        for webhook in self.required.iter().filter(|webhook| webhook.intercepts(request, pod, objects)) {
             let Some(key) = &webhook.service else { continue };
             let service = objects.services.get(key);
 

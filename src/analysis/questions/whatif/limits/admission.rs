@@ -5,16 +5,12 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::webhooks::{PodRequest, PodWebhook};
-use schedscope_api::{Duration, Time};
 use schedscope_sandbox::store::node_state::is_serving;
 
-use super::{FinishedRun, Limit};
+use super::{FinishedRun, Limit, policies};
 use crate::causes::WorkloadName;
 use crate::cluster::ClusterState;
 use crate::whatif::Blocker;
-
-/// The time that an API server takes to put a new policy into effect.
-const POLICY_DELAY: Duration = Duration::from_secs(1);
 
 pub(super) fn limits(run: FinishedRun<'_>) -> Vec<Limit> {
     let inventory = run.start.inventory();
@@ -22,11 +18,9 @@ pub(super) fn limits(run: FinishedRun<'_>) -> Vec<Limit> {
         return Vec::new();
     }
 
-    let is_new =
-        |pod: &Pod| run.start.api().objects().pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid());
     let created: BTreeMap<&WorkloadName, &Arc<Pod>> = run
         .started_pods()
-        .filter(|(_, pod)| is_new(pod))
+        .filter(|(_, pod)| run.is_new(pod))
         .map(|(effect, pod)| (&effect.workload, pod))
         .collect();
 
@@ -70,31 +64,28 @@ fn for_evictions(run: FinishedRun<'_>, webhook: &Arc<PodWebhook>) -> Option<Limi
 /// Returns the policies and validating webhooks that select a new pod, and have not admitted one like it.
 fn untried_rules(run: FinishedRun<'_>, workload: &WorkloadName, pod: &Pod) -> Vec<Limit> {
     let objects = run.end.api().objects();
-    let last_admitted = std::cell::LazyCell::new(|| last_admitted(run, workload));
+    let admitted = last_admitted(run, workload);
+    let admitted_at = admitted.as_ref().and_then(|it| it.metadata.creation_timestamp);
 
-    let policies = run.start.inventory().admission_policies.for_pod(pod, objects);
-    let policies = policies
-        .filter(|(_, since)| {
-            since.is_none_or(|since| *last_admitted < Some(since.saturating_add(POLICY_DELAY)))
-        })
-        .map(|(name, _)| Limit::AdmissionPolicy(name.clone(), workload.clone()));
-
-    let validating =
-        webhooks(run).filter(|it| !it.is_mutating() && it.intercepts(PodRequest::Creation, pod, objects));
-    let untried = validating.filter(|it| *last_admitted < it.created);
-    policies.chain(untried.map(|it| Limit::AdmissionWebhook(it.name.clone(), workload.clone()))).collect()
+    let is_called = |it: &PodWebhook| {
+        [PodRequest::Creation, PodRequest::Binding]
+            .iter()
+            .any(|request| it.intercepts(*request, pod, objects))
+    };
+    let untried = webhooks(run).filter(|it| !it.is_mutating() && is_called(it) && admitted_at < it.created);
+    let untried = untried.map(|it| Limit::AdmissionWebhook(it.name.clone(), workload.clone()));
+    untried.chain(policies::untried(run, workload, pod, admitted.as_deref())).collect()
 }
 
-/// Returns when the API server last admitted a pod of a workload, or of its namespace if the workload has none.
-fn last_admitted(run: FinishedRun<'_>, workload: &WorkloadName) -> Option<Time> {
-    let own = ClusterState::of(run.start).pods_of(workload);
-    let created = |pod: &Arc<Pod>| pod.metadata.creation_timestamp;
-    if own.is_empty() {
+/// Returns the newest pod of a workload, or of its namespace if the workload has none.
+fn last_admitted(run: FinishedRun<'_>, workload: &WorkloadName) -> Option<Arc<Pod>> {
+    let mut pods = ClusterState::of(run.start).pods_of(workload);
+    if pods.is_empty() {
         // No webhook and no policy can keep a static pod from running.
-        let pods = run.start.api().objects().pods_in(&workload.key.namespace);
-        return pods.filter(|pod| !pod.is_static()).filter_map(created).max();
+        let all = run.start.api().objects().pods_in(&workload.key.namespace);
+        pods.extend(all.filter(|pod| !pod.is_static()).cloned());
     }
-    own.iter().filter_map(created).max()
+    pods.into_iter().max_by_key(|pod| pod.metadata.creation_timestamp)
 }
 
 /// Returns the mutating webhooks that the API server may skip for a new pod, because they have no ready pod just then.

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
+use schedscope_api::workloads::Workload;
 use schedscope_sandbox::Sandbox;
 
+use crate::causes::WorkloadName;
 use crate::whatif::changes::Changes;
 use crate::whatif::{PodEffect, WhatIfReport};
 
@@ -23,6 +25,21 @@ impl<'a> FinishedRun<'a> {
     pub(super) fn started_pods(self) -> impl Iterator<Item = (&'a PodEffect, &'a Arc<Pod>)> {
         let started = self.report.pods.iter().filter(|it| it.to.is_some() && it.other_cause.is_none());
         started.filter_map(|effect| Some((effect, self.end.api().objects().pods.get(effect.current())?)))
+    }
+
+    /// Whether the run has created a pod.
+    pub(super) fn is_new(self, pod: &Pod) -> bool {
+        self.start.api().objects().pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid())
+    }
+
+    /// Returns a workload before and after the run.
+    pub(super) fn definitions(self, name: &WorkloadName) -> Option<[&'a Workload; 2]> {
+        let find = |cluster: &'a Sandbox| {
+            let mut named =
+                cluster.workloads().named(&name.kind, &name.key.name).into_iter().map(|it| it.workload);
+            named.find(|it| it.key() == name.key)
+        };
+        Some([find(self.start)?, find(self.end)?])
     }
 
     /// Returns the pod of an effect as the input has it.

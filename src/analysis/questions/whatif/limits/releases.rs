@@ -4,12 +4,10 @@ use schedscope_api::dump::removed_facts::has_applied_replicas;
 use schedscope_api::objects::IntOrString;
 use schedscope_api::template_digest::TemplateDigest;
 use schedscope_api::workloads::{Workload, WorkloadSpec};
-use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::prediction::crashes;
 use schedscope_sandbox::edit::Edit;
 
 use super::{FinishedRun, Limit};
-use crate::causes::WorkloadName;
 use crate::cluster::ClusterState;
 use crate::rollout::{Rollout, RolloutState, Stall};
 use crate::whatif::services_of;
@@ -29,20 +27,13 @@ pub(super) fn limits(run: FinishedRun<'_>) -> Vec<Limit> {
             limits.push(Limit::FailingPod(rollout.workload.clone()));
         }
 
-        let [old, new] = [run.start, run.end].map(|it| definition(it, &rollout.workload));
-        let Some((old, new)) = old.zip(new) else { continue };
-
+        let Some([old, new]) = run.definitions(&rollout.workload) else { continue };
         limits.extend(of_replacement(run, rollout, new));
         if is_applied {
             limits.extend(of_manifest(run, rollout, old, new));
         }
     }
     limits
-}
-
-fn definition<'a>(cluster: &'a Sandbox, name: &WorkloadName) -> Option<&'a Workload> {
-    let mut named = cluster.workloads().named(&name.kind, &name.key.name).into_iter().map(|it| it.workload);
-    named.find(|it| it.key() == name.key)
 }
 
 /// Returns the limits of how the controller replaces the pods.

@@ -40,9 +40,10 @@ pub(super) fn limits(run: FinishedRun<'_>) -> Vec<Limit> {
             limits.push(Limit::SlowStart(workload.clone(), time));
         }
 
-        // A release is meant to start a new revision.
+        // A release is meant to start a new revision, and so is the deletion of a pod that has never had a node.
         if !effect.is_in_rollout
             && let Some(old) = run.old_pod(effect)
+            && old.is_assigned()
             && is_updated(old, new)
         {
             updated.insert(workload, (old, new));

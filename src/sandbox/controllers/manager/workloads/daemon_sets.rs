@@ -42,7 +42,14 @@ pub(super) fn pod_for(managed: &Managed, node: &Str, name: Str) -> Pod {
 
 /// Builds the DaemonSet's pod with the node affinity of its template.
 pub(super) fn pod_for_any_node(managed: &Managed, name: Str) -> Pod {
-    let mut pod = templates::pod(managed, name);
+    let mut pod = before_admission(managed, name);
+    templates::admit(managed, &mut pod);
+    pod
+}
+
+/// Builds the pod by which the controller selects the nodes.
+fn before_admission(managed: &Managed, name: Str) -> Pod {
+    let mut pod = templates::declared_pod(managed, name);
     templates::set_label(&mut pod, REVISION_HASH, managed.revision.clone());
     let generation = managed.workload.metadata.generation.to_string();
     templates::set_label(&mut pod, TEMPLATE_GENERATION, generation);
@@ -88,7 +95,11 @@ pub(super) struct Eligibility {
 
 impl Eligibility {
     pub fn new(managed: &Managed) -> Self {
-        Self { pod: pod_for_any_node(managed, Str::from("")), observed: managed.observed_nodes.clone() }
+        let mut pod = before_admission(managed, Str::from(""));
+        for (key, value) in &managed.project_selector {
+            pod.spec.node_selector.insert(key.clone(), value.clone());
+        }
+        Self { pod, observed: managed.observed_nodes.clone() }
     }
 
     /// Whether an existing pod may stay on a node.

@@ -186,6 +186,7 @@ fn new_set(
     }
 
     add_owned(cx, managed, workload, Some(hash));
+    cx.workloads.get(&key)?;
     cx.workloads.edit(&key, |set| set.desired = Some(managed.replicas()));
     record_revision(cx, managed, latest + 1);
     cx.workloads.get(&key).cloned()

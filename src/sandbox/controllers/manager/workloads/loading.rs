@@ -10,9 +10,9 @@ use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{PodTemplate, Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, ObjectStore, Str, Uid, is_generated_uid};
 
+use super::injected::{Injected, not_in, shows_extended_resource_toleration};
 use super::store::{
-    Injected, Managed, ROLLOUT_HASH, TEMPLATE_HASH, WorkloadKey, WorkloadOrigin, controller_key,
-    controller_uid,
+    Managed, ROLLOUT_HASH, TEMPLATE_HASH, WorkloadKey, WorkloadOrigin, controller_key, controller_uid,
 };
 use super::{deployments, inference, operations, templates};
 use crate::controllers::context::ControllerContext;
@@ -218,47 +218,57 @@ fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
         managed.job.counted.extend(terminating.map(|pod| pod.uid().clone()));
     }
 
-    if let Some(injected) = find_injected(cx, &managed) {
-        managed.injected = Arc::new(injected);
-    }
+    managed.injected = find_injected(cx, &managed);
     cx.workloads.insert(managed);
 }
 
-/// Returns the containers that were injected into the pods of a workload, or else into those of an earlier revision.
-fn find_injected(cx: &ControllerContext<'_>, managed: &Managed) -> Option<Injected> {
-    let compare = |managed: &Managed, definition: &Managed| {
-        let pods = cx.workloads.pods_of(cx.api, managed.uid());
-        let pod = pods.iter().max_by_key(|pod| (managed.is_updated(pod), pod.metadata.creation_timestamp))?;
-        let template = &definition.workload.template().spec;
-
-        // If the pod lacks a container of the template, the two are not comparable.
-        if !templates::not_in(&template.containers, &pod.spec.containers).is_empty() {
-            return None;
-        }
-
-        let mut injected = templates::injected(template, &pod.spec);
-        // The security context of an outdated pod may be that of an earlier template.
-        if !definition.is_updated(pod) && managed.kind() != WorkloadKind::ReplicaSet
-            || managed.revision != definition.revision
-        {
-            injected.security_contexts.clear();
-        }
-        Some(injected)
-    };
-
-    let of_children = |owner: &Managed| {
-        let mut children = cx.workloads.children(owner);
-        children.sort_by_key(|child| (child.revision == owner.revision, child.created()));
-        // The template of an inferred ReplicaSet is that of a pod, so it has the injected containers.
-        children.iter().rev().find_map(|child| {
-            compare(child, if child.origin == WorkloadOrigin::Inferred { owner } else { child })
-        })
-    };
-
-    if managed.has_replica_sets() || managed.kind() == WorkloadKind::CronJob {
-        return of_children(managed);
+/// Returns what was injected into the pods of a workload, or else into those of an earlier revision.
+fn find_injected(cx: &mut ControllerContext<'_>, managed: &Managed) -> Option<Arc<Injected>> {
+    if !managed.has_replica_sets() && managed.kind() != WorkloadKind::CronJob {
+        let own = compare_with_pod(cx, managed, managed);
+        return own.or_else(|| cx.workloads.parent(managed)?.injected.clone());
     }
-    compare(managed, managed).or_else(|| Some(Injected::clone(&cx.workloads.parent(managed)?.injected)))
+
+    let mut children = cx.workloads.children(managed);
+    children.sort_by_key(|child| (child.revision == managed.revision, child.created()));
+    // The template of an inferred ReplicaSet is that of a pod, so it has what was injected.
+    children.iter().rev().find_map(|child| {
+        compare_with_pod(cx, child, if child.origin == WorkloadOrigin::Inferred { managed } else { child })
+    })
+}
+
+/// Compares the newest pod of `controller` with the template of `definition`, and records what that shows of admission.
+fn compare_with_pod(
+    cx: &mut ControllerContext<'_>,
+    controller: &Managed,
+    definition: &Managed,
+) -> Option<Arc<Injected>> {
+    let pods = cx.workloads.pods_of(cx.api, controller.uid());
+    let pod = pods.iter().max_by_key(|pod| (controller.is_updated(pod), pod.metadata.creation_timestamp))?;
+    let template = &definition.workload.template().spec;
+
+    // If the pod lacks a container of the template, the two are not comparable.
+    if not_in(&template.containers, &pod.spec.containers).next().is_some() {
+        return None;
+    }
+
+    let has_fixed_template = matches!(controller.kind(), WorkloadKind::ReplicaSet | WorkloadKind::Job);
+    let is_from_template = definition.origin == WorkloadOrigin::Cluster
+        && controller.revision == definition.revision
+        && (has_fixed_template || definition.is_updated(pod));
+    if !is_from_template {
+        return Some(Arc::new(Injected::containers(template, &pod.spec)));
+    }
+
+    if shows_extended_resource_toleration(template, &pod.spec) {
+        cx.api.tolerate_extended_resources();
+    }
+    let injected = Injected::between(template, pod, cx.api.objects());
+    // Injectors skip the pods in the host's network.
+    if controller.kind() != WorkloadKind::DaemonSet && !template.host_network {
+        cx.workloads.neighbors.observe(&pod.metadata.namespace, &injected);
+    }
+    Some(Arc::new(injected))
 }
 
 /// Ranks the evidence that a ReplicaSet has the current template of its owner.

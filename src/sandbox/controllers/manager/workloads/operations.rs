@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use schedscope_api::namespace_selector::{self, NamespaceSelector};
 use schedscope_api::objects::{
     LabelSelectorSpec, MapSelectorSpec, Pod, ReplicaSet, ReplicationController, ScaledSelectorSpec,
     StatefulSet,
@@ -17,7 +18,7 @@ use super::store::{
     Managed, REVISION_HASH, ROLLOUT_HASH, TEMPLATE_GENERATION, TEMPLATE_HASH, WorkloadKey, WorkloadOrigin,
     WorkloadStore,
 };
-use super::{stateful_sets, templates};
+use super::{object_counts, stateful_sets, templates};
 use crate::controllers::context::{ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
 use crate::controllers::manager::pods::{is_active, ready_since};
@@ -75,7 +76,8 @@ pub(super) fn add(cx: &mut ControllerContext<'_>, mut workload: Workload, revisi
     if let Some(existing) = projection_kind(&workload).and_then(|kind| cx.api.objects().get(kind, &key.1)) {
         workload.metadata.uid = existing.metadata().uid.clone();
     }
-    store(cx, workload, revision, WorkloadOrigin::Manifest);
+    store(cx, workload.clone(), revision, WorkloadOrigin::Manifest);
+    object_counts::charge(cx, &workload, 1);
     adopt_revision(cx, &key);
     simulate(cx, &key);
 }
@@ -94,7 +96,15 @@ pub(super) fn store(
         workload.metadata.uid = cx.workloads.next_uid(&(workload.kind(), workload.key()));
     }
     let revision = revision.unwrap_or_else(|| templates::revision(&workload));
-    cx.workloads.insert(Managed::new(workload, revision, origin, cx.now));
+
+    let mut managed = Managed::new(workload, revision, origin, cx.now);
+    if managed.kind() == WorkloadKind::DaemonSet
+        && let Some(selector) = NamespaceSelector::of(cx.api.objects(), &managed.workload.metadata.namespace)
+        && selector.annotation != namespace_selector::ANNOTATION
+    {
+        managed.project_selector = selector.labels;
+    }
+    cx.workloads.insert(managed);
 }
 
 /// Starts reconciling a stored workload and its ReplicaSets or Jobs.
@@ -102,7 +112,9 @@ pub(crate) fn simulate(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
     let Some(managed) = cx.workloads.get(key).filter(|it| !it.is_simulated).cloned() else { return };
 
     let now = cx.now;
+    let neighbors = cx.workloads.neighbors.clone();
     cx.workloads.edit(key, |managed| {
+        neighbors.presume(cx.api, managed);
         managed.is_simulated = true;
         managed.daemon_nodes = None;
         // A dump has its own clock, so a CronJob has not missed the time since then.
@@ -224,6 +236,7 @@ fn forget(cx: &mut ControllerContext<'_>, key: &WorkloadKey) -> Option<Arc<Manag
     cx.timers.cancel(&Timer::Workload(key.clone()));
     cx.timers.cancel(&Timer::CreateRetry(key.clone()));
     cx.api.rejections.remove(&managed.reference());
+    object_counts::charge(cx, &managed.workload, -1);
     if cx.api.is_served() {
         cx.workloads.touch(key.clone());
     }
@@ -345,19 +358,23 @@ pub(crate) fn undo(
     Ok(EditOutcome::WorkloadUpdated(label, "rolled back"))
 }
 
-/// Adds a ReplicaSet or Job that `owner` controls.
+/// Adds a ReplicaSet or Job that `owner` controls, unless a quota forbids that.
 pub(super) fn add_owned(
     cx: &mut ControllerContext<'_>,
     owner: &Managed,
     mut workload: Workload,
     revision: Option<Str>,
 ) {
+    if object_counts::admit(cx, &workload, &owner.reference()).is_err() {
+        return;
+    }
+
     workload.metadata.owner_references = vec![templates::owner_reference(&owner.workload)].into();
     workload.template_digest = owner.workload.template_digest;
     let note = format!("created {} {}", workload.kind().as_str().to_lowercase(), workload.metadata.name);
     let key = (workload.kind(), workload.key());
     add(cx, workload, revision);
-    cx.workloads.edit(&key, |child| child.injected = Arc::clone(&owner.injected));
+    cx.workloads.edit(&key, |child| child.injected.clone_from(&owner.injected));
     log_event(cx, owner, EventMessage::progress("SuccessfulCreate", note));
 }
 

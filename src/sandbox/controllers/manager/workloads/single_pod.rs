@@ -46,7 +46,8 @@ fn store_version(cx: &mut ControllerContext<'_>, mut workload: Workload, owner: 
     let unchanged = old.as_ref().filter(|old| old.workload.template() == workload.template());
     let revision = unchanged.map_or_else(|| templates::revision(&workload), |old| old.revision.clone());
     let mut managed = Managed::new(workload, revision, WorkloadOrigin::Manifest, cx.now);
-    managed.injected = owner.or(old.as_deref()).map(|it| Arc::clone(&it.injected)).unwrap_or_default();
+    managed.injected = owner.or(old.as_deref()).and_then(|it| it.injected.clone());
+    cx.workloads.neighbors.presume(cx.api, &mut managed);
     if old.is_none() {
         create_projection(cx, &managed);
         cx.workloads.insert(managed.clone());

@@ -6,12 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::label::HOSTNAME;
-use schedscope_api::objects::{Container, Labels, Node, ObjectMeta, Pod, SecurityContext};
+use schedscope_api::objects::{Labels, Node, ObjectMeta, Pod};
 use schedscope_api::workloads::{JobSpec, Workload, WorkloadKind, WorkloadSpec};
-use schedscope_api::{NamespacedName, Shared, SharedHashMap, SharedMap, SharedSet, Str, Time, Uid};
+use schedscope_api::{NamespacedName, SharedHashMap, SharedMap, SharedSet, Str, Time, Uid};
 
 use super::daemon_nodes::DaemonNodes;
+use super::injected::Injected;
 use super::job_state::JobState;
+use super::neighbors::Neighbors;
 use super::progress_clock::ProgressClock;
 use crate::controllers::manager::pods::is_active;
 use crate::controllers::pod_index::PodIndex;
@@ -61,15 +63,6 @@ pub enum WorkloadOrigin {
     Inferred,
 }
 
-/// What a workload's pods have in addition to its template, which mutating admission has added.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Injected {
-    pub containers: Vec<Container>,
-    pub init_containers: Vec<Container>,
-    /// The declared and the admitted security context, by container name. That of the pod has the empty name.
-    pub security_contexts: BTreeMap<Str, [Shared<SecurityContext>; 2]>,
-}
-
 /// Stands in for the node affinity of an inferred DaemonSet, which its pods do not show.
 #[derive(Clone, Debug)]
 pub(crate) struct ObservedNodes {
@@ -112,7 +105,12 @@ pub(crate) struct Managed {
     pub is_held: bool,
     /// Whether the caller manages the pods, so that a prediction must not start the controller.
     pub is_suspended: bool,
-    pub injected: Arc<Injected>,
+    /// What admission has added to its pods, if it has had any.
+    pub injected: Option<Arc<Injected>>,
+    /// Otherwise, what admission has added to those of its neighbors.
+    pub presumed: Option<Arc<Injected>>,
+    /// For a DaemonSet, the node selector of its OpenShift project, outside of which the controller creates no pods.
+    pub project_selector: Labels,
     pub observed_nodes: Option<Arc<ObservedNodes>>,
     /// For a DaemonSet. If it is `None`, the next sync visits all nodes.
     pub daemon_nodes: Option<DaemonNodes>,
@@ -132,7 +130,9 @@ impl Managed {
             is_simulated: false,
             is_held: false,
             is_suspended: false,
-            injected: Arc::default(),
+            injected: None,
+            presumed: None,
+            project_selector: Labels::default(),
             observed_nodes: None,
             daemon_nodes: None,
             progress: ProgressClock::default(),
@@ -189,6 +189,7 @@ pub(crate) struct WorkloadStore {
     simulated: SharedSet<WorkloadKey>,
     /// Pods by the UID of their controller.
     pub pods: PodIndex,
+    pub neighbors: Neighbors,
     /// The pods that are bound before the scheduler runs, highest priority first: the DaemonSet pods of new nodes,
     /// and the pods of the Helm hooks that precede a release.
     pub bind_first: BTreeSet<(Reverse<i32>, NamespacedName)>,

@@ -4,13 +4,13 @@
 //! hashes use the same alphabet but differ from upstream's, which depend on how Go prints structs.
 
 use schedscope_api::names::{ALPHABET, random_suffix};
-use schedscope_api::objects::{Container, ObjectMeta, OwnerReference, Pod, PodSpec, SecurityContext};
+use schedscope_api::objects::{ObjectMeta, OwnerReference, Pod};
 use schedscope_api::template_digest::RESTARTED_AT;
 use schedscope_api::workloads::{PodTemplate, Workload, WorkloadKind};
-use schedscope_api::{Object, Rng, Shared, Str};
+use schedscope_api::{Object, Rng, Str};
 use schedscope_recording::Masking;
 
-use super::store::{Injected, Managed};
+use super::store::Managed;
 use crate::store::admission::default_pod;
 
 /// The longest prefix of a generated name (`maxGeneratedNameLength`).
@@ -82,31 +82,22 @@ pub(super) fn owner_reference(workload: &Workload) -> OwnerReference {
     }
 }
 
-/// Builds a pod from a workload's template, with the containers that were injected into its earlier pods.
+/// Builds a pod from a workload's template, with what mutating admission adds to it.
 pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
+    let mut pod = declared_pod(managed, name);
+    admit(managed, &mut pod);
+    pod
+}
+
+pub(super) fn admit(managed: &Managed, pod: &mut Pod) {
+    if let Some(injected) = managed.injected.as_ref().or(managed.presumed.as_ref()) {
+        injected.apply(&mut pod.spec);
+    }
+}
+
+/// Builds a pod as its controller sends it to the API server.
+pub(super) fn declared_pod(managed: &Managed, name: Str) -> Pod {
     let template = managed.workload.template();
-    let mut spec = template.spec.clone();
-
-    for (name, [declared, admitted]) in &managed.injected.security_contexts {
-        let container =
-            spec.containers.iter_mut().chain(spec.init_containers.iter_mut()).find(|it| it.name == *name);
-        let context = container
-            .map(|it| &mut it.security_context)
-            .or(name.is_empty().then_some(&mut spec.security_context));
-        if let Some(context) = context.filter(|context| *context == declared) {
-            context.clone_from(admitted);
-        }
-    }
-
-    // A template may take over an injected container in either list.
-    let own = [template.spec.containers.as_slice(), template.spec.init_containers.as_slice()].concat();
-    for container in not_in(&managed.injected.containers, &own) {
-        spec.containers.push(container);
-    }
-    for container in not_in(&managed.injected.init_containers, &own) {
-        spec.init_containers.push(container);
-    }
-
     Pod {
         metadata: ObjectMeta {
             name,
@@ -117,32 +108,9 @@ pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
             owner_references: vec![owner_reference(&managed.workload)].into(),
             ..ObjectMeta::default()
         },
-        spec,
+        spec: template.spec.clone(),
         ..Pod::default()
     }
-}
-
-fn security_contexts(spec: &PodSpec) -> impl Iterator<Item = (&str, &Shared<SecurityContext>)> {
-    let containers = spec.containers.iter().chain(&spec.init_containers);
-    containers.map(|it| (&*it.name, &it.security_context)).chain([("", &spec.security_context)])
-}
-
-/// Returns what `pod` has in addition to `template`.
-pub(super) fn injected(template: &PodSpec, pod: &PodSpec) -> Injected {
-    let changed = security_contexts(template).filter_map(|(name, declared)| {
-        let (_, admitted) = security_contexts(pod).find(|it| it.0 == name && it.1 != declared)?;
-        Some((name.into(), [declared.clone(), admitted.clone()]))
-    });
-    Injected {
-        security_contexts: changed.collect(),
-        containers: not_in(&pod.containers, &template.containers),
-        init_containers: not_in(&pod.init_containers, &template.init_containers),
-    }
-}
-
-/// Returns the `containers` whose names are not in `others`.
-pub(super) fn not_in(containers: &[Container], others: &[Container]) -> Vec<Container> {
-    containers.iter().filter(|it| others.iter().all(|other| other.name != it.name)).cloned().collect()
 }
 
 pub(super) fn set_label(pod: &mut Pod, name: &str, value: impl Into<Str>) {

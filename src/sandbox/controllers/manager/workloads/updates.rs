@@ -7,9 +7,10 @@ use schedscope_api::objects::{PersistentVolumeClaim, PodSpec};
 use schedscope_api::template_digest::{RESTARTED_AT, TemplateDigest, have_same_template};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 
+use super::injected::Injected;
 use super::job_state::HookPhase;
 use super::operations::{add, remove, simulate, update};
-use super::store::{Injected, Managed, WorkloadOrigin, WorkloadStore};
+use super::store::{Managed, WorkloadOrigin, WorkloadStore};
 use super::templates;
 use crate::controllers::context::{ControllerContext, Item};
 use crate::store::{ApiError, Applied};
@@ -106,7 +107,7 @@ pub(crate) fn apply(cx: &mut ControllerContext<'_>, mut workload: Workload) -> A
             && old.workload.template_digest == TemplateDigest::Unknown
         {
             managed.injected =
-                Arc::new(injected_into(&old.workload.template().spec, &workload.template().spec));
+                Some(Arc::new(injected_into(&old.workload.template().spec, &workload.template().spec)));
         }
         managed.origin = WorkloadOrigin::Manifest;
         managed.observed_nodes = None;
@@ -135,10 +136,9 @@ pub(crate) fn patch(cx: &mut ControllerContext<'_>, mut workload: Workload) -> A
 /// Returns the containers of an inferred template that the real one lacks. If the two have none in common, they
 /// are not comparable.
 fn injected_into(inferred: &PodSpec, real: &PodSpec) -> Injected {
-    let injected = templates::injected(real, inferred);
-    if injected.containers.len() < inferred.containers.len() {
-        // Another security context may be what the release is about.
-        Injected { security_contexts: Default::default(), ..injected }
+    let is_declared = |name: &_| real.containers.iter().any(|it| it.name == *name);
+    if inferred.containers.iter().any(|it| is_declared(&it.name)) {
+        Injected::containers(real, inferred)
     } else {
         Injected::default()
     }

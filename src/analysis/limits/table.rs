@@ -1,4 +1,4 @@
-//! The table of what a what-if does not simulate.
+//! The table of what an analysis does not simulate.
 
 use super::limit::LimitKind;
 
@@ -7,6 +7,8 @@ use super::limit::LimitKind;
 pub enum Bearing {
     /// It can turn a pass into a failure, so a pass becomes unknown.
     Worse,
+    /// Both cases are simulated. It is `Worse` if the other one does not pass, and `Unmeasured` if it does.
+    Both,
     /// The input has no evidence against the verdict, but users can notice something that the verdict does not cover.
     Unmeasured,
     /// It can turn a failure into a pass. The verdict stays, because acting on it does no harm.
@@ -31,9 +33,33 @@ pub struct LimitRow {
 impl LimitRow {
     /// Returns the row for a kind of limit.
     pub const fn of(kind: LimitKind) -> Self {
-        use Bearing::{Better, Faster, Unmeasured, Worse};
+        use Bearing::{Better, Both, Faster, Unmeasured, Worse};
 
         match kind {
+            LimitKind::OmittedPlugin => Self {
+                bearing: Worse,
+                summary: "an omitted plugin may reject pods",
+                not_simulated: "An [out-of-tree plugin](input.md#other-schedulers) of the configuration",
+                condition: "A pod gets a node, and its profile enables the plugin for more than sorting and scoring",
+            },
+            LimitKind::OmittedExtender => Self {
+                bearing: Worse,
+                summary: "an omitted extender may reject pods",
+                not_simulated: "An extender of the configuration, without `--allow-extenders`",
+                condition: "A pod gets a node, and the extender would filter, preempt or bind for it",
+            },
+            LimitKind::UnreadConfiguration => Self {
+                bearing: Worse,
+                summary: "the scheduler's configuration is unknown",
+                not_simulated: "The file of kube-scheduler's `--config`, if the input lacks it and no flag replaces it",
+                condition: "A pod gets a node",
+            },
+            LimitKind::SkippedFile => Self {
+                bearing: Worse,
+                summary: "a file of the input is not loaded",
+                not_simulated: "The objects of a file that is damaged, or that may be a container's log",
+                condition: "The name of the file does not show their kind",
+            },
             LimitKind::EtcdMembers => Self {
                 bearing: Worse,
                 summary: "etcd may lose its majority",
@@ -66,13 +92,14 @@ impl LimitRow {
                 bearing: Worse,
                 summary: "an admission policy may deny pods",
                 not_simulated: "The expressions of a ValidatingAdmissionPolicy",
-                condition: "A binding lets it deny a new pod, and no pod of that workload is younger than both. For \
-                    a workload without pods, those of its namespace count",
+                condition: "A binding lets it deny a new pod, and no pod of that workload is younger than both, or \
+                    the new pod differs in a field that the policy mentions. For a workload without pods, those of its \
+                    namespace count",
             },
             LimitKind::AdmissionWebhook => Self {
                 bearing: Worse,
                 summary: "a webhook may deny pods",
-                not_simulated: "The answer of a validating webhook for new pods",
+                not_simulated: "The answer of a validating webhook for new pods or bindings",
                 condition: "It selects a new pod, and is younger than those pods",
             },
             LimitKind::SkippedWebhook => Self {
@@ -80,6 +107,36 @@ impl LimitRow {
                 summary: "a webhook may be skipped for new pods",
                 not_simulated: "What a mutating webhook adds to a pod",
                 condition: "It has `failurePolicy: Ignore`, loses all of its ready pods, and selects a new pod",
+            },
+            LimitKind::PossibleSidecar => Self {
+                bearing: Both,
+                summary: "new pods may get a sidecar",
+                not_simulated: "Whether admission adds a container to the pods of a workload that has none yet",
+                condition: "Only some of the other workloads in its namespace get that container",
+            },
+            LimitKind::PresumedSidecar => Self {
+                bearing: Better,
+                summary: "new pods may get no sidecar",
+                not_simulated: "Whether a workload that has no pods yet is exempt from an injected container",
+                condition: "All other workloads in its namespace get that container",
+            },
+            LimitKind::NamespaceSelector => Self {
+                bearing: Better,
+                summary: "a namespace's node selector may have no effect",
+                not_simulated: "Whether the admission plugin PodNodeSelector is enabled",
+                condition: "A pod does not run, and a running pod of its namespace lacks the selector",
+            },
+            LimitKind::MissingNamespace => Self {
+                bearing: Worse,
+                summary: "a namespace does not exist",
+                not_simulated: "Tools that create a namespace, as `helm --create-namespace` does",
+                condition: "A new pod is in a namespace that neither the cluster nor the manifest has",
+            },
+            LimitKind::ExplicitPriority => Self {
+                bearing: Worse,
+                summary: "an API server refuses spec.priority",
+                not_simulated: "The rejection of a `spec.priority` that differs from that of the PriorityClass",
+                condition: "A manifest adds such a pod to a real cluster",
             },
             LimitKind::VolumeAttachment => Self {
                 bearing: Worse,
@@ -93,7 +150,7 @@ impl LimitRow {
                 bearing: Worse,
                 summary: "a pod returns with an untried revision",
                 not_simulated: "Whether a new revision works",
-                condition: "Outside a rollout, a replacement has a revision that no ready pod has",
+                condition: "Outside a rollout, the replacement of a bound pod has a revision that no ready pod has",
             },
             LimitKind::LocalImage => Self {
                 bearing: Worse,
@@ -140,13 +197,13 @@ impl LimitRow {
                 condition: "Its rollout replaces pods",
             },
             LimitKind::HiddenChange => Self {
-                bearing: Unmeasured,
+                bearing: Both,
                 summary: "a dump hides changes to env and args",
                 not_simulated: "A change to the fields of a pod template that a dump removes",
                 condition: "The other fields equal those of the manifest",
             },
             LimitKind::JobSpec => Self {
-                bearing: Unmeasured,
+                bearing: Worse,
                 summary: "a Job may reach its backoffLimit",
                 not_simulated: "The limits and policies of a Job that the input lacks",
                 condition: "One of its pods is interrupted",

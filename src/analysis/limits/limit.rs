@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use schedscope_api::omissions::UnreadConfiguration;
 use schedscope_api::time::format_age;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, Str};
@@ -19,6 +20,14 @@ use crate::causes::WorkloadName;
     strum(serialize_all = "kebab-case")
 )]
 pub enum Limit {
+    /// This plugin does not run, and can reject a pod that gets a node.
+    OmittedPlugin(String),
+    /// The extender with this URL is not called, and can reject a pod that gets a node.
+    OmittedExtender(String),
+    /// The default configuration stands in for that of the cluster.
+    UnreadConfiguration(UnreadConfiguration),
+    /// This file may have objects of any kind that are not loaded.
+    SkippedFile(String),
     /// The input shows no member of etcd, and the majority of the control plane nodes is lost.
     EtcdMembers {
         /// The control plane nodes that still work.
@@ -45,6 +54,16 @@ pub enum Limit {
     AdmissionWebhook(Str, WorkloadName),
     /// This mutating webhook fails open, and has no ready pod at some time while this workload gets a new one.
     SkippedWebhook(Str, WorkloadName),
+    /// The first pods of this workload lack this container, which some others in their namespace get.
+    PossibleSidecar(WorkloadName, Str),
+    /// The first pods of this workload have this container, because all others in their namespace get it.
+    PresumedSidecar(WorkloadName, Str),
+    /// A pod of this workload does not run with the node selector of its namespace, which a running pod lacks.
+    NamespaceSelector(WorkloadName),
+    /// A new pod is in this namespace, which does not exist.
+    MissingNamespace(Str),
+    /// A new pod of this workload has this priority, and not that of its class.
+    ExplicitPriority(WorkloadName, i32),
     /// A pod of this workload needs a volume of this CSI driver that is attached to another node. The simulation
     /// assumes that moving the volume takes no time.
     VolumeAttachment(WorkloadName, Str),
@@ -102,7 +121,12 @@ impl Limit {
     /// Returns the workload that it is about, unless it is about the cluster.
     pub const fn workload(&self) -> Option<&WorkloadName> {
         match self {
-            Self::EtcdMembers { .. }
+            Self::OmittedPlugin(_)
+            | Self::OmittedExtender(_)
+            | Self::UnreadConfiguration(_)
+            | Self::SkippedFile(_)
+            | Self::MissingNamespace(_)
+            | Self::EtcdMembers { .. }
             | Self::EvictionRate { .. }
             | Self::EvictionWebhook(_)
             | Self::EvictionWebhookRestarts(_)
@@ -110,6 +134,10 @@ impl Limit {
             Self::AdmissionPolicy(_, workload)
             | Self::AdmissionWebhook(_, workload)
             | Self::SkippedWebhook(_, workload)
+            | Self::PossibleSidecar(workload, _)
+            | Self::PresumedSidecar(workload, _)
+            | Self::NamespaceSelector(workload)
+            | Self::ExplicitPriority(workload, _)
             | Self::VolumeAttachment(workload, _)
             | Self::UntriedRevision(workload, _)
             | Self::LocalImage(workload, _)
@@ -138,6 +166,20 @@ impl Display for Limit {
         let workload = self.workload().map(|it| format!("{it} in {}", it.key.namespace)).unwrap_or_default();
 
         let sentences = match self {
+            Self::OmittedPlugin(name) => {
+                format!("Plugin {name} does not run, and can reject a pod that gets a node.")
+            }
+            Self::OmittedExtender(url) => {
+                format!("Extender {url} is not called, and can reject a pod that gets a node.")
+            }
+            Self::UnreadConfiguration(UnreadConfiguration { pod, path }) => format!(
+                "The scheduler {pod} may reject a pod that the default configuration places. Pass a copy of {path} with \
+                 --config."
+            ),
+            Self::SkippedFile(file) => {
+                format!("The objects in {file} are not loaded, and can change the result.")
+            }
+
             Self::EtcdMembers { n_left, n_nodes } => format!(
                 "The input does not show where etcd runs. If that is on the control plane nodes, {n_left} of {n_nodes} \
                  members remain, and the cluster stops. Check --etcd-servers of kube-apiserver."
@@ -154,7 +196,7 @@ impl Display for Limit {
                  it, repeat the drain once one is ready again."
             ),
             Self::AdmissionPolicy(name, _) => format!(
-                "ValidatingAdmissionPolicy {name} is not evaluated, and has admitted no pod of {workload} yet."
+                "ValidatingAdmissionPolicy {name} is not evaluated, and has admitted no such pod of {workload} yet."
             ),
             Self::AdmissionWebhook(name, _) => {
                 format!("Webhook {name} is not called, and has admitted no pod of {workload} yet.")
@@ -162,6 +204,29 @@ impl Display for Limit {
             Self::SkippedWebhook(name, _) => format!(
                 "Webhook {name} loses all of its ready pods, and its failures are ignored. A new pod of {workload} may \
                  then lack what it adds, such as a sidecar. Move the webhook's pods first."
+            ),
+
+            Self::PossibleSidecar(_, name) => {
+                format!(
+                    "Admission adds the container {name} to some pods of its namespace, and may add it to {workload}."
+                )
+            }
+            Self::PresumedSidecar(_, name) => {
+                format!(
+                    "{workload} is assumed to get the container {name}, as all other workloads of its namespace do."
+                )
+            }
+            Self::NamespaceSelector(_) => format!(
+                "{workload} is assumed to get the node selector of its namespace, although a running pod lacks it. Check \
+                 that kube-apiserver has the admission plugin PodNodeSelector."
+            ),
+            Self::MissingNamespace(name) => {
+                format!(
+                    "The namespace {name} does not exist, so kubectl apply fails. Add it to the manifest."
+                )
+            }
+            Self::ExplicitPriority(_, priority) => format!(
+                "{workload} sets spec.priority to {priority}, which an API server refuses. Set only priorityClassName."
             ),
 
             Self::VolumeAttachment(_, driver) => format!(

@@ -1,0 +1,173 @@
+//! One stored cluster for each way in which a pass could be wrong.
+
+use serde_json::{Value, json};
+
+use crate::cli::{RunOutput, TestDir};
+
+fn path(case: &str, file: &str) -> String {
+    format!("{}/tests/data/proof/{case}/{file}", env!("CARGO_MANIFEST_DIR"))
+}
+
+fn read(case: &str, file: &str) -> String {
+    std::fs::read_to_string(path(case, file)).unwrap()
+}
+
+/// Runs a command in which `@NAME` is a file of the case.
+fn run(case: &str, command: &str, input: &str) -> RunOutput {
+    let resolve =
+        |word: &str| word.strip_prefix('@').map_or_else(|| word.to_owned(), |file| path(case, file));
+    let words = Vec::from_iter(command.split(' ').map(resolve));
+    TestDir::with(&[]).run_with(&Vec::from_iter(words.iter().map(String::as_str)), input)
+}
+
+#[track_caller]
+fn expect(case: &str, command: &str, code: i32, text: &str) {
+    let source = if command.contains(" -f ") { "" } else { " -f @cluster.yaml" };
+    let done = run(case, &format!("{command}{source}"), "");
+    let output = format!("{}{}", done.stdout, done.stderr);
+    assert!(done.code == code && output.contains(text), "{done:?}");
+}
+
+#[test]
+fn a_gap_in_the_configuration_makes_a_pass_inconclusive() {
+    expect("omitted-extender-gives-a-pass", "whatif drain gpu", 3, "UNKNOWN: an omitted extender may reject");
+    expect(
+        "omitted-extender-gives-a-pass",
+        "capacity deploy/infer -n ml",
+        3,
+        "INCONCLUSIVE: 1 extender omitted",
+    );
+    expect("scheduler-configuration-is-unread", "whatif drain a", 3, "/etc/kubernetes/scheduler/config.yaml");
+
+    let release = "whatif add @new.yaml -f @nodes.yaml --config @config.yaml --ignore-unknown-plugins";
+    expect("omitted-quota-plugin-is-certain", release, 3, "CapacityScheduling");
+}
+
+#[test]
+fn an_omission_that_cannot_reject_the_pods_leaves_a_pass() {
+    let case = "omitted-quota-plugin-is-certain";
+    let head = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n";
+    let extender = "extenders: [{urlPrefix: 'http://127.0.0.1:1', ";
+
+    for (settings, code) in [
+        ("profiles: [{plugins: {score: {enabled: [{name: Custom}]}}}]".to_owned(), 0),
+        ("profiles: [{plugins: {filter: {enabled: [{name: Custom}]}}}]".to_owned(), 3),
+        (format!("{extender}prioritizeVerb: rank, weight: 1}}]"), 0),
+        (format!("{extender}filterVerb: filter, managedResources: [{{name: example.com/unused}}]}}]"), 0),
+        (format!("{extender}filterVerb: filter}}]"), 3),
+    ] {
+        let dir = TestDir::with(&[("config.yaml", &format!("{head}{settings}\n"))]);
+        let (release, nodes) = (path(case, "new.yaml"), path(case, "nodes.yaml"));
+
+        let flags = ["--config", "config.yaml", "--ignore-unknown-plugins"];
+        let done = dir.run(&[&["whatif", "add", &release, "-f", &nodes], &flags[..]].concat());
+        assert_eq!(done.code, code, "{settings}: {done:?}");
+    }
+}
+
+#[test]
+fn a_file_is_loaded_or_its_loss_makes_a_pass_inconclusive() {
+    expect("skipped-file-gives-a-pass", "whatif drain a -f @cluster", 1, "UNSAFE: deploy/web in obs");
+    expect(
+        "skipped-file-gives-a-pass",
+        "whatif drain a -f @damaged",
+        3,
+        "UNKNOWN: a file of the input is not",
+    );
+}
+
+#[test]
+fn a_change_that_a_dump_may_hide_is_simulated_too() {
+    let done = run("dump-hides-a-stalling-release", "whatif add @release.yaml -f @cluster.yaml -o json", "");
+    let report: Value = serde_json::from_str(&done.stdout).unwrap();
+
+    assert_eq!(
+        [&report["verdict"], &report["otherCases"][0]["verdict"]],
+        [&json!("unknown"), &json!("stalls")]
+    );
+    assert_eq!(done.code, 3);
+}
+
+#[test]
+fn a_webhook_for_bindings_without_a_ready_pod_stops_scheduling() {
+    expect("binding-webhook-drain-passes", "whatif drain gpu-1", 1, "UNSAFE: deploy/batch-webhook");
+    expect("binding-webhook-blocks-itself", "pending", 1, "podsbinding.example.com for its binding");
+    expect("binding-webhook-blocks-itself", "fix deploy/batch-webhook -n batch-system", 1, "This is a cycle");
+}
+
+#[test]
+fn a_drain_goes_on_without_the_budget_of_an_operator() {
+    let upgrade = "whatif upgrade -l kubernetes.azure.com/agentpool=pg";
+    expect("operator-budget-hides-certain-block", upgrade, 1, "even if the operator releases postgres/pg-1");
+
+    let drain = "whatif drain aks-pg-vmss000010";
+    expect("single-instance-cannot-switch-over", drain, 3, "BRIEF DOWNTIME if the operator releases");
+    expect("single-instance-cannot-switch-over", drain, 3, "no other instance");
+}
+
+#[test]
+fn a_new_pod_gets_the_node_selector_of_its_namespace() {
+    let case = "namespace-selector-is-ignored";
+    expect(case, "whatif add @release.yaml", 1, "STALLS: deploy/cart stops at 1 of 3");
+    expect(case, "whatif add @release.yaml -f @openshift.yaml", 1, "STALLS: deploy/cart stops at 1 of 3");
+    expect(case, "whatif scale deploy/web 8 -n team", 1, "STALLS");
+}
+
+#[test]
+fn the_node_selector_of_a_namespace_is_redacted() {
+    let cluster =
+        read("namespace-selector-is-ignored", "cluster.yaml").replace("pool=team", "pool=acquisition");
+    let dir = TestDir::with(&[("cluster.yaml", &cluster)]);
+    let has_selector = |file| std::fs::read_to_string(dir.path().join(file)).unwrap().contains("acquisition");
+
+    dir.run(&["run", "-f", "cluster.yaml", "--record", "a.rec"]);
+    dir.run(&["recording", "redact", "a.rec", "b.rec"]);
+
+    assert!(has_selector("a.rec"));
+    assert!(!has_selector("b.rec"));
+}
+
+#[test]
+fn a_new_pod_gets_what_admission_has_added_to_the_running_ones() {
+    expect("restart-loses-injected-toleration", "whatif rollout restart deploy/train -n ml", 0, "ROLLS OUT");
+    expect("new-workload-gets-no-sidecar", "whatif add @release.yaml", 1, "1 for injected sidecar proxy");
+}
+
+#[test]
+fn admission_refuses_a_replica_set_over_its_quota_and_a_pod_of_a_deleted_class() {
+    expect("quota-on-replica-sets", "whatif rollout restart deploy/web -n shop", 1, "count/replicasets.apps");
+    expect("drain-deleted-priority-class", "whatif drain n1", 1, "no PriorityClass with name retired");
+}
+
+#[test]
+fn a_policy_that_has_admitted_only_the_old_pod_is_in_doubt_for_a_release_and_for_a_fix() {
+    for command in ["whatif add @release.yaml", "fix deploy/api -n shop"] {
+        expect("policy-admitted-only-the-old-pod", command, 3, "an admission policy may deny pods");
+    }
+}
+
+#[test]
+fn a_manifest_that_an_api_server_refuses_does_not_pass() {
+    let case = "refused-manifest-still-rolls-out";
+    expect(case, "whatif add @removed-version.yaml", 2, "use apps/v1");
+    expect(case, "whatif add @command.yaml", 2, "containers[0].command");
+    expect(case, "whatif add @priority.yaml", 3, "refuses spec.priority");
+    expect(case, "whatif add @namespace.yaml", 3, "staging");
+}
+
+#[test]
+fn a_pod_that_its_kubelet_rejects_fails_and_frees_its_room() {
+    expect("rejected-pod-keeps-its-room", "explain b", 1, "rejected by the kubelet of n1");
+    expect("rejected-pod-keeps-its-room", "explain c", 0, "would be placed on n1");
+}
+
+#[test]
+fn an_audit_fails_if_a_drain_fails_in_some_orders() {
+    expect("audit-passes-by-luck", "whatif drain n1", 1, "of 8 runs");
+    expect("audit-passes-by-luck", "audit", 1, "DEGRADED");
+}
+
+#[test]
+fn explain_names_the_node_that_remains_after_the_pods_ahead() {
+    expect("explain-names-another-node", "explain second", 0, "would be placed on n2");
+}
