@@ -278,7 +278,7 @@ impl Subject {
     ///
     /// # Errors
     /// Returns an error if the subject is not from [`Question::Capacity`] and `cluster`.
-    pub fn take_template(&self, cluster: &mut Sandbox) -> Result<Arc<Pod>, SubjectError> {
+    pub(crate) fn take_template(&self, cluster: &mut Sandbox) -> Result<Arc<Pod>, SubjectError> {
         let key = self.pod().cloned().unwrap_or_default();
         let pod = cluster.api().objects().pods.get(&key).cloned();
         let pod = pod.ok_or_else(|| SubjectError::PodNotFound(key.clone()))?;

@@ -31,7 +31,12 @@ const SIGNAL: u8 = 128;
 
 /// Returns the exit code for the answer of an analysis.
 pub(super) fn from_answer(is_positive: bool, warnings: &Warnings) -> u8 {
-    match Checked::new(is_positive, warnings).verdict() {
+    from_pass(Checked::new(is_positive, warnings).verdict())
+}
+
+/// Returns the exit code for whether a report passes, which is `None` if it is inconclusive.
+pub(super) const fn from_pass(passes: Option<bool>) -> u8 {
+    match passes {
         None => INCONCLUSIVE,
         Some(true) => OK,
         Some(false) => PENDING,

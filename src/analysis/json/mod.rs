@@ -1,5 +1,6 @@
 //! The JSON form that all reports share.
 
+pub mod rejections;
 #[cfg(test)]
 pub(crate) mod tests;
 

@@ -5,23 +5,17 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use schedscope_analysis::audit::document::{CommandLine, write, write_findings, write_rest};
-use schedscope_analysis::audit::{
-    AcceptedFinding, AuditFinding, AuditQuery, AuditReport, AuditScope, Check, Pin, RemovalPlan, text,
-};
+use schedscope_analysis::audit::document::{write, write_findings, write_rest};
+use schedscope_analysis::audit::{AcceptedFinding, AuditQuery, AuditScope, json};
 use schedscope_analysis::document::{Detail, Document};
 use schedscope_session::on_all_cores;
-use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::{OutputFormat, TextFormat};
-use crate::cli::output::report::{Printer, print_data, problem_document, unmet_rule_document};
+use crate::cli::output::report::{Printer, print_data};
 use crate::cli::output::{columns_of, print, progress};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
-
-/// The schema identifier of the JSON output.
-const SCHEMA: &str = "schedscope.dev/audit/v1";
 
 /// Arguments of `schedscope audit`.
 #[derive(Clone, Debug, Args)]
@@ -83,7 +77,9 @@ pub(super) fn run(args: &AuditArgs, program: &Program) -> anyhow::Result<u8> {
         Some(format) => Printer::new(&report.warnings, &target.provenance, format, is_verbose)
             .with_verdict()
             .print(|out| write(out, &report, &line))?,
-        None => print_data(args.output, &document(&report, &line), &report.warnings, &target.provenance)?,
+        None => {
+            print_data(args.output, &json::document(&report, &line), &report.warnings, &target.provenance)?
+        }
     }
     Ok(exit_code::from_verdict(report.verdict()))
 }
@@ -101,76 +97,4 @@ fn scope(args: &AuditArgs) -> anyhow::Result<AuditScope> {
         scope.accepted = AcceptedFinding::parse_all(&name, &text)?;
     }
     Ok(scope)
-}
-
-fn removal_document(plan: &RemovalPlan, line: CommandLine<'_>) -> Value {
-    let pinned = plan.pins.iter().map(|(node, pin)| {
-        let problem = if let Pin::Drain(it) | Pin::Needed(it) | Pin::CheckFails(_, it) = pin {
-            Some(problem_document(it))
-        } else {
-            None
-        };
-        json!({"node": node, "reason": pin.code(), "message": text::pin_message(pin), "problem": problem})
-    });
-    let kept = plan
-        .kept
-        .iter()
-        .map(|(node, it)| json!({"node": node, "reason": it.code(), "message": it.to_string()}));
-
-    json!({
-        "order": plan.order,
-        "verdict": plan.verdict.code(),
-        "command": plan.command().and_then(line),
-        "keptByAutoscaler": kept.collect::<Value>(),
-        "pinned": pinned.collect::<Value>(),
-    })
-}
-
-fn document(report: &AuditReport, line: CommandLine<'_>) -> Value {
-    json!({
-        "schema": SCHEMA,
-        "verdict": report.verdict().code(),
-        "summary": text::summary(report),
-        "findings": report.findings.iter().map(|it| finding_document(it, line)).collect::<Value>(),
-        "checks": report.checks.iter().map(check_document).collect::<Value>(),
-        "unmetRules": report.unmet_rules.iter().map(unmet_rule_document).collect::<Value>(),
-        "removal": report.removal.as_ref().map(|plan| removal_document(plan, line)),
-        "namespaces": report.namespaces,
-        "accepted": {"matched": report.acceptance.matched, "unmatched": report.acceptance.unmatched},
-        "notes": text::notes(report),
-    })
-}
-
-fn finding_document(finding: &AuditFinding, line: CommandLine<'_>) -> Value {
-    let workloads = finding.exposures.iter().map(|exposure| {
-        let disruptions =
-            exposure.disruptions.iter().map(|it| json!({"kind": it.kind.code(), "target": it.target}));
-        let mut document = problem_document(&exposure.problem);
-        document["advice"] = text::advice(&exposure.problem).into();
-        document["importance"] = exposure.importance.signals.iter().map(|it| it.code()).collect();
-        document["command"] = line(exposure.disruptions[0].command()).into();
-        document["disruptions"] = disruptions.collect();
-        document
-    });
-
-    let problem = &finding.example().problem;
-    json!({
-        "harm": problem.harm.code(),
-        "cause": problem.cause.code(),
-        "title": text::title(finding),
-        "workloads": workloads.collect::<Value>(),
-    })
-}
-
-fn check_document(check: &Check) -> Value {
-    let waiting =
-        check.waiting.iter().map(|it| json!({"namespace": it.key.namespace, "workload": it.to_string()}));
-    json!({
-        "kind": check.disruption.kind.code(),
-        "target": check.disruption.target,
-        "verdict": check.verdict.code(),
-        "runs": check.runs.total,
-        "waitForNode": waiting.collect::<Value>(),
-        "problems": check.problems.iter().map(problem_document).collect::<Value>(),
-    })
 }

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use schedscope_analysis::compare::{Candidate, ComparisonReport, Measure, Range};
 use schedscope_analysis::whatif::Totals;
+use schedscope_analysis::whatif::json::totals_document;
 use schedscope_api::text::clean;
 use schedscope_recording::comparison::{Allocation, ResourceKind, TimeSeries};
 use serde_json::{Map, Value, json};
-
-use crate::cli::output::totals::totals_document;
 
 /// Returns the totals of a candidate as JSON.
 pub(crate) fn candidate_document(report: &ComparisonReport, candidate: &Candidate) -> Value {

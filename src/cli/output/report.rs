@@ -1,23 +1,16 @@
 //! Prints the report of an analysis together with its warnings and its provenance.
 
 use std::io::{stderr, stdout};
-use std::sync::Arc;
 
-use schedscope_analysis::audit;
 use schedscope_analysis::document::{Detail, Document, Paragraph, Rank, Tone};
 use schedscope_analysis::json::JsonReport;
-use schedscope_analysis::placement::UnmetRule;
 use schedscope_analysis::provenance::{ClusterSource, ConfigurationSource, Provenance};
-use schedscope_analysis::warnings::{self, Answer, StatedOutcome, Warnings};
-use schedscope_analysis::whatif::{Certainty, Harm, Problem, ProblemCause};
+use schedscope_analysis::warnings::{self, Warnings};
 use schedscope_api::SelectedVersion;
 use schedscope_api::inventory::Inventory;
-use schedscope_api::objects::Pod;
-use schedscope_sandbox::Sandbox;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::cli::exit_code;
 use crate::cli::flags::{OutputFormat, TextFormat};
 use crate::cli::output::{
     columns_of, data_text, n_rows_after_report, print, print_after_report, print_input_warnings,
@@ -196,58 +189,4 @@ pub(crate) fn json_document(
     let warnings = &for_source(warnings, provenance);
     let report = serde_json::to_value(report)?;
     Ok(serde_json::to_value(JsonReport { report, provenance, warnings: warnings.into() })?)
-}
-
-/// Prints the answer for a pod whose scheduler has no profile, and returns the exit code.
-pub(crate) fn print_not_evaluated(
-    sandbox: &Sandbox,
-    pod: Arc<Pod>,
-    schema: &str,
-    provenance: &Provenance,
-    output: OutputFormat,
-) -> anyhow::Result<u8> {
-    let key = pod.key().to_string();
-    let warnings = Answer::for_pod(sandbox, pod, StatedOutcome::Counted).warnings();
-
-    match output.text() {
-        Some(format) => Printer::new(&warnings, provenance, format, false)
-            .print(|out| out.answer(format!("Pod {key} is not evaluated."), Tone::Doubtful))?,
-        None => print_data(
-            output,
-            &json!({"schema": schema, "pod": key, "outcome": "not-evaluated"}),
-            &warnings,
-            provenance,
-        )?,
-    }
-
-    Ok(exit_code::from_answer(false, &warnings))
-}
-
-/// Returns a problem of a what-if or an audit as JSON.
-pub(crate) fn problem_document(problem: &Problem) -> Value {
-    let budgets =
-        if let ProblemCause::Blocker(blocker) = &problem.cause { blocker.budgets() } else { Vec::new() };
-    json!({
-        "namespace": problem.workload.as_ref().map(|it| &it.key.namespace),
-        "workload": problem.workload.as_ref().map(ToString::to_string),
-        "harm": problem.harm.code(),
-        "cause": problem.cause.code(),
-        "certain": problem.certainty == Certainty::Certain && problem.harm != Harm::Unknown,
-        "doubt": problem.warning().map(|warning| warning.message()),
-    "losesMajority": problem.loses_majority,
-        "endsIfReplaced": problem.ends_with_repair,
-        "budgets": budgets.iter().map(ToString::to_string).collect::<Value>(),
-        "message": audit::text::explanation(problem),
-    })
-}
-
-/// Returns the JSON form of an unmet placement rule.
-pub fn unmet_rule_document(rule: &UnmetRule) -> serde_json::Value {
-    serde_json::json!({
-        "namespace": rule.workload.key.namespace,
-        "workload": rule.workload.to_string(),
-        "required": rule.is_required,
-        "distribution": rule.distribution,
-        "message": rule.to_string(),
-    })
 }

@@ -1,11 +1,8 @@
-//! Formats the totals of a simulation for `whatif` and `compare`.
+//! Formats the totals of a simulation for `whatif`.
 
 use schedscope_analysis::document::{Column, Table};
 use schedscope_analysis::whatif::Totals;
 use schedscope_analysis::whatif::text::percent;
-use serde_json::{Value, json};
-
-use crate::cli::output::milliseconds;
 
 /// Formats the totals without and with a change as a table.
 pub(crate) fn before_and_after([before, after]: &[Totals; 2]) -> Table {
@@ -72,46 +69,4 @@ fn bytes(bytes: u64) -> String {
         bytes if bytes >= 10 * GI || bytes.is_multiple_of(GI) => format!("{}Gi", bytes / GI),
         bytes => format!("{}Mi", bytes >> 20),
     }
-}
-
-/// Returns the totals of an outcome as JSON.
-pub(crate) fn totals_document(totals: &Totals) -> Value {
-    let measures = &totals.measures;
-    let resources = measures.resources.iter().map(|resource| {
-        json!({
-            "resource": &*resource.resource,
-            "requested": resource.requested,
-            "allocatable": resource.allocatable,
-            "meanPermille": resource.mean,
-            "deviationPermille": resource.deviation,
-            "highestPermille": resource.highest,
-        })
-    });
-    let largest_free =
-        measures.largest_free.map(|(cpu, memory)| json!({"milliCpu": cpu, "memoryBytes": memory}));
-
-    json!({
-        "placed": totals.placed,
-        "pending": totals.pending,
-        "notEvaluated": totals.not_evaluated,
-        "preempted": totals.preempted,
-        "attempts": totals.attempts.0,
-        "failedAttempts": totals.attempts.1,
-        "simulatedMilliseconds": milliseconds(totals.simulated),
-        "waits": {
-            "pods": totals.waits.n,
-            "p50Milliseconds": milliseconds(totals.waits.p50),
-            "p90Milliseconds": milliseconds(totals.waits.p90),
-            "p99Milliseconds": milliseconds(totals.waits.p99),
-            "maxMilliseconds": milliseconds(totals.waits.max),
-        },
-        "nodes": measures.nodes,
-        "emptyNodes": measures.empty_nodes,
-        "resources": resources.collect::<Vec<_>>(),
-        "largestFree": largest_free,
-        "freeMilliCpu": measures.free.0,
-        "freeMemoryBytes": measures.free.1,
-        "strandedMilliCpu": measures.stranded.0,
-        "strandedMemoryBytes": measures.stranded.1,
-    })
 }

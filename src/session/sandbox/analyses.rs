@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::capacity::CapacityQuery;
+use schedscope_analysis::Past;
+use schedscope_analysis::capacity::{DEFAULT_MAX_REPLICAS, capacity};
 use schedscope_analysis::causes::WorkloadName;
 use schedscope_analysis::cluster::ClusterState;
-use schedscope_analysis::explain::MissingPodsReport;
-use schedscope_analysis::fix::{Fix, FixQuery, find_fixes};
+use schedscope_analysis::fix::{DEFAULT_MAX_FIXES, Fix, FixAnswer, fix};
 use schedscope_analysis::subject::{Question, SubjectName};
-use schedscope_analysis::{Analysis as _, Past};
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_debugger::comparison::{BranchComparison, ComparedCycles};
 use schedscope_debugger::watch_log::HistoryLog;
@@ -19,7 +18,6 @@ use crate::error::CommandError;
 use crate::reply::Reply;
 use crate::view::{AnalysisResult, Numbered};
 
-const MAX_POD_COPIES: usize = 10_000;
 /// Maximum number of cycles or timeouts to run after applying a fix, while waiting for the pod to be bound.
 const MAX_FIX_CYCLES: usize = 500;
 /// Maximum simulated time to wait for the pod to be bound after applying a fix.
@@ -42,18 +40,15 @@ impl Analyses {
         let mut sandbox = debugger.target().as_reported().to_sandbox();
         let subject = name.resolve(Question::Fix, &mut sandbox)?.subject;
 
-        let result = match FixQuery::of(subject) {
-            Ok(query) => {
-                let log = HistoryLog::new(debugger.history());
-                let report =
-                    find_fixes(&query, &sandbox, &Past::of(ClusterState::of(&sandbox)).with_log(&log), job)?;
-                // A canceled search still reports the fixes verified so far, but not an empty result.
-                if report.fixes.is_empty() && job.has_stopped() {
-                    return Err(CommandError::Canceled);
-                }
-                AnalysisResult::Fix(Box::new(report))
+        let log = HistoryLog::new(debugger.history());
+        let past = Past::of(ClusterState::of(&sandbox)).with_log(&log);
+        let result = match fix(&sandbox, &past, &subject, DEFAULT_MAX_FIXES, job)? {
+            // A canceled search still reports the fixes verified so far, but not an empty result.
+            FixAnswer::Searched(report) if report.fixes.is_empty() && job.has_stopped() => {
+                return Err(CommandError::Canceled);
             }
-            Err(missing) => AnalysisResult::MissingPods(Box::new(MissingPodsReport::new(&sandbox, *missing))),
+            FixAnswer::Searched(report) => AnalysisResult::Fix(report),
+            FixAnswer::MissingPods(report) => AnalysisResult::MissingPods(report),
         };
         Ok(Reply::Analyzed(store(&mut self.result, result)))
     }
@@ -66,9 +61,9 @@ impl Analyses {
         job: &JobHandle,
     ) -> Result<Reply, CommandError> {
         let mut sandbox = debugger.target().as_reported().to_sandbox();
-        let pod = name.resolve(Question::Capacity, &mut sandbox)?.subject.take_template(&mut sandbox)?;
+        let subject = name.resolve(Question::Capacity, &mut sandbox).map(|it| it.subject);
 
-        let report = CapacityQuery { pod, may_preempt, max_replicas: MAX_POD_COPIES }.run(&sandbox, job)?;
+        let report = capacity::<CommandError>(sandbox, subject, may_preempt, DEFAULT_MAX_REPLICAS, job)?;
         Ok(Reply::Analyzed(store(&mut self.result, AnalysisResult::Capacity(Box::new(report)))))
     }
 

@@ -69,12 +69,12 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
     {
         return Ok(ParsedCommand::Open(node.clone()));
     }
-    let has_history = predicted::has_real_history(call.view);
     if let Some((kind, name)) = kind_and_name(call.args)
         && kind_named(kind) == Some(Kind::Node)
         && !call.view.scheduler.pods.contains_key(&NamespacedName::new(kind, name))
     {
-        let subject = if has_history { Subject::NodeHistory } else { Subject::Node };
+        let subject =
+            if predicted::has_recorded_history(call.view) { Subject::NodeHistory } else { Subject::Node };
         return Ok(ParsedCommand::Open(subject(name.into())));
     }
 

@@ -291,12 +291,14 @@ impl Subject {
         let has_real_attempts = predicted::has_real_history(view)
             && predicted::observes_in(view)
             && (view.live.is_none() || view.fork_view.is_some());
+        // As for `--rec FILE`, the last attempt of a recording is its result.
+        let is_final = view.replay.is_some() && view.position.is_recorded && !view.position.is_past();
 
         match self {
-            Self::Evaluation(pod, _) if is_pending(pod) && !has_real_attempts => None,
+            Self::Evaluation(pod, _) if is_pending(pod) && !has_real_attempts && !is_final => None,
             Self::Evaluation(pod, node) => Some(HistorySubject::Named(pod.clone().into(), node.clone())),
             Self::Explanation(name) => Some(HistorySubject::Named(name.clone(), None)),
-            Self::NodeHistory(name) if predicted::has_real_history(view) => {
+            Self::NodeHistory(name) if predicted::has_recorded_history(view) => {
                 Some(HistorySubject::Node(name.clone()))
             }
             _ => None,

@@ -60,6 +60,11 @@ pub(crate) fn has_real_history(view: &SessionView) -> bool {
     !view.scheduler.observed_periods.is_empty() && view.position.is_recorded
 }
 
+/// Returns whether the displayed branch has watch events that are no longer open to change: real ones, or recorded ones.
+pub(crate) fn has_recorded_history(view: &SessionView) -> bool {
+    has_real_history(view) || view.replay.is_some() && view.position.is_recorded
+}
+
 /// Returns whether the input knows a pod that the scheduler does not see: it has finished, or only its Events remain.
 pub(crate) fn has_ended(view: &SessionView, pod: &NamespacedName) -> bool {
     let inventory = &view.input.inventory;

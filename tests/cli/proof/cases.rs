@@ -171,3 +171,32 @@ fn an_audit_fails_if_a_drain_fails_in_some_orders() {
 fn explain_names_the_node_that_remains_after_the_pods_ahead() {
     expect("explain-names-another-node", "explain second", 0, "would be placed on n2");
 }
+
+#[test]
+fn the_console_counts_capacity_as_the_command_line_does() {
+    for (case, command, answer) in [
+        (
+            "capacity-console-differs",
+            "capacity shop/deploy/web",
+            "Limiting factor: ResourceQuota shop/compute",
+        ),
+        ("capacity-console-stops-early", "capacity web", "10119 more pods fit like default/web."),
+    ] {
+        let on_command_line = run(case, &format!("{command} -f @cluster.yaml"), "");
+        let in_console = run(case, "--plain -f @cluster.yaml", &format!("{command}\n"));
+
+        assert!(on_command_line.stdout.contains(answer), "{on_command_line:?}");
+        assert!(in_console.stdout.contains(answer), "{in_console:?}");
+    }
+}
+
+#[test]
+fn a_replay_lists_what_has_come_to_a_node() {
+    let dir = TestDir::with(&[("cluster.yaml", &read("node-history-only-on-command-line", "cluster.yaml"))]);
+    dir.run(&["run", "-f", "cluster.yaml", "--record", "a.rec"]);
+
+    let done = dir.run_with(&["replay", "a.rec", "--plain"], "goto end\nexplain node/n1\n");
+
+    let (_, report) = done.stdout.rsplit_once("Node n1").expect(&done.stdout);
+    assert!(report.contains("filler") && report.contains("preempted"), "{report}");
+}

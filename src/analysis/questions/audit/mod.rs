@@ -5,6 +5,7 @@ mod disruption;
 pub mod document;
 mod finding;
 mod importance;
+pub mod json;
 mod pin;
 mod query;
 mod regression;

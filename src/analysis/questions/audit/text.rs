@@ -12,7 +12,8 @@ use super::removal::RemovalPlan;
 use super::report::AuditReport;
 use crate::causes::Cause;
 use crate::cluster::control_plane::Outage;
-use crate::whatif::text::{blocker_advice, cause_message, startup_message};
+use crate::whatif::problem_text::explanation;
+use crate::whatif::text::{blocker_advice, startup_message};
 use crate::whatif::{Blocker, Certainty, Harm, Problem, ProblemCause, Verdict};
 use crate::wording::{counted, listed};
 
@@ -243,17 +244,6 @@ pub fn evidence(exposure: &Exposure) -> String {
         return format!("If {}: {explanation}", condition(&exposure.disruptions[0]));
     }
     explanation
-}
-
-/// Returns why a problem occurs.
-pub fn explanation(problem: &Problem) -> String {
-    let sentence = match &problem.cause {
-        ProblemCause::Colocated { n_pods, .. } if problem.harm == Harm::Down => {
-            format!("All {n_pods} ready pods are there, and none is replaced without the control plane.")
-        }
-        cause => cause_message(cause),
-    };
-    sentence + if problem.loses_majority { " It may lose its quorum." } else { "" }
 }
 
 /// Returns what prevents a problem, if that does not depend on more than the cause.

@@ -26,7 +26,7 @@ use crate::past::Past;
 use crate::pending::{PendingQuery, PendingReason, PendingReport};
 use crate::placement::PlacementReport;
 use crate::subject::Subject;
-use crate::warnings::{Answer, Aspect, StatedOutcome, Warnings};
+use crate::warnings::{Answer, Aspect, Checked, StatedOutcome, Warnings};
 use crate::wording::counted;
 
 const ALONE_NOTE: &str =
@@ -68,6 +68,14 @@ pub struct PresentReport {
     pub next_step: Option<NextStep>,
     /// Why the Events of a snapshot do not show the real decision for a bound pod.
     pub not_rebuilt: Option<NotRebuilt>,
+}
+
+impl PresentReport {
+    /// Returns whether the pod has or gets a node, or `None` if that is inconclusive.
+    pub fn passes(&self) -> Option<bool> {
+        let summary = &self.explanation.diagnosis;
+        Checked::new(summary.is_placed || summary.preempts, &self.warnings).verdict()
+    }
 }
 
 impl ExplainReport {

@@ -5,9 +5,11 @@
 //! sandbox from the same patch document, so `trial` verifies what is printed. `search` combines and ranks.
 //! What no simulation can verify comes from `crate::next_steps`.
 
+mod answer;
 mod change;
 mod consequence;
 pub mod document;
+mod json;
 mod merge_patch;
 mod ownership;
 mod plan;
@@ -21,12 +23,14 @@ mod template;
 mod text;
 mod trial;
 
+pub use answer::{FixAnswer, fix};
 pub use change::{Change, ReplicaSpreadEdit, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 pub use consequence::{Consequence, FixFailure, Manager};
 pub use pool_edit::PoolEdit;
 pub use profile_edit::ProfileEdit;
 pub use remedies::Advice;
-pub use report::{Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, RuleResult, Snippet};
-pub use search::find_fixes;
+pub use report::{
+    DEFAULT_MAX_FIXES, Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, RuleResult, Snippet,
+};
 pub use step::FixStep;
 pub use text::instruction;

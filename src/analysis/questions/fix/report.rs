@@ -1,5 +1,7 @@
 //! The query and the result of a search for fixes.
 
+use std::num::NonZeroUsize;
+
 use serde::Serialize;
 use serde_json::Value;
 
@@ -15,13 +17,15 @@ use super::remedies::Advice;
 use super::step::FixStep;
 use crate::analysis::StopReason;
 use crate::autoscaling::PoolAnswer;
-use crate::causes::{Cause, MissingPods, WorkloadName};
+use crate::causes::{Cause, WorkloadName};
 use crate::diagnosis::Diagnosis;
 use crate::evidence::Evidence;
 use crate::explain::Summary;
 use crate::instruction::NextStep;
-use crate::subject::Subject;
 use crate::warnings::{Checked, Warnings};
+
+/// The number of fixes to report, unless the user asks for another.
+pub const DEFAULT_MAX_FIXES: NonZeroUsize = NonZeroUsize::new(3).expect("it is not zero");
 
 /// Searches for fixes for a pod and its workload. Progress is the number of simulations. A canceled search
 /// returns the fixes verified until then.
@@ -36,25 +40,9 @@ pub struct FixQuery {
 }
 
 impl FixQuery {
-    /// The default for `max_fixes`.
-    pub(crate) const DEFAULT_MAX_FIXES: usize = 3;
-
-    /// Creates the fix query for a subject.
-    ///
-    /// # Errors
-    /// Returns the missing pods if the subject is a workload whose pods are not created. No fix can be simulated for
-    /// it.
-    pub fn of(subject: Subject) -> Result<Self, Box<MissingPods>> {
-        match subject {
-            Subject::Pod(pod) | Subject::Replica(pod) | Subject::Ended(pod) => Ok(Self::new(pod)),
-            Subject::Hypothetical(pod) => Ok(Self { is_hypothetical: true, ..Self::new(pod) }),
-            Subject::Missing(missing) => Err(missing),
-        }
-    }
-
     /// Creates a search for a pod of the cluster.
     pub const fn new(pod: NamespacedName) -> Self {
-        Self { pod, is_hypothetical: false, max_fixes: Self::DEFAULT_MAX_FIXES }
+        Self { pod, is_hypothetical: false, max_fixes: DEFAULT_MAX_FIXES.get() }
     }
 }
 

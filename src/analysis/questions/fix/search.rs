@@ -74,7 +74,7 @@ impl Analysis for FixQuery {
 ///
 /// # Errors
 /// See [`Analysis::run`].
-pub fn find_fixes(
+pub(super) fn find_fixes(
     query: &FixQuery,
     base: &Sandbox,
     past: &Past<'_>,

@@ -141,7 +141,7 @@ fn print_present(report: &PresentReport, target: &AnalysisTarget, args: &Explain
     ensure!(args.against.is_none() || explanation.against.is_some(), NOTHING_TO_COMPARE);
 
     let summary = &explanation.diagnosis;
-    let code = exit_code::from_answer(summary.is_placed || summary.preempts, warnings);
+    let code = exit_code::from_pass(report.passes());
     let Some(format) = args.output.text() else {
         report::print_data(args.output, explanation, warnings, &target.provenance)?;
         return Ok(code);
@@ -194,13 +194,9 @@ fn print_history(
     kubectl: &ConnectionFlags,
     args: &ExplainArgs,
 ) -> anyhow::Result<u8> {
+    let code = exit_code::from_pass(found.passes());
     let HistoryReport { explanation, warnings, is_inconclusive, pending, bound, related, .. } = found;
     ensure!(args.against.is_none() || explanation.against.is_some(), NOTHING_TO_COMPARE);
-    let code = if is_inconclusive {
-        exit_code::INCONCLUSIVE
-    } else {
-        exit_code::from_answer(explanation.diagnosis.is_placed, &warnings)
-    };
     let Some(format) = args.output.text() else {
         report::print_data(args.output, &explanation, &warnings, provenance)?;
         return Ok(code);

@@ -1,8 +1,6 @@
 //! `schedscope whatif`: simulates changes to the cluster.
 
 mod kubectl_flags;
-mod report;
-mod rollout_report;
 mod version;
 
 use std::path::Path;
@@ -11,7 +9,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::document::Detail;
-use schedscope_analysis::whatif::{WhatIfQuery, document};
+use schedscope_analysis::whatif::{WhatIfQuery, document, json};
 use schedscope_sandbox::edit::DrainMode;
 use schedscope_sandbox::edit::parse::{FORMS, ParsedChanges, parse_command};
 use schedscope_sandbox::job::JobHandle;
@@ -103,7 +101,7 @@ pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
             })?,
         None => print_data(
             args.output,
-            &report::document(&report, &target.kubectl),
+            &json::document(&report, &target.kubectl),
             &report.warnings,
             &target.provenance,
         )?,

@@ -13,7 +13,7 @@ use schedscope_scheduler::trace::CycleTrace;
 
 use crate::analysis::AnalysisError;
 use crate::explain::model::Explanation;
-use crate::warnings::{Warnings, unread_workloads};
+use crate::warnings::{Checked, Warnings, unread_workloads};
 use crate::wording::{counted, listed};
 
 /// Maximum number of namespaces that an error lists.
@@ -83,6 +83,13 @@ pub struct HistoryReport {
 }
 
 impl HistoryReport {
+    /// Returns whether the subject got its node, or `None` if that or the reason is inconclusive.
+    pub fn passes(&self) -> Option<bool> {
+        Checked::new(self.explanation.diagnosis.is_placed, &self.warnings)
+            .verdict()
+            .filter(|_| !self.is_inconclusive)
+    }
+
     /// Marks a workload's past events as the whole report, for a workload that currently has no pod.
     ///
     /// The workload may be deleted, or unable to create its pods. If the source does not read workloads, the two cases

@@ -4,6 +4,9 @@
 //! than arithmetic, so every constraint applies. Pods that are already pending are scheduled first, as they
 //! would be in the cluster.
 
+pub mod json;
+mod report;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -14,22 +17,47 @@ use schedscope_sandbox::controllers::pod_replacement::{copy_own_claims, recreate
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::run_with_observer;
 use schedscope_sandbox::store::ApiError;
-use schedscope_sandbox::store::denial::Denial;
-use schedscope_scheduler::framework::Reason;
 use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
 
+pub use self::report::{CapacityNode, CapacityReason, CapacityReport};
 use crate::analysis::{Analysis, AnalysisError, StopReason, require_profile};
 use crate::causes::unknown_cause;
 use crate::cluster::ClusterState;
-use crate::document::{Column, Document, Table, Tone};
 use crate::rollout::working_copy;
+use crate::subject::{Subject, SubjectError};
 use crate::traces::{FilterSummary, failure_message};
 use crate::warnings::{Action, Answer, Aspect, StatedOutcome, Warnings};
 use crate::whatif::limits_of_copies;
-use crate::wording::{counted, first_and_more};
 
-/// Maximum number of nodes listed in the text report.
-const N_NODES: usize = 20;
+/// The number of copies at which the count stops, unless the user asks for another.
+pub const DEFAULT_MAX_REPLICAS: usize = 100_000;
+
+/// Answers `capacity` in every front end. `subject` is the result of resolving a name in `cluster`, because a pod that
+/// admission denies has an answer too.
+///
+/// # Errors
+/// Returns any other error of `subject`, and those of [`Analysis::run`].
+pub fn capacity<E: From<SubjectError> + From<AnalysisError>>(
+    mut cluster: Sandbox,
+    subject: Result<Subject, SubjectError>,
+    may_preempt: bool,
+    max_replicas: usize,
+    job: &JobHandle,
+) -> Result<CapacityReport, E> {
+    let pod = match subject {
+        Err(SubjectError::Denied(key, denial)) => {
+            return Ok(CapacityReport { denial: Some(*denial), ..CapacityReport::new(key, may_preempt) });
+        }
+        subject => subject?.take_template(&mut cluster)?,
+    };
+
+    if !cluster.scheduler().has_profile(&pod.spec.scheduler_name) {
+        let report = CapacityReport::new(pod.key(), may_preempt);
+        let warnings = Answer::for_pod(&cluster, pod, StatedOutcome::Counted).warnings();
+        return Ok(CapacityReport { is_evaluated: false, warnings, ..report });
+    }
+    Ok(CapacityQuery { pod, may_preempt, max_replicas }.run(&cluster, job)?)
+}
 
 /// Counts how many more copies of a pod fit. Progress is the number of copies scheduled.
 #[derive(Clone, Debug)]
@@ -40,146 +68,6 @@ pub struct CapacityQuery {
     pub may_preempt: bool,
     /// Maximum number of copies to schedule.
     pub max_replicas: usize,
-}
-
-/// A reason why no more copies fit.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CapacityReason {
-    /// The plugin.
-    pub plugin: String,
-    /// The plugin's reason.
-    pub reason: Reason,
-    /// Number of nodes rejected for this reason.
-    pub n_nodes: usize,
-    /// Number of nodes rejected for this reason only.
-    pub n_alone: usize,
-}
-
-/// The result for one node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CapacityNode {
-    /// The node.
-    pub node: Str,
-    /// Number of copies scheduled on the node.
-    pub n: usize,
-    /// The plugin and reason of each rejection of the next copy.
-    pub stopped_by: Vec<(String, Reason)>,
-}
-
-/// The result of a capacity analysis.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CapacityReport {
-    /// The pod.
-    pub pod: NamespacedName,
-    /// Number of copies scheduled.
-    pub n: usize,
-    /// Whether copies were allowed to preempt.
-    pub may_preempt: bool,
-    /// Why the analysis stopped early, in which case more copies may fit. `None` if it ran to completion.
-    pub stopped_early: Option<StopReason>,
-    /// The scheduler's message for the first unschedulable copy.
-    pub message: String,
-    /// Why admission denies the next copy, if it does. That copy is not scheduled.
-    pub denial: Option<Denial>,
-    /// The rejection reasons, most frequent first. The first is the limiting constraint.
-    pub reasons: Vec<CapacityReason>,
-    /// All nodes, sorted by number of copies, descending.
-    pub nodes: Vec<CapacityNode>,
-    /// Pods preempted by the copies.
-    pub evicted: Vec<NamespacedName>,
-    /// Number of existing pods that were still pending before the first copy was added.
-    pub n_pending_before: usize,
-    /// Why the result may not hold in the cluster.
-    pub warnings: Warnings,
-}
-
-impl CapacityReport {
-    /// Creates a report in which no copy fits.
-    pub fn new(pod: NamespacedName, may_preempt: bool) -> Self {
-        Self {
-            pod,
-            n: 0,
-            may_preempt,
-            stopped_early: None,
-            message: String::new(),
-            denial: None,
-            reasons: Vec::new(),
-            nodes: Vec::new(),
-            evicted: Vec::new(),
-            n_pending_before: 0,
-            warnings: Warnings::default(),
-        }
-    }
-
-    /// Returns the answer in one sentence, which is not sanitized.
-    pub fn headline(&self) -> String {
-        let n = self.n;
-        let fit = if n == 1 { "1 more pod fits".to_owned() } else { format!("{n} more pods fit") };
-
-        match self.stopped_early {
-            Some(reason) => format!("{fit} like {} at least: {reason}.", self.pod),
-            None if self.may_preempt => format!("{fit} like {}, with preemption.", self.pod),
-            None => format!("{fit} like {}.", self.pod),
-        }
-    }
-
-    /// Adds the report to a document.
-    pub fn write(&self, out: &mut Document) {
-        out.answer(self.headline(), Tone::Strong);
-        if self.n_pending_before > 0 {
-            let n = self.n_pending_before;
-            out.paragraph(format!("Pods that were already pending and are still unschedulable: {n}."));
-        }
-        if !self.evicted.is_empty() {
-            out.paragraph(format!("Evicted by preemption: {}.", first_and_more(self.evicted.iter(), 10)));
-        }
-        if !self.message.is_empty() {
-            out.paragraph(format!("The next replica is rejected: {}", self.message));
-        }
-
-        if let Some(denial) = &self.denial {
-            let (kind, key) = denial.policy();
-            out.paragraph(format!("The next replica is forbidden: {denial}"));
-            out.heading(format!("Limiting factor: {kind} {key}"));
-        }
-        self.write_reasons(out);
-        self.write_nodes(out);
-    }
-
-    fn write_reasons(&self, out: &mut Document) {
-        let Some(CapacityReason { plugin, reason, n_nodes, .. }) = self.reasons.first() else { return };
-        let share = format!("{n_nodes} of {} nodes", self.nodes.len());
-        out.heading(format!("Limiting factor: {} ({plugin}), on {share}", reason.as_str()));
-
-        let columns = [
-            Column::number("NODES"),
-            Column::number("ALONE"),
-            Column::word("PLUGIN"),
-            Column::sentences("REASON"),
-        ];
-        let rows = self.reasons.iter().map(|CapacityReason { plugin, reason, n_nodes, n_alone }| {
-            [n_nodes.to_string(), n_alone.to_string(), plugin.to_string(), reason.as_str().to_owned()]
-        });
-        out.table(Table::new(columns, rows).indented());
-    }
-
-    fn write_nodes(&self, out: &mut Document) {
-        if self.nodes.is_empty() {
-            return;
-        }
-
-        let columns = [Column::number("FITS"), Column::word("NODE"), Column::sentences("STOPPED BY")];
-        let rows = self.nodes.iter().take(N_NODES).map(|CapacityNode { node, n, stopped_by }| {
-            let reasons: Vec<&str> = stopped_by.iter().map(|(_, reason)| reason.as_str()).collect();
-            [n.to_string(), node.to_string(), reasons.join(", ")]
-        });
-        out.heading("By node");
-        out.table(Table::new(columns, rows).indented());
-
-        if self.nodes.len() > N_NODES {
-            out.item(1, counted(self.nodes.len() - N_NODES, "more node"));
-        }
-    }
 }
 
 impl Analysis for CapacityQuery {

@@ -1,16 +1,20 @@
 //! Formats a what-if report as JSON.
 
-use schedscope_analysis::autoscaling::{Arrival, PoolAnswer, PoolReason, PoolReport};
-use schedscope_analysis::whatif::{Availability, DrainReport, Growth, PodEffect, WhatIfReport, text};
+mod rollouts;
+mod totals;
+
 use schedscope_api::NamespacedName;
 use schedscope_api::autoscaling::GroupId;
 use schedscope_api::shell::ConnectionFlags;
 use serde_json::{Value, json};
+pub use totals::totals_document;
 
-use crate::cli::commands::whatif::rollout_report;
-use crate::cli::output::rejections;
-use crate::cli::output::report::{problem_document, unmet_rule_document};
-use crate::cli::output::totals::totals_document;
+use super::{
+    Availability, Certainty, DrainReport, Growth, Harm, PodEffect, Problem, ProblemCause, WhatIfReport, text,
+};
+use crate::autoscaling::{Arrival, PoolAnswer, PoolReason, PoolReport};
+use crate::json::rejections;
+use crate::placement::UnmetRule;
 
 /// The schema identifier of the JSON output.
 const SCHEMA: &str = "schedscope.dev/whatif/v3";
@@ -20,7 +24,7 @@ fn names(keys: &[NamespacedName]) -> Vec<String> {
 }
 
 /// Returns the report as JSON.
-pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Value {
+pub fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Value {
     let violated = report.violated_budgets.iter().map(|violation| {
         json!({"budget": violation.budget.to_string(), "allowed": violation.allowed, "evicted": names(&violation.evicted)})
     });
@@ -68,7 +72,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "workloads": report.workloads.iter().map(|it| availability_document(it, report)).collect::<Vec<_>>(),
         "pods": report.pods.iter().map(effect_document).collect::<Vec<_>>(),
         "newNodes": growth_document(&report.growth),
-        "rollouts": rollout_report::document(&report.rollouts),
+        "rollouts": rollouts::document(&report.rollouts),
         "unmetRules": unmet_rules.collect::<Vec<_>>(),
         "rejected": rejections::documents(&report.rejected),
         "violatedBudgets": violated.collect::<Vec<_>>(),
@@ -150,5 +154,34 @@ fn effect_document(effect: &PodEffect) -> Value {
         "schedulerMessage": effect.message,
         "reason": effect.other_cause.as_ref().map(text::cause_message),
         "inRollout": effect.is_in_rollout,
+    })
+}
+
+/// Returns a problem of a what-if or an audit as JSON.
+pub(crate) fn problem_document(problem: &Problem) -> Value {
+    let budgets =
+        if let ProblemCause::Blocker(blocker) = &problem.cause { blocker.budgets() } else { Vec::new() };
+    json!({
+        "namespace": problem.workload.as_ref().map(|it| &it.key.namespace),
+        "workload": problem.workload.as_ref().map(ToString::to_string),
+        "harm": problem.harm.code(),
+        "cause": problem.cause.code(),
+        "certain": problem.certainty == Certainty::Certain && problem.harm != Harm::Unknown,
+        "doubt": problem.warning().map(|warning| warning.message()),
+        "losesMajority": problem.loses_majority,
+        "endsIfReplaced": problem.ends_with_repair,
+        "budgets": budgets.iter().map(ToString::to_string).collect::<Value>(),
+        "message": super::problem_text::explanation(problem),
+    })
+}
+
+/// Returns the JSON form of an unmet placement rule.
+pub(crate) fn unmet_rule_document(rule: &UnmetRule) -> Value {
+    json!({
+        "namespace": rule.workload.key.namespace,
+        "workload": rule.workload.to_string(),
+        "required": rule.is_required,
+        "distribution": rule.distribution,
+        "message": rule.to_string(),
     })
 }

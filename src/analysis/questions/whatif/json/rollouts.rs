@@ -1,11 +1,11 @@
 //! Formats the rollouts of a what-if report as JSON.
 
-use schedscope_analysis::document::Detail;
-use schedscope_analysis::rollout::text::{reason, reasons, state};
-use schedscope_analysis::rollout::{PendingPods, Replicas, Rollout};
 use serde_json::{Value, json};
 
-use crate::cli::output::rejections;
+use crate::document::Detail;
+use crate::json::rejections;
+use crate::rollout::text::{reason, reasons, state};
+use crate::rollout::{PendingPods, Replicas, Rollout};
 
 /// Returns the rollouts as a JSON array.
 pub(super) fn document(rollouts: &[Rollout]) -> Value {
