@@ -789,6 +789,8 @@ impl Engine {
 
     /// Takes the effects to execute against the cluster, in order.
     pub fn take_cluster_effects(&mut self) -> impl Iterator<Item = Effect> + use<> {
+        self.withdraw_evictions_of_protected_pods();
+
         // The operator's own refusal does not wait at a breakpoint, where the session can be killed.
         let is_deferring = self.has_deferred_writes();
         let effects = std::mem::take(&mut self.cluster_effects).into_iter();
@@ -797,6 +799,26 @@ impl Engine {
 
         self.cluster_effects = deferred;
         due.into_iter()
+    }
+
+    /// Fails the unsent writes of an eviction that was accepted for one preemptor, if the operator has since declined to
+    /// evict that victim for another.
+    fn withdraw_evictions_of_protected_pods(&mut self) {
+        let is_withdrawn = |scheduler: &Scheduler, effect: &Effect| match &effect.kind {
+            EffectKind::DeletePod { uid, .. } => protection::is_protected(scheduler, uid),
+            EffectKind::PatchPodStatus { uid, condition: Some(condition), .. } => {
+                condition.type_ == "DisruptionTarget" && protection::is_protected(scheduler, uid)
+            }
+            _ => false,
+        };
+
+        while let Some(index) = self.cluster_effects.iter().position(|it| is_withdrawn(&self.scheduler, it))
+            && let Some(Effect { id, .. }) = self.cluster_effects.remove(index)
+        {
+            let message = "the operator has protected the pod".to_owned();
+            let result = Err(ApiFailure { reason: ApiFailureReason::Other, message });
+            self.input(Input::EffectDone { id, result }, self.now);
+        }
     }
 
     fn predict_failure(&mut self) {

@@ -63,6 +63,40 @@ fn no_preemptor_evicts_a_declined_victim_until_it_is_released() {
 }
 
 #[test]
+fn a_refusal_stops_the_unsent_writes_of_an_accepted_eviction_of_the_same_victim() {
+    for is_marked in [false, true] {
+        let mut cluster = ask_to_evict(Cluster::new(""));
+        assert!(cluster.engine.accept(cluster.engine.proposal().unwrap().number, cluster.now));
+        if is_marked {
+            for effect in cluster.engine.take_cluster_effects() {
+                cluster.engine.input(Input::EffectDone { id: effect.id, result: Ok(()) }, cluster.now);
+            }
+        }
+
+        // The remaining writes wait, as they do at a breakpoint.
+        cluster.node("b", true);
+        cluster.pod("critical", "3", json!({"priority": 99}));
+        assert!(cluster.engine.step(Command::ScheduleOne, cluster.now));
+        assert_eq!(cluster.plan(), ["evict ns/low-a from a (NOTHING RECREATES IT)"]);
+        let number = cluster.engine.proposal().unwrap().number;
+        assert!(cluster.engine.refuse(number, &Refusal::Decline, "ann", cluster.now));
+
+        let sent = Vec::from_iter(cluster.engine.take_cluster_effects().filter_map(|it| match it.kind {
+            EffectKind::DeletePod { .. } => Some("delete".to_owned()),
+            EffectKind::PatchPodStatus { pod, condition, .. } if &*pod.name == "low-a" => {
+                Some(condition?.type_.to_string())
+            }
+            _ => None,
+        }));
+        assert_eq!(sent, ["ProtectedByOperator"]);
+        assert_eq!(
+            cluster.engine.scheduler_mut().take_internal_errors(),
+            ["preempting pod ns/low-a: the operator has protected the pod"]
+        );
+    }
+}
+
+#[test]
 fn a_preemptor_takes_another_candidate_and_waits_only_while_there_is_none() {
     let mut cluster = ask_to_evict(Cluster::new(""));
     cluster.engine.set_confirming(false);
