@@ -27,6 +27,16 @@ impl<'a> FinishedRun<'a> {
         started.filter_map(|effect| Some((effect, self.end.api().objects().pods.get(effect.current())?)))
     }
 
+    /// Returns the pods whose nodes the verdict depends on. A Pending pod that gets one with and without the change is no
+    /// effect, but only a drain passes if the change takes its last node.
+    pub(super) fn placed_pods(self) -> impl Iterator<Item = &'a Arc<Pod>> {
+        let pending =
+            self.start.api().objects().pods.unassigned().keys().filter(move |_| self.report.drain.is_none());
+        let placed =
+            pending.filter_map(|key| self.end.api().objects().pods.get(key)).filter(|pod| pod.is_assigned());
+        self.started_pods().map(|(_, pod)| pod).chain(placed)
+    }
+
     /// Whether the run has created a pod.
     pub(super) fn is_new(self, pod: &Pod) -> bool {
         self.start.api().objects().pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid())

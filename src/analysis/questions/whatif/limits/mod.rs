@@ -17,7 +17,7 @@ pub(super) use finished_run::FinishedRun;
 /// Returns the limits whose conditions hold.
 pub(super) fn limits_of(run: FinishedRun<'_>) -> BTreeSet<Limit> {
     let inventory = run.end.inventory();
-    let mut limits = input::of_placing(inventory, run.started_pods().map(|(_, pod)| &**pod));
+    let mut limits = input::of_placing(inventory, run.placed_pods().map(|pod| &**pod));
     limits.extend(input::of_objects(inventory));
 
     let tests =
