@@ -2,7 +2,7 @@
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
-use schedscope_reconstruction::{ClusterHistory, NodeEvent, NodeEventKind};
+use schedscope_reconstruction::{ClusterHistory, NodeEvent, NodeEventKind, PodEvent, PodEventKind};
 
 use super::events::timed_report;
 use super::listing::Listing;
@@ -30,8 +30,12 @@ pub fn explain_node(
             && query.namespace.as_deref().is_none_or(|namespace| *pod.metadata.namespace == *namespace)
     };
     let mut pods = history.pods(Some(name), from, is_selected)?;
+    // A recorded sandbox starts by creating the pods of its input, which have not come to the node then.
+    let is_as_loaded =
+        |event: &PodEvent| event.kind == PodEventKind::Created && event.at == history.time_span().0;
     // For a pod that arrived in a gap, the history also derives what preceded its binding.
-    pods.iter_mut().for_each(|pod| pod.events.retain(|event| event.pod.is_assigned()));
+    pods.iter_mut()
+        .for_each(|pod| pod.events.retain(|event| event.pod.is_assigned() && !is_as_loaded(event)));
 
     let mut report = Listing::new(&pods, from, to).report(
         &format!("Node {name}"),
