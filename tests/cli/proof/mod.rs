@@ -7,7 +7,7 @@ mod knowing_less;
 
 use std::sync::Mutex;
 
-use self::clusters::Cluster;
+use self::clusters::{Cluster, manifest};
 use crate::support::sweep::Sweep;
 
 /// The comparisons of a property, and those in which it does not hold.
@@ -24,6 +24,13 @@ impl Tally {
     }
 }
 
+/// Saves a cluster in `target/tmp`, so that a failure can be repeated by hand.
+fn keep(cluster: &Cluster) {
+    let name = cluster.name.replace(|it: char| !it.is_alphanumeric(), "-");
+    let path = format!("{}/proof-{name}.yaml", env!("CARGO_TARGET_TMPDIR"));
+    std::fs::write(path, manifest(&cluster.objects)).unwrap();
+}
+
 /// Checks a property on the stored and the generated clusters. A full sweep must make `min_compared` comparisons.
 fn for_all_clusters(sweep: Sweep, min_compared: usize, check: impl Fn(&Cluster, &mut Tally) + Sync) {
     let clusters = Mutex::new(sweep.select(Cluster::all()));
@@ -35,6 +42,9 @@ fn for_all_clusters(sweep: Sweep, min_compared: usize, check: impl Fn(&Cluster, 
                 while let Some(cluster) = { clusters.lock().unwrap().next() } {
                     let mut tally = Tally::default();
                     check(&cluster, &mut tally);
+                    if !tally.violations.is_empty() {
+                        keep(&cluster);
+                    }
 
                     let mut total = total.lock().unwrap();
                     total.n_compared += tally.n_compared;
