@@ -139,9 +139,19 @@ class Case:
         return workload
 
 
+def thousandths(quantity):
+    return int(quantity.removesuffix("m")) if quantity.endswith("m") else int(quantity) * 1000
+
+
 def millicores(workload):
-    cpu = workload["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["cpu"]
-    return int(cpu.removesuffix("m")) if cpu.endswith("m") else int(cpu) * 1000
+    return thousandths(workload["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["cpu"])
+
+
+def exceeds_quota(cluster, case):
+    """The quota controller can overwrite a fresh charge with an older sum, after which admission allows too much."""
+    quotas = cluster.request("GET", f"/api/v1/namespaces/{case.name}/resourcequotas")["items"]
+    statuses = [quota["status"] for quota in quotas]
+    return any(thousandths(it["used"][name]) > thousandths(hard) for it in statuses for name, hard in it["hard"].items())
 
 
 def ready_replicas(workload):
@@ -352,6 +362,10 @@ def run_batch(options, cases, workload_outcomes):
         preempted = {namespace for namespace, _ in preemptions(cluster) - earlier}
         events = watched()
         for case, (report, command), drain in zip(cases, predictions, drains):
+            if exceeds_quota(cluster, case):
+                print(f"{case.name}: not compared: the cluster has exceeded its quota", flush=True)
+                results.append(Result(case.change, "over its quota", "not certain"))
+                continue
             names = [workload["metadata"]["name"] for workload in case.workloads]
             workloads = {name: real_availability(case, name, pods, events) for name in names}
             # The ready pods that each workload would end with if nothing changed.
