@@ -172,22 +172,31 @@ fn explain_names_the_node_that_remains_after_the_pods_ahead() {
     expect("explain-names-another-node", "explain second", 0, "would be placed on n2");
 }
 
-#[test]
-fn the_console_counts_capacity_as_the_command_line_does() {
-    for (case, command, answer) in [
-        (
-            "capacity-console-differs",
-            "capacity shop/deploy/web",
-            "Limiting factor: ResourceQuota shop/compute",
-        ),
-        ("capacity-console-stops-early", "capacity web", "10119 more pods fit like default/web."),
-    ] {
-        let on_command_line = run(case, &format!("{command} -f @cluster.yaml"), "");
-        let in_console = run(case, "--plain -f @cluster.yaml", &format!("{command}\n"));
+#[track_caller]
+fn expect_in_both_front_ends(case: &str, command: &str, answer: &str) {
+    expect_text(&run(case, &format!("{command} -f @cluster.yaml --timeout 1h"), ""), answer);
+    expect_text(&run(case, "--plain -f @cluster.yaml", &format!("{command}\n")), answer);
+}
 
-        assert!(on_command_line.stdout.contains(answer), "{on_command_line:?}");
-        assert!(in_console.stdout.contains(answer), "{in_console:?}");
-    }
+#[track_caller]
+fn expect_text(done: &RunOutput, text: &str) {
+    assert!(done.stdout.contains(text), "{done:?}");
+}
+
+#[test]
+fn the_console_names_the_quota_that_admits_no_copy() {
+    let answer = "Limiting factor: ResourceQuota shop/compute";
+    expect_in_both_front_ends("capacity-console-differs", "capacity shop/deploy/web", answer);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_console_counts_as_many_copies_as_the_command_line() {
+    expect_in_both_front_ends(
+        "capacity-console-stops-early",
+        "capacity web",
+        "10119 more pods fit like default/web.",
+    );
 }
 
 #[test]

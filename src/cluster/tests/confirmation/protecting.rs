@@ -84,7 +84,7 @@ fn a_refusal_stops_the_unsent_writes_of_an_accepted_eviction_of_the_same_victim(
         let sent = Vec::from_iter(cluster.engine.take_cluster_effects().filter_map(|it| match it.kind {
             EffectKind::DeletePod { .. } => Some("delete".to_owned()),
             EffectKind::PatchPodStatus { pod, condition, .. } if &*pod.name == "low-a" => {
-                Some(condition?.type_.to_string())
+                Some(condition?.type_)
             }
             _ => None,
         }));
