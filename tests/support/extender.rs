@@ -28,9 +28,11 @@ impl ExtenderServer {
 
                 let response = respond(verb_of(&head), &body);
                 let (status, body) = response.map_or((500, String::new()), |body| (200, body.to_string()));
+
+                // Without the last header, kube-scheduler may send its next call on the closed connection, and lose it.
                 let _ = write!(
                     stream,
-                    "HTTP/1.1 {status} Status\r\nContent-Length: {}\r\n\r\n{body}",
+                    "HTTP/1.1 {status} Status\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
                     body.len()
                 );
             }
