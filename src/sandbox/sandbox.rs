@@ -416,6 +416,11 @@ impl Sandbox {
         Self { manifest_namespace: namespace.map(Str::from), ..self }
     }
 
+    /// Returns the namespace of the applied objects that name none.
+    pub fn manifest_namespace(&self) -> &str {
+        self.manifest_namespace.as_deref().unwrap_or("default")
+    }
+
     /// Decodes a manifest for [`Self::apply_manifest`]. An object with `generateName` gets a name that is not in
     /// use, so applying a manifest twice creates it twice.
     ///

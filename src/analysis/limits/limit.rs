@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use schedscope_api::omissions::UnreadConfiguration;
 use schedscope_api::time::format_age;
 use schedscope_api::url::mask_urls;
-use schedscope_api::{Duration, Str};
+use schedscope_api::{Duration, NamespacedName, Str};
 
 use super::table::LimitRow;
 use crate::causes::WorkloadName;
@@ -64,6 +64,10 @@ pub enum Limit {
     MissingNamespace(Str),
     /// A new pod of this workload has this priority, and not that of its class.
     ExplicitPriority(WorkloadName, i32),
+    /// This ResourceQuota lacks room under this name if all of the objects in a manifest that it counts are new.
+    ObjectQuota(NamespacedName, Str),
+    /// A fix changes this container of a workload that is not in the input. Admission may have added it.
+    InferredContainer(WorkloadName, Str),
     /// A pod of this workload needs a volume of this CSI driver that is attached to another node. The simulation
     /// assumes that moving the volume takes no time.
     VolumeAttachment(WorkloadName, Str),
@@ -126,6 +130,7 @@ impl Limit {
             | Self::UnreadConfiguration(_)
             | Self::SkippedFile(_)
             | Self::MissingNamespace(_)
+            | Self::ObjectQuota(..)
             | Self::EtcdMembers { .. }
             | Self::EvictionRate { .. }
             | Self::EvictionWebhook(_)
@@ -138,6 +143,7 @@ impl Limit {
             | Self::PresumedSidecar(workload, _)
             | Self::NamespaceSelector(workload)
             | Self::ExplicitPriority(workload, _)
+            | Self::InferredContainer(workload, _)
             | Self::VolumeAttachment(workload, _)
             | Self::UntriedRevision(workload, _)
             | Self::LocalImage(workload, _)
@@ -199,7 +205,7 @@ impl Display for Limit {
                 "ValidatingAdmissionPolicy {name} is not evaluated, and has admitted no such pod of {workload} yet."
             ),
             Self::AdmissionWebhook(name, _) => {
-                format!("Webhook {name} is not called, and has admitted no pod of {workload} yet.")
+                format!("Webhook {name} is not called, and has admitted no such pod of {workload} yet.")
             }
             Self::SkippedWebhook(name, _) => format!(
                 "Webhook {name} loses all of its ready pods, and its failures are ignored. A new pod of {workload} may \
@@ -227,6 +233,14 @@ impl Display for Limit {
             }
             Self::ExplicitPriority(_, priority) => format!(
                 "{workload} sets spec.priority to {priority}, which an API server refuses. Set only priorityClassName."
+            ),
+            Self::ObjectQuota(quota, resource) => format!(
+                "ResourceQuota {quota} has no room for the {resource} of the manifest, unless they exist already. Check \
+                 that with kubectl apply --dry-run=server."
+            ),
+            Self::InferredContainer(_, name) => format!(
+                "The input has only the pods of {workload}. If admission adds the container {name}, the template lacks \
+                 it, and the patch fails."
             ),
 
             Self::VolumeAttachment(_, driver) => format!(

@@ -100,7 +100,8 @@ impl LimitRow {
                 bearing: Worse,
                 summary: "a webhook may deny pods",
                 not_simulated: "The answer of a validating webhook for new pods or bindings",
-                condition: "It selects a new pod, and is younger than those pods",
+                condition: "It selects a new pod, and is younger than those pods, or the new pod differs in its security \
+                    context or in its access to the host",
             },
             LimitKind::SkippedWebhook => Self {
                 bearing: Unmeasured,
@@ -137,6 +138,18 @@ impl LimitRow {
                 summary: "an API server refuses spec.priority",
                 not_simulated: "The rejection of a `spec.priority` that differs from that of the PriorityClass",
                 condition: "A manifest adds such a pod to a real cluster",
+            },
+            LimitKind::ObjectQuota => Self {
+                bearing: Worse,
+                summary: "a quota may reject an object",
+                not_simulated: "A ResourceQuota on the number of other objects than pods, claims and workloads",
+                condition: "It lacks room for the objects of a manifest that the input does not have",
+            },
+            LimitKind::InferredContainer => Self {
+                bearing: Worse,
+                summary: "the template may lack a container",
+                not_simulated: "Which containers admission adds to the pods of a workload that the input lacks",
+                condition: "A fix changes the request of one that is neither the only one nor named like the workload",
             },
             LimitKind::VolumeAttachment => Self {
                 bearing: Worse,

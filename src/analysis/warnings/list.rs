@@ -80,7 +80,11 @@ impl Warnings {
     /// Whether the answer would be inconclusive even if its source had read every kind.
     pub(crate) fn has_contrary_evidence(&self) -> bool {
         self.iter().any(|it| {
-            it.severity == Severity::Inconclusive && !matches!(it.subject, WarningSubject::Unread(_))
+            let is_unread = matches!(
+                it.subject,
+                WarningSubject::Unread(_) | WarningSubject::Limit(Limit::InferredContainer(..))
+            );
+            it.severity == Severity::Inconclusive && !is_unread
         })
     }
 

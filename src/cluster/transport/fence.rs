@@ -34,7 +34,7 @@ impl Fence {
         let mut writes = self.writes();
         writes.retain(|write| write.strong_count() > 0);
 
-        // The bytes of one request cannot be told from those of the others, so the whole connection fails.
+        // The bytes of one request cannot be separated from those of the others, so the whole connection fails.
         writes.iter().filter_map(Weak::upgrade).try_for_each(|write| write.check().map_err(io::Error::other))
     }
 

@@ -244,8 +244,8 @@ impl SandboxApi {
         self.admission.tolerates_extended_resources = true;
     }
 
-    /// Whether a webhook may add containers to a new pod.
-    pub(crate) fn may_inject_into(&self, pod: &Pod) -> bool {
+    /// Whether a webhook may add containers or labels to a new pod.
+    pub fn may_inject_into(&self, pod: &Pod) -> bool {
         self.webhooks.may_inject_into(&self.objects, pod)
     }
 

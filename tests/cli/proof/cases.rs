@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::cli::same_answer::record;
 use crate::cli::{RunOutput, TestDir};
 
 fn path(case: &str, file: &str) -> String {
@@ -41,6 +42,18 @@ fn a_gap_in_the_configuration_makes_a_pass_inconclusive() {
 
     let release = "whatif add @new.yaml -f @nodes.yaml --config @config.yaml --ignore-unknown-plugins";
     expect("omitted-quota-plugin-is-certain", release, 3, "CapacityScheduling");
+}
+
+#[test]
+fn an_omitted_extender_can_also_reject_a_pod_that_does_not_become_ready() {
+    let cluster =
+        format!("{}/tests/data/advice/pending-leads-to-a-symptom/cluster.yaml", env!("CARGO_MANIFEST_DIR"));
+    let config = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n\
+                  extenders: [{urlPrefix: 'http://127.0.0.1:1', filterVerb: filter}]\n";
+    let dir = TestDir::with(&[("config.yaml", config)]);
+
+    let done = dir.run(&["whatif", "drain", "worker-1", "-f", &cluster, "--config", "config.yaml"]);
+    expect_text(&done, "UNKNOWN: an omitted extender may reject");
 }
 
 #[test]
@@ -208,4 +221,113 @@ fn a_replay_lists_what_has_come_to_a_node() {
 
     let (_, report) = done.stdout.rsplit_once("Node n1").expect(&done.stdout);
     assert!(report.contains("filler") && report.contains("preempted"), "{report}");
+}
+
+/// Returns the output of a question about a stored cluster, from the file and from its recording.
+fn from_file_and_recording(cluster: &str, question: &str) -> [RunOutput; 2] {
+    let dir = TestDir::new();
+    let file = format!("{}/tests/data/{cluster}/cluster.yaml", env!("CARGO_MANIFEST_DIR"));
+    let recording = record(&dir, &file, &[], &[]);
+    [["-f", &file], ["--rec", &recording]]
+        .map(|source| dir.run(&Vec::from_iter(question.split(' ').chain(source))))
+}
+
+#[test]
+fn a_fix_for_a_container_that_only_the_pods_show_is_inconclusive() {
+    let [file, recording] = from_file_and_recording(
+        "advice/fix-injected-sidecar-wrong-container",
+        "fix shop/web-6d5f8c7b9-aaaaa",
+    );
+
+    assert_eq!([file.code, recording.code], [1, 3], "{recording:?}");
+    expect_text(&recording, "INCONCLUSIVE: the template may lack a container");
+}
+
+#[test]
+fn a_change_takes_no_node_from_a_pod_whose_volume_has_no_driver() {
+    let answers = from_file_and_recording(
+        "verdicts/provisioner-not-installed",
+        "whatif down ip-10-0-1-10.ec2.internal",
+    );
+    answers.iter().for_each(|done| expect_text(done, "SAFE: no pod is affected"));
+}
+
+const OLD: &str = "uid: u-1, resourceVersion: '1', creationTimestamp: '2026-01-01T10:00:00Z'";
+
+/// Asks about one replica of `shop/web`, in the text of whose cluster each pair is replaced, with `more` objects.
+fn ask_about_web(question: &str, replacements: &[(&str, &str)], more: &str, release: &str) -> RunOutput {
+    let cluster = read("quota-on-replica-sets", "cluster.yaml");
+    let cluster = replacements.iter().fold(cluster, |text, (old, new)| text.replace(old, new));
+    let dir =
+        TestDir::with(&[("cluster.yaml", &format!("{cluster}\n---\n{more}")), ("release.yaml", release)]);
+    dir.run(&Vec::from_iter(question.split(' ').chain(["-n", "shop", "-f", "cluster.yaml"])))
+}
+
+fn web_release(pod_spec: &str) -> String {
+    format!(
+        "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web}}, spec: {{selector: {{matchLabels: {{app: web}}}}, \
+         template: {{metadata: {{labels: {{app: web}}}}, spec: {{{pod_spec}containers: [{{name: app, image: 'example.com/app:2', \
+         resources: {{requests: {{cpu: 100m}}}}}}]}}}}}}}}\n"
+    )
+}
+
+#[test]
+fn a_full_quota_on_objects_that_are_not_simulated_makes_a_release_inconclusive() {
+    let config_map = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}";
+    let elsewhere = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: other}}";
+    let policy = "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: a}}";
+    let service = |kind| {
+        format!(
+            "{{apiVersion: v1, kind: Service, metadata: {{name: a}}, spec: {{type: {kind}, ports: [{{port: 80}}]}}}}"
+        )
+    };
+
+    for (resource, object, code) in [
+        ("configmaps", config_map, 3),
+        ("count/configmaps", config_map, 3),
+        ("count/configmaps", elsewhere, 0),
+        ("secrets", config_map, 0),
+        ("count/networkpolicies.networking.k8s.io", policy, 3),
+        ("services", &service("ClusterIP"), 3),
+        ("services.loadbalancers", &service("ClusterIP"), 0),
+        ("services.loadbalancers", &service("LoadBalancer"), 3),
+        ("services.nodeports", &service("NodePort"), 3),
+    ] {
+        let release = format!("{}---\n{object}\n", web_release(""));
+        let done =
+            ask_about_web("whatif add release.yaml", &[("count/replicasets.apps", resource)], "", &release);
+        assert_eq!(done.code, code, "{resource} {object}: {done:?}");
+    }
+}
+
+#[test]
+fn a_validating_webhook_is_in_doubt_for_a_release_that_asks_for_more_privileges() {
+    let webhook = format!(
+        "{{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {{name: engine, {OLD}}}, \
+         webhooks: [{{name: engine.example.com, clientConfig: {{url: 'https://example.com'}}, \
+         rules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}}]}}]}}"
+    );
+
+    for (pod_spec, code) in [("", 0), ("hostNetwork: true, ", 3), ("securityContext: {runAsUser: 0}, ", 3)] {
+        let without_quota = [("count/replicasets.apps", "secrets")];
+        let done = ask_about_web("whatif add release.yaml", &without_quota, &webhook, &web_release(pod_spec));
+        assert_eq!(done.code, code, "{pod_spec}: {done:?}");
+    }
+}
+
+#[test]
+fn a_new_pod_gets_the_labels_that_admission_has_added_to_the_running_ones() {
+    let guard = format!(
+        "{{apiVersion: v1, kind: Pod, metadata: {{name: guard, namespace: shop, {OLD}}}, status: {{phase: Running}}, \
+         spec: {{nodeName: a, containers: [{{name: c, image: x}}], affinity: {{podAntiAffinity: \
+         {{requiredDuringSchedulingIgnoredDuringExecution: [{{topologyKey: kubernetes.io/hostname, \
+         labelSelector: {{matchLabels: {{mesh: joined}}}}}}]}}}}}}}}"
+    );
+    let end_of_labels = "1a}\n  ownerReferences:\n  - {apiVersion: apps/v1, kind: ReplicaSet";
+    let with_label = end_of_labels.replacen('}', ", mesh: joined}", 1);
+
+    for (labels, code) in [(end_of_labels, 0), (&with_label, 1)] {
+        let done = ask_about_web("whatif scale deploy/web 2", &[(end_of_labels, labels)], &guard, "");
+        assert_eq!(done.code, code, "{done:?}");
+    }
 }

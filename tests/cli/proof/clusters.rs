@@ -24,6 +24,7 @@ pub fn manifest<'a>(objects: impl IntoIterator<Item = &'a Value>) -> String {
 
 impl Cluster {
     /// The seeds of the random clusters are those of `SCHEDSCOPE_PROOF_SEEDS`, such as `100-199`.
+    /// `SCHEDSCOPE_PROOF_CLUSTER` selects the clusters by a part of their name.
     pub fn all() -> Vec<Self> {
         let seeds = std::env::var_os("SCHEDSCOPE_PROOF_SEEDS").unwrap_or_else(|| "0-99".into());
         let (first, last) = seeds.to_str().unwrap().split_once('-').unwrap();
@@ -39,7 +40,9 @@ impl Cluster {
             let objects = documents.into_iter().flat_map(items).filter(|it| it["kind"].is_string()).collect();
             Self { name: path.parent().unwrap().display().to_string(), objects, releases: Vec::new() }
         });
-        generated.chain(stored).filter(|it| it.of_kind("Node").next().is_some()).collect()
+        let wanted = std::env::var_os("SCHEDSCOPE_PROOF_CLUSTER").unwrap_or_default();
+        let is_wanted = |it: &Self| it.name.contains(wanted.to_str().unwrap());
+        generated.chain(stored).filter(|it| it.of_kind("Node").next().is_some() && is_wanted(it)).collect()
     }
 
     /// Returns a directory with `cluster.yaml` and the releases.

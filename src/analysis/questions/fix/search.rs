@@ -532,7 +532,7 @@ impl Search<'_> {
         }
 
         let result = self.baseline.result(&success);
-        let warnings = self.baseline.warnings(&success);
+        let warnings = self.baseline.warnings(&changes, &success);
         let is_inconclusive = warnings.has_contrary_evidence();
         let doubt = if is_inconclusive { warnings.headline().map(Consequence::Inconclusive) } else { None };
 

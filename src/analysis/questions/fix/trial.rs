@@ -18,6 +18,7 @@ use schedscope_sandbox::variation::Variation;
 use super::change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, FixFailure};
 use super::ownership::{Access, Ownership};
+use super::remedies::may_be_injected;
 use super::report::{FixResult, RuleResult};
 use super::step::FixStep;
 use crate::analysis::AnalysisError;
@@ -25,6 +26,7 @@ use crate::autoscaling::{Arrival, Estimator, NewNode, PoolAnswer, PoolReason};
 use crate::causes::{Cause, OutsideCause, WorkloadName};
 use crate::cluster::ClusterState;
 use crate::diagnosis::{Diagnosis, diagnose};
+use crate::limits::Limit;
 use crate::placement::{Placement, nodes_of, rule_name, violation};
 use crate::rollout::{Hold, Rollout, RolloutState, Stall};
 use crate::warnings::Warnings;
@@ -121,8 +123,17 @@ impl Baseline<'_> {
     }
 
     /// Checks what a run has taken for granted against the input.
-    pub fn warnings(&self, success: &Success) -> Warnings {
-        warnings_on_success(&success.report, self.cluster, &success.end)
+    pub fn warnings(&self, changes: &[Change], success: &Success) -> Warnings {
+        let mut warnings = warnings_on_success(&success.report, self.cluster, &success.end);
+
+        let containers = changes.iter().filter_map(|change| match change {
+            Change::Template(TemplateEdit::SetRequest { container, .. }) => container.as_ref(),
+            _ => None,
+        });
+        let doubted = containers.filter(|name| may_be_injected(self.cluster, self.owner, name));
+        let limits = doubted.map(|name| Limit::InferredContainer(self.owner.top.clone(), name.clone()));
+        warnings.add_limits(limits, self.cluster.inventory());
+        warnings
     }
 
     fn sample(

@@ -28,7 +28,7 @@ use super::peers::services_of;
 use super::problem_cause::ProblemCause;
 use super::readiness::ServingPods;
 use super::simulation::Run;
-use crate::causes::WorkloadName;
+use crate::causes::{OutsideCause, WorkloadName, outside};
 use crate::cluster::ClusterState;
 use crate::rollout::Rollout;
 
@@ -415,6 +415,7 @@ impl Comparison<'_> {
                 (None, Some(_)) if !is_restricted && take_one(&mut more_bound) => PodOutcome::Added,
                 (Some(Some(_)) | None, None) if take_one(&mut more_pending) => match from {
                     _ if self.is_foreign(pod) => PodOutcome::NotEvaluated,
+                    Some(_) if self.gets_no_volume(&pod.key()) => continue,
                     Some(_) => PodOutcome::Displaced,
                     None => PodOutcome::Pending,
                 },
@@ -471,6 +472,13 @@ impl Comparison<'_> {
 
     fn is_foreign(&self, pod: &Pod) -> bool {
         !pod.is_assigned() && !self.changed.sandbox.scheduler().has_profile(&pod.spec.scheduler_name)
+    }
+
+    /// Whether a pod waits for a driver that is not installed. It then runs only in a simulation, even without the change.
+    fn gets_no_volume(&self, pod: &NamespacedName) -> bool {
+        let cluster = ClusterState::of(self.start);
+        let cause = cluster.objects().pods.get(pod).and_then(|pod| outside::find(cluster, pod));
+        matches!(cause, Some(OutsideCause::Provisioning { is_driver_missing: true, .. }))
     }
 
     fn message(&self, pod: &Pod) -> Option<String> {

@@ -51,7 +51,8 @@ pub(super) fn cannot_matter(report: &WhatIfReport, start: &Sandbox, end: &Sandbo
         return false;
     }
 
-    let (before, after) = (&start.api().objects().pods, &end.api().objects().pods);
+    let before = &start.api().objects().pods;
+    let after = &end.api().objects().pods;
     let moved = report.with_outcome(PodOutcome::Moved);
     let Some(moved) =
         moved.map(|it| before.get(&it.pod).zip(after.get(it.current()))).collect::<Option<Vec<_>>>()

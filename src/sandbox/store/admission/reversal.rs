@@ -1,4 +1,4 @@
-//! Recognizes what admission adds to every pod, so that it can be told from what a user has declared.
+//! Recognizes what admission adds to every pod, in contrast to what a user has declared.
 
 use schedscope_api::objects::{LabelSelector, PodSpec, Toleration};
 

@@ -29,6 +29,7 @@ pub use advice::Advice;
 pub(super) use context::Situation;
 pub(super) use misplaced::for_placement;
 pub(super) use proposal::{Proposal, Remedies};
+pub(super) use sidecars::may_be_injected;
 
 use super::change::Risk;
 use crate::autoscaling::{PoolAnswer, leading_answer};

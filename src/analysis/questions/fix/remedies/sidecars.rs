@@ -1,9 +1,11 @@
 //! Recognizes containers that an admission webhook injects.
 
-use schedscope_api::objects::PodSpec;
+use schedscope_api::objects::{Pod, PodSpec};
+use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::framework::resource::names::{CPU, MEMORY};
 
 use super::context::Context;
+use crate::fix::ownership::Ownership;
 
 /// A well-known injector, with the pod annotations that set the requests of its containers.
 struct Injector {
@@ -47,9 +49,9 @@ const INJECTORS: &[Injector] = &[
     },
 ];
 
-fn injector(cx: &Context<'_>, container: &str) -> Option<&'static Injector> {
+fn injector(pod: &Pod, container: &str) -> Option<&'static Injector> {
     INJECTORS.iter().find(|injector| {
-        let status = injector.status.and_then(|key| cx.pod.metadata.annotations.get(key));
+        let status = injector.status.and_then(|key| pod.metadata.annotations.get(key));
         injector.containers.contains(&container)
             || status.is_some_and(|status| status.contains(&format!("\"{container}\"")))
     })
@@ -62,13 +64,24 @@ pub(super) fn is_injected(cx: &Context<'_>, container: &str) -> bool {
     // The spec of a pod without a controller already includes what was injected.
     match cx.template {
         Some(template) if cx.pod.metadata.controller().is_some() => !has_container(template),
-        _ => injector(cx, container).is_some(),
+        _ => injector(cx.pod, container).is_some(),
     }
+}
+
+/// Returns whether a container that is not known to be injected may still be, because the input lacks the template.
+pub(crate) fn may_be_injected(cluster: &Sandbox, owner: &Ownership<'_>, container: &str) -> bool {
+    let pod = owner.pod;
+    let unrecognized = pod.spec.containers.iter().filter(|it| injector(pod, &it.name).is_none());
+    let is_only = unrecognized.map(|it| &*it.name).eq([container]);
+
+    // An injector gives its container the same name in every workload.
+    let is_named_like_workload = owner.top.key.name.contains(container);
+    owner.template().is_none() && !is_only && !is_named_like_workload && cluster.api().may_inject_into(pod)
 }
 
 /// Returns the pod annotation that sets a request of an injected container.
 pub(super) fn annotation(cx: &Context<'_>, container: &str, resource: &str) -> Option<&'static str> {
-    let injector = injector(cx, container)?;
+    let injector = injector(cx.pod, container)?;
     match resource {
         CPU => Some(injector.cpu),
         MEMORY => Some(injector.memory),

@@ -26,7 +26,7 @@ pub(super) fn limits(run: FinishedRun<'_>) -> Vec<Limit> {
 
     let mut limits = Vec::from_iter(webhooks(run).filter_map(|webhook| for_evictions(run, webhook)));
     for (workload, pod) in created {
-        limits.extend(untried_rules(run, workload, pod));
+        limits.extend(policies::untried(run, workload, pod, last_admitted(run, workload).as_deref()));
         limits.extend(skipped_webhooks(run, workload, pod));
     }
     limits
@@ -59,22 +59,6 @@ fn for_evictions(run: FinishedRun<'_>, webhook: &Arc<PodWebhook>) -> Option<Limi
 
     // A policy engine receives every request, and its rules are about the objects that are stored.
     (!webhook.is_for_all_resources).then(|| Limit::EvictionWebhook(webhook.name.clone()))
-}
-
-/// Returns the policies and validating webhooks that select a new pod, and have not admitted one like it.
-fn untried_rules(run: FinishedRun<'_>, workload: &WorkloadName, pod: &Pod) -> Vec<Limit> {
-    let objects = run.end.api().objects();
-    let admitted = last_admitted(run, workload);
-    let admitted_at = admitted.as_ref().and_then(|it| it.metadata.creation_timestamp);
-
-    let is_called = |it: &PodWebhook| {
-        [PodRequest::Creation, PodRequest::Binding]
-            .iter()
-            .any(|request| it.intercepts(*request, pod, objects))
-    };
-    let untried = webhooks(run).filter(|it| !it.is_mutating() && is_called(it) && admitted_at < it.created);
-    let untried = untried.map(|it| Limit::AdmissionWebhook(it.name.clone(), workload.clone()));
-    untried.chain(policies::untried(run, workload, pod, admitted.as_deref())).collect()
 }
 
 /// Returns the newest pod of a workload, or of its namespace if the workload has none.

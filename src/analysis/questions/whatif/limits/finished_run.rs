@@ -30,11 +30,12 @@ impl<'a> FinishedRun<'a> {
     /// Returns the pods whose nodes the verdict depends on. A Pending pod that gets one with and without the change is no
     /// effect, but only a drain passes if the change takes its last node.
     pub(super) fn placed_pods(self) -> impl Iterator<Item = &'a Arc<Pod>> {
+        let affected = self.report.pods.iter().filter(|it| it.to.is_some()).map(PodEffect::current);
         let pending =
             self.start.api().objects().pods.unassigned().keys().filter(move |_| self.report.drain.is_none());
-        let placed =
-            pending.filter_map(|key| self.end.api().objects().pods.get(key)).filter(|pod| pod.is_assigned());
-        self.started_pods().map(|(_, pod)| pod).chain(placed)
+
+        let pods = affected.chain(pending).filter_map(|key| self.end.api().objects().pods.get(key));
+        pods.filter(|pod| pod.is_assigned())
     }
 
     /// Whether the run has created a pod.

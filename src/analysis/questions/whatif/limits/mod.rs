@@ -5,6 +5,7 @@ mod finished_run;
 mod jobs;
 mod new_pods;
 mod nodes;
+mod object_quotas;
 mod policies;
 mod releases;
 mod starts;
@@ -20,8 +21,15 @@ pub(super) fn limits_of(run: FinishedRun<'_>) -> BTreeSet<Limit> {
     let mut limits = input::of_placing(inventory, run.placed_pods().map(|pod| &**pod));
     limits.extend(input::of_objects(inventory));
 
-    let tests =
-        [nodes::limits, admission::limits, new_pods::limits, releases::limits, jobs::limits, starts::limits];
+    let tests = [
+        nodes::limits,
+        admission::limits,
+        new_pods::limits,
+        object_quotas::limits,
+        releases::limits,
+        jobs::limits,
+        starts::limits,
+    ];
     limits.extend(tests.into_iter().flat_map(|test| test(run)));
     limits
 }

@@ -1,12 +1,13 @@
-//! The limits that follow from not evaluating the expressions of admission policies.
+//! The limits that follow from evaluating no admission policy and calling no validating webhook.
 //!
-//! A pod that is younger than a policy shows that the policy admits it. That says nothing about a pod which differs in a
-//! field that the policy reads.
+//! A pod that is younger than a policy or a webhook shows that it is admitted. That says nothing about a pod which differs
+//! in a field that they read.
 
 use std::collections::BTreeSet;
 
 use schedscope_api::Duration;
 use schedscope_api::objects::Pod;
+use schedscope_api::webhooks::{PodRequest, PodWebhook};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -19,9 +20,12 @@ const POLICY_DELAY: Duration = Duration::from_secs(1);
 const ENCLOSING_FIELDS: [&str; 4] = ["metadata", "spec", "containers", "initContainers"];
 /// The fields of a template that only its digest covers, and that policies often read.
 const UNSTORED_FIELDS: [&str; 5] = ["args", "command", "env", "envFrom", "volumeMounts"];
+/// What a webhook reads is unknown. These are the fields of the Pod Security Standards, which policy engines enforce.
+const GUARDED_FIELDS: [&str; 6] =
+    ["securityContext", "hostIPC", "hostNetwork", "hostPID", "hostPath", "hostPort"];
 
-/// Returns the policies that select a new pod of `workload`, and have not admitted one like it. `admitted` is the newest
-/// pod of the workload, or else of its namespace.
+/// Returns the policies and webhooks that select a new pod of `workload`, and have not admitted one like it. `admitted` is
+/// the newest pod of the workload, or else of its namespace.
 pub(super) fn untried(
     run: FinishedRun<'_>,
     workload: &WorkloadName,
@@ -31,13 +35,26 @@ pub(super) fn untried(
     let changed = std::cell::LazyCell::new(|| changed_fields(run, workload, pod, admitted));
     let admitted_at = admitted.and_then(|it| it.metadata.creation_timestamp);
 
-    let policies = run.start.inventory().admission_policies.for_pod(pod, run.end.api().objects());
-    let untried = policies.filter(|policy| {
+    let inventory = run.start.inventory();
+    let objects = run.end.api().objects();
+
+    let policies = inventory.admission_policies.for_pod(pod, objects).filter(|policy| {
         let is_newer =
             policy.since.is_none_or(|since| admitted_at < Some(since.saturating_add(POLICY_DELAY)));
         is_newer || changed.iter().any(|field| policy.may_read(field))
     });
-    untried.map(|policy| Limit::AdmissionPolicy(policy.name.clone(), workload.clone())).collect()
+    let mut limits =
+        Vec::from_iter(policies.map(|it| Limit::AdmissionPolicy(it.name.clone(), workload.clone())));
+
+    let is_called = |webhook: &PodWebhook| {
+        [PodRequest::Creation, PodRequest::Binding].iter().any(|it| webhook.intercepts(*it, pod, objects))
+    };
+    for webhook in inventory.pod_webhooks.values().flatten().filter(|it| !it.is_mutating() && is_called(it)) {
+        if admitted_at < webhook.created || GUARDED_FIELDS.iter().any(|field| changed.contains(*field)) {
+            limits.push(Limit::AdmissionWebhook(webhook.name.clone(), workload.clone()));
+        }
+    }
+    limits
 }
 
 /// Returns the names of the fields in which a new pod differs from the admitted one.
@@ -50,9 +67,8 @@ fn changed_fields(
     let mut names = BTreeSet::new();
 
     if let Some([old, new]) = run.definitions(workload) {
-        let (old_template, new_template) = (old.template(), new.template());
-        compare(&old_template.spec, &new_template.spec, "spec", &mut names);
-        compare(&old_template.metadata.labels, &new_template.metadata.labels, "labels", &mut names);
+        compare(&old.template().spec, &new.template().spec, "spec", &mut names);
+        compare(&old.template().metadata.labels, &new.template().metadata.labels, "labels", &mut names);
         if old.template_digest != new.template_digest {
             names.extend(UNSTORED_FIELDS.map(str::to_owned));
         }

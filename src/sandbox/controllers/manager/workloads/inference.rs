@@ -88,17 +88,22 @@ fn metadata(key: &NamespacedName) -> ObjectMeta {
 }
 
 fn template_of(pod: &Pod, siblings: &[Arc<Pod>]) -> PodTemplate {
-    let is_shared = |(name, value): &(&Str, &Str)| {
-        !CONTROLLER_LABELS.contains(&&***name)
-            && siblings.iter().all(|other| other.metadata.labels.get(*name) == Some(*value))
-    };
-    let labels = pod.metadata.labels.iter().filter(is_shared);
-    let labels: Labels = labels.map(|(name, value)| (name.clone(), value.clone())).collect();
+    let labels = shared_labels(pod, siblings);
     let mut annotations = pod.metadata.annotations.clone();
     annotations.remove(INDEX);
     let mut spec = pod.spec.clone();
     spec.node_name = Str::from("");
     PodTemplate { metadata: ObjectMeta { labels, annotations, ..ObjectMeta::default() }, spec }
+}
+
+/// Returns the labels that a pod has in common with all of its siblings, apart from those that their controller sets.
+pub(super) fn shared_labels(pod: &Pod, siblings: &[Arc<Pod>]) -> Labels {
+    let is_shared = |(name, value): &(&Str, &Str)| {
+        !CONTROLLER_LABELS.contains(&&***name)
+            && siblings.iter().all(|other| other.metadata.labels.get(*name) == Some(*value))
+    };
+    let labels = pod.metadata.labels.iter().filter(is_shared);
+    labels.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 /// Returns the fields of a StatefulSet that follow from the names and states of its pods.

@@ -4,10 +4,13 @@
 //! out, because they add it again from the present objects.
 
 use schedscope_api::namespace_selector::NamespaceSelector;
-use schedscope_api::objects::{Container, Pod, PodSpec, ResourceList, Toleration};
+use schedscope_api::objects::{Container, Labels, Pod, PodSpec, ResourceList, Toleration};
 use schedscope_api::{NamespacedName, ObjectStore};
 
 use crate::store::admission::{extended_resource_tolerations, is_default_toleration, unmerge_label_keys};
+
+/// The API server copies the labels with this prefix from a node to the pods that are bound to it.
+const TOPOLOGY_PREFIX: &str = "topology.kubernetes.io/";
 
 /// The difference between a template and its pods.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +19,8 @@ pub(crate) struct Injected {
     added: PodSpec,
     /// The template and a pod. A value of the pod replaces the one that a new template still declares.
     replaced: Option<Box<[PodSpec; 2]>>,
+    /// The labels that only the pods have.
+    labels: Labels,
 }
 
 impl Injected {
@@ -52,7 +57,7 @@ impl Injected {
                 added.volumes.push(volume.clone());
             }
         }
-        Self { added, replaced: Some(Box::new([template.clone(), spec])) }
+        Self { added, replaced: Some(Box::new([template.clone(), spec])), ..Self::default() }
     }
 
     /// Compares a pod with another version of its template. Any other difference than a container may be that of the
@@ -65,7 +70,13 @@ impl Injected {
         for container in not_in(&pod.init_containers, &template.init_containers) {
             added.init_containers.push(container.clone());
         }
-        Self { added, replaced: None }
+        Self { added, ..Self::default() }
+    }
+
+    /// Adds those of the labels of all pods that the template does not declare.
+    pub(super) fn add_labels(&mut self, mut shared: Labels, declared: &Labels) {
+        shared.retain(|name, _| !declared.contains_key(name) && !name.starts_with(TOPOLOGY_PREFIX));
+        self.labels = shared;
     }
 
     /// Returns the containers that are added, of both kinds.
@@ -75,7 +86,8 @@ impl Injected {
 
     /// Returns what this and `other` add alike, and so does not depend on the workload.
     pub(super) fn shared_with(&self, other: &Self) -> Self {
-        let (mut added, others) = (PodSpec::default(), &other.added);
+        let mut added = PodSpec::default();
+        let others = &other.added;
         let has = |list: &[Container], container: &Container| list.iter().any(|it| it.name == container.name);
 
         added.containers =
@@ -96,7 +108,7 @@ impl Injected {
             .iter()
             .filter(|(key, value)| others.node_selector.get(*key) == Some(*value));
         added.node_selector = labels.map(|(key, value)| (key.clone(), value.clone())).collect();
-        Self { added, replaced: None }
+        Self { added, ..Self::default() }
     }
 
     /// Adds the containers of `other` that this lacks.
@@ -110,11 +122,16 @@ impl Injected {
             init_containers: Default::default(),
             ..self.added.clone()
         };
-        Self { added, replaced: None }
+        Self { added, ..Self::default() }
     }
 
-    /// Changes the spec of a new pod as admission would.
-    pub(super) fn apply(&self, spec: &mut PodSpec) {
+    /// Changes a new pod as admission would.
+    pub(super) fn apply(&self, pod: &mut Pod) {
+        for (name, value) in &self.labels {
+            pod.metadata.labels.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+
+        let spec = &mut pod.spec;
         if let Some([declared, admitted]) = self.replaced.as_deref() {
             replace_values(spec, declared, admitted);
         }

@@ -263,7 +263,12 @@ fn compare_with_pod(
     if shows_extended_resource_toleration(template, &pod.spec) {
         cx.api.tolerate_extended_resources();
     }
-    let injected = Injected::between(template, pod, cx.api.objects());
+    let mut injected = Injected::between(template, pod, cx.api.objects());
+    if cx.api.may_inject_into(pod) {
+        let declared = &definition.workload.template().metadata.labels;
+        injected.add_labels(inference::shared_labels(pod, &pods), declared);
+    }
+
     // Injectors skip the pods in the host's network.
     if controller.kind() != WorkloadKind::DaemonSet && !template.host_network {
         cx.workloads.neighbors.observe(&pod.metadata.namespace, &injected);

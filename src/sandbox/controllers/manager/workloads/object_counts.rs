@@ -41,8 +41,12 @@ pub(crate) fn admit(
         };
 
         let count = workload.replicas().and_then(|n| usize::try_from(n).ok()).unwrap_or(1).max(1);
-        let (object, owner) = (reporter.clone(), reporter.clone());
-        cx.api.rejections.insert(CreateRejection { object, workload: owner, count, error: error.clone() });
+        cx.api.rejections.insert(CreateRejection {
+            object: reporter.clone(),
+            workload: reporter.clone(),
+            count,
+            error: error.clone(),
+        });
         if let Some(kind) = projection_kind(workload) {
             cx.api.remove(kind, &workload.key());
         }

@@ -91,7 +91,7 @@ pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
 
 pub(super) fn admit(managed: &Managed, pod: &mut Pod) {
     if let Some(injected) = managed.injected.as_ref().or(managed.presumed.as_ref()) {
-        injected.apply(&mut pod.spec);
+        injected.apply(pod);
     }
 }
 
