@@ -166,6 +166,14 @@ impl SubjectName {
         Some((self.namespace_with(prefix).ok()?, name))
     }
 
+    /// Returns the name if this is `node/NAME`.
+    pub fn as_node(&self) -> Option<&str> {
+        match self.parts()[..] {
+            [kind, name] if kind_named(kind) == Some(Kind::Node) => Some(name),
+            _ => None,
+        }
+    }
+
     /// Returns the namespace, kind and name if this can be `[NAMESPACE/]KIND/NAME`.
     pub fn as_workload(&self) -> Option<(Option<&str>, &str, &str)> {
         let is_kind = |word: &str| workload_kind(word).is_some();

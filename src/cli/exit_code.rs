@@ -1,7 +1,6 @@
 //! Exit codes, as documented in the help text.
 
 use schedscope_analysis::warnings::{Checked, Warnings};
-use schedscope_analysis::whatif::Verdict;
 use schedscope_recording::{ReadError, ReplayError};
 use schedscope_tui::ExitReason;
 
@@ -40,15 +39,6 @@ pub(super) const fn from_pass(passes: Option<bool>) -> u8 {
         None => INCONCLUSIVE,
         Some(true) => OK,
         Some(false) => PENDING,
-    }
-}
-
-/// Returns the exit code for the verdict on a change.
-pub(super) const fn from_verdict(verdict: Verdict) -> u8 {
-    match verdict {
-        Verdict::Unknown => INCONCLUSIVE,
-        _ if verdict.is_positive() => OK,
-        _ => PENDING,
     }
 }
 

@@ -111,6 +111,11 @@ impl PodHistory {
         self.events.iter().find(|event| event.is_end())
     }
 
+    /// Returns the event after which the pod no longer waits for a node, because it has one or is gone.
+    pub fn settled(&self) -> Option<&PodEvent> {
+        self.events.iter().find(|event| event.is_end() || event.pod.is_assigned())
+    }
+
     /// Returns whether the pod exists at the end of the log, and has no node.
     pub fn is_pending(&self) -> bool {
         !self.pod.is_assigned() && self.end().is_none()

@@ -2,7 +2,7 @@
 
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::audit::AcceptedFindingsError;
-use schedscope_analysis::explain::HistoryError;
+use schedscope_analysis::explain::ExplainError;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_cluster::informers::PartialView;
 use schedscope_cluster::read_only::ReadOnly;
@@ -31,7 +31,7 @@ pub enum CommandError {
     #[error(transparent)]
     CannotStep(#[from] CannotStep),
     #[error(transparent)]
-    History(#[from] HistoryError),
+    Explain(#[from] ExplainError),
 
     #[error("there is no branch {branch}; branches are 0 to {last}")]
     BranchNotFound { branch: usize, last: usize },

@@ -160,7 +160,7 @@ fn compare_reruns_a_recording_and_diff_gives_the_reasons() {
     for line in [
         "default/web-0\n  A: big after",
         "  B: small after",
-        "     cycle 1: the highest total score\n     big: ",
+        "\n    cycle 1: the highest total score\n    big: ",
         " vs. ",
         "(NodeResourcesFit -",
         "\n  Cause: NodeResourcesFit",

@@ -81,7 +81,7 @@ pub(super) fn run(args: &AuditArgs, program: &Program) -> anyhow::Result<u8> {
             print_data(args.output, &json::document(&report, &line), &report.warnings, &target.provenance)?
         }
     }
-    Ok(exit_code::from_verdict(report.verdict()))
+    Ok(exit_code::from_pass(report.verdict().passes()))
 }
 
 fn scope(args: &AuditArgs) -> anyhow::Result<AuditScope> {

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use schedscope_analysis::compare::json::candidate_document;
 use schedscope_analysis::compare::{Candidate, ComparisonReport, Figures, simulate};
 use schedscope_analysis::provenance::{ConfigurationSource, Provenance};
 use schedscope_analysis::rerun::{FinishedRerun, Rerun, read_script};
@@ -30,7 +31,7 @@ use crate::cli::configuration::profiles::{ClusterSchedulers, ConfigSelection, Pr
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::flags::{GateArgs, InputArgs, OutputFormat, RecordArgs, file_only};
-use crate::cli::output::comparison::{candidate_document, series_csv};
+use crate::cli::output::comparison::series_csv;
 use crate::cli::output::report::{Printer, print_context, print_data};
 use crate::cli::output::{print, print_notice, progress};
 use crate::cli::program::Program;

@@ -17,11 +17,11 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::Context as _;
 use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::warnings;
+use schedscope_api::ObjectStore;
 use schedscope_api::hidden::is_hidden;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::summary::LoadSummary;
 use schedscope_api::text::clean;
-use schedscope_api::{Duration, ObjectStore};
 use schedscope_scheduler::config::view::yaml_documents;
 use serde::Serialize;
 
@@ -147,11 +147,6 @@ pub(crate) fn visible_json(text: &str) -> String {
         }
     }
     out
-}
-
-/// Converts a duration to whole milliseconds for a report.
-pub(crate) fn milliseconds(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

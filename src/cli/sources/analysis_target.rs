@@ -9,7 +9,6 @@ use schedscope_analysis::Past;
 use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::provenance::{ClusterSource, Provenance};
 use schedscope_analysis::subject::{Question, Subject, SubjectName};
-use schedscope_api::Str;
 use schedscope_api::dump::{ClusterDump, SchedulerPod};
 use schedscope_api::manifest::{LoadOptions, Source};
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
@@ -194,11 +193,22 @@ impl AnalysisTarget {
         recording: Option<&mut RecordedPosition>,
         program: &Program,
     ) -> anyhow::Result<&'static mut Self> {
+        match recording {
+            Some(recording) => recording.skipping_damage(|it| Self::load_at(args, Some(it), program)),
+            None => Self::load_at(args, None, program),
+        }
+    }
+
+    /// Like [`Self::load_with`], but leaves a damaged segment to the caller.
+    pub fn load_at(
+        args: &AnalysisArgs,
+        recording: Option<&RecordedPosition>,
+        program: &Program,
+    ) -> anyhow::Result<&'static mut Self> {
         let mut target = if let Some(location) = &args.rec
             && let Some(recording) = recording
         {
-            let state = recording.skipping_damage(|it| it.state(program))?;
-            let cluster = load_recording(state, location, &args.input.gates, program)?;
+            let cluster = load_recording(recording.state(program)?, location, &args.input.gates, program)?;
             let version = Release::select(cluster.inventory().version.map(|version| version.cluster));
             Self {
                 cluster,
@@ -241,12 +251,7 @@ impl AnalysisTarget {
             (None, Some(path)) => pod_file::add(&mut copy, path),
             (None, None) => bail!("specify a pod or a workload, or a manifest with --pod"),
         };
-        let resolution = resolution.map_err(|error| match self.cluster.inventory().outage {
-            Some(outage) => {
-                anyhow!("{error:#}\nThe objects are from before an outage of the watch {outage}.")
-            }
-            None => error,
-        })?;
+        let resolution = resolution.map_err(|error| self.with_outage(error))?;
 
         for notice in &resolution.notices {
             print_notice(&notice.to_string());
@@ -257,13 +262,14 @@ impl AnalysisTarget {
         Ok(resolution.subject)
     }
 
-    /// Resolves a node name from the command line.
-    pub fn node(&self, name: &str) -> anyhow::Result<Str> {
-        let node = Str::from(name);
-        if !self.cluster.scheduler().is_node_cached(&node) {
-            bail!("node {name} not found");
+    /// Adds to the error about a name that the objects are outdated, if they are.
+    pub fn with_outage(&self, error: anyhow::Error) -> anyhow::Error {
+        match self.cluster.inventory().outage {
+            Some(outage) => {
+                anyhow!("{error:#}\nThe objects are from before an outage of the watch {outage}.")
+            }
+            None => error,
         }
-        Ok(node)
     }
 }
 

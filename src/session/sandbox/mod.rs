@@ -2,6 +2,7 @@
 
 mod analyses;
 mod client_writes;
+pub(crate) mod explain_source;
 pub(crate) mod explained;
 mod navigation;
 mod past_decision;

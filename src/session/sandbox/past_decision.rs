@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::explain::{CycleSource, ExplainedCycle};
+use schedscope_analysis::explain::{CycleSource, ExplainedCycle, HistoryReport};
 use schedscope_api::{NamespacedName, ObjectStore};
 use schedscope_debugger::{CannotStep, Debugger, StepSize};
 use schedscope_sandbox::reevaluation::Reevaluation;
 use schedscope_scheduler::trace::{CycleTrace, EvaluatedState};
 
-use super::explained::{Decision, bound_pod};
+use super::explained::{bound_pod, decision};
 use crate::error::CommandError;
 use crate::reply::Reply;
 
@@ -17,7 +17,7 @@ use crate::reply::Reply;
 /// A cycle of the session's own scheduler is in the history. Any other is run on a new branch: on the state before the
 /// binding if that can be reconstructed, and otherwise on the present.
 pub(super) fn open(debugger: &mut Debugger, key: &NamespacedName) -> Result<Reply, CommandError> {
-    let Decision { cycle, profile } = Decision::of(debugger, key)?;
+    let HistoryReport { cycle, profile, .. } = decision(debugger, key)?;
     let from = debugger.position().branch;
 
     // The report on a victim can have the cycle of its preemptor.

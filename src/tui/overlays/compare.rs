@@ -8,13 +8,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
+use schedscope_analysis::compare::sentences::{cause, explanation};
 use schedscope_analysis::compare::{Candidate, ComparisonReport};
 use schedscope_api::NamespacedName;
 use schedscope_debugger::comparison::{BranchComparison, CYCLES_MAX, Sides};
 use schedscope_recording::comparison::{DifferenceCause, PodDifference};
 use schedscope_session::{AnalysisCommand, NavigateCommand, SessionCommand, SessionView};
 
-use self::sentences::{cause, explanation, labels, names, summary, title, workload_lines};
+use self::sentences::{labels, names, summary, title, workload_lines};
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, clear, dialog, put_hints, put_table, put_wrapped};
 use crate::action::{Action, Context};
 use crate::panes::Cx;

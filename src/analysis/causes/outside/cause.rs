@@ -357,6 +357,20 @@ impl OutsideCause {
         matches!(self, Self::NotCreated(failure) if failure.kind() == CreateFailureKind::Quota)
     }
 
+    /// Returns whether the details are in the Events of a bound pod, and no fix can be simulated.
+    pub(crate) const fn is_in_events(&self) -> bool {
+        matches!(
+            self,
+            Self::NodeMissing { .. }
+                | Self::NodeNotReady { .. }
+                | Self::NotStarted { .. }
+                | Self::PodSandbox { .. }
+                | Self::Starting { .. }
+                | Self::VolumeAttach { .. }
+                | Self::VolumeMount { .. }
+        )
+    }
+
     /// Returns the stable code of the cause.
     pub fn code(&self) -> &'static str {
         match self {

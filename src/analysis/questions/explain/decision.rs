@@ -15,27 +15,27 @@ use crate::traces::cycle;
 use crate::wording::as_clause;
 
 /// A scheduling cycle of a recording.
-#[derive(Clone, Copy, Debug)]
-pub struct RecordedCycle<'a> {
+#[derive(Clone, Debug)]
+pub struct RecordedCycle {
     /// The scheduler just before the cycle.
-    pub scheduler: &'a Scheduler,
+    pub scheduler: Scheduler,
     /// A fork of that state, for its workloads and its inventory.
-    pub sandbox: &'a Sandbox,
+    pub sandbox: Sandbox,
     /// The trace of the cycle.
-    pub trace: &'a CycleTrace,
+    pub trace: CycleTrace,
     /// An earlier cycle that selected victims for the pod.
-    pub preemption: Option<&'a CycleTrace>,
+    pub preemption: Option<CycleTrace>,
 }
 
 /// Explains a recorded cycle. `bound_to` is the pod's last node, and `bound_at` the time of that binding, if it is known.
 /// If `node` is given, also evaluates the pod against it.
 pub(super) fn explain_decision(
-    recorded: &RecordedCycle<'_>,
+    recorded: &RecordedCycle,
     bound_to: Option<&Str>,
     bound_at: Option<Time>,
     node: Option<&Str>,
 ) -> Result<Explanation, AnalysisError> {
-    let RecordedCycle { scheduler, sandbox, trace, preemption } = *recorded;
+    let RecordedCycle { scheduler, sandbox, trace, preemption } = recorded;
     let before = ClusterState { scheduler, ..ClusterState::of(sandbox) };
     let key = trace.pod_key();
     let mut explanation = explain_with_trace(before, &key, node, Some(trace))?;

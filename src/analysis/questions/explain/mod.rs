@@ -5,6 +5,7 @@
 //! has a versioned schema (`docs/explain.schema.json`), and its reason codes are the closed list in
 //! `framework::ReasonCode`. Messages of kube-scheduler (`FitError.Error`, plugin reasons) appear verbatim.
 
+mod answer;
 mod build;
 mod choice_reasons;
 mod codes;
@@ -15,10 +16,13 @@ mod document;
 mod history;
 mod missing_pods;
 mod model;
+mod next;
 mod query;
+mod source;
 mod summary;
 mod turn;
 
+pub use answer::{ExplainAnswer, ExplainOptions, decision_of, explain_name};
 pub use build::explain;
 pub use codes::*;
 pub(crate) use deciding::add_decision;
@@ -29,10 +33,11 @@ pub use document::{
 };
 pub(crate) use document::{write_cluster_reports, write_pools};
 pub use history::{
-    CycleSource, ExplainedCycle, FoundPod, HistoryError, HistoryQuery, HistoryReport, NotRebuilt,
-    explain_cycle, explain_finished, explain_from_events, explain_node, explain_workload,
+    CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport, NotRebuilt, explain_finished,
 };
 pub use missing_pods::MissingPodsReport;
 pub use model::*;
+pub use next::NextQuestion;
 pub use query::{ExplainQuery, ExplainReport, PresentReport};
+pub use source::{ExplainError, HistoryRole, Outlook, Source};
 pub use summary::{CauseReport, DecidingReport, FunnelReport, Summary};

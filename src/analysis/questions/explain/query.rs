@@ -31,6 +31,7 @@ use crate::wording::counted;
 
 const ALONE_NOTE: &str =
     "The results for single nodes are for the pod alone. --run schedules the other Pending pods first.";
+const PREDICTION_NOTE: &str = "This is a prediction, not a decision of the cluster's scheduler.";
 const CHOICE_NOTE: &str = "Other Pending pods can change the choice of node.";
 
 /// Why a pod is Pending, or why it is on its node.
@@ -76,9 +77,25 @@ impl PresentReport {
         let summary = &self.explanation.diagnosis;
         Checked::new(summary.is_placed || summary.preempts, &self.warnings).verdict()
     }
+
+    /// States that the result for a Pending pod is not that of the cluster's scheduler, which the source has only observed.
+    /// Returns whether the pod is Pending.
+    pub fn mark_prediction(&mut self) -> bool {
+        let is_pending = self.pod.as_ref().is_some_and(|pod| !pod.is_assigned());
+        self.explanation.diagnosis.remarks.extend(is_pending.then(|| PREDICTION_NOTE.to_owned()));
+        is_pending
+    }
 }
 
 impl ExplainReport {
+    /// Returns whether the subject has or gets its node, or `None` if that is inconclusive.
+    pub fn passes(&self) -> Option<bool> {
+        match self {
+            Self::Present(report) => report.passes(),
+            Self::Past(report) => report.passes(),
+        }
+    }
+
     /// Returns the report in the form that has a JSON schema.
     pub fn explanation(&self) -> &Explanation {
         match self {
@@ -97,7 +114,7 @@ impl ExplainReport {
 
     /// Returns the events of a workload with this answer about its present: the cause of its Pending pods, or else why its pods
     /// are on their nodes.
-    pub fn with_events(self, mut events: HistoryReport) -> HistoryReport {
+    pub(super) fn with_events(self, mut events: HistoryReport) -> HistoryReport {
         let Self::Present(present) = self else { return events };
         let Summary { headline, cause, placement, deciding, .. } = present.explanation.diagnosis;
 

@@ -100,12 +100,16 @@ pub struct CauseReport {
     /// What blocks the pod on the nodes to which this cause restricts it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blocker: Option<Box<Self>>,
+    /// Whether the details are in the Events of a bound pod, and no fix can be simulated.
+    #[serde(skip)]
+    pub(super) is_in_events: bool,
 }
 
 impl From<&Cause> for CauseReport {
     fn from(cause: &Cause) -> Self {
         let blocker = cause.blocker().map(|blocker| Box::new(Self::from(blocker)));
-        Self { code: cause.code(), message: cause.to_string(), blocker }
+        let is_in_events = matches!(cause, Cause::Outside(cause) if cause.is_in_events());
+        Self { code: cause.code(), message: cause.to_string(), blocker, is_in_events }
     }
 }
 

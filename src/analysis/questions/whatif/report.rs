@@ -80,6 +80,11 @@ impl Verdict {
     pub const fn is_positive(self) -> bool {
         matches!(self, Self::BriefDowntime | Self::RollsOut | Self::Safe)
     }
+
+    /// Returns whether the answer is yes, or `None` if that is unknown.
+    pub fn passes(self) -> Option<bool> {
+        (self != Self::Unknown).then_some(self.is_positive())
+    }
 }
 
 /// The result of a what-if analysis.

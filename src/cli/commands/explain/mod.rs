@@ -1,35 +1,39 @@
 //! `schedscope explain`: reports the root cause of a Pending pod, or where a pod is placed.
 
-mod history;
+mod source;
 
+use std::path::Path;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use clap::Args;
 use schedscope_analysis::Past;
 use schedscope_analysis::cluster::ClusterState;
 use schedscope_analysis::explain::{
-    ExplainQuery, ExplainReport, HistoryQuery, HistoryReport, N_EVENTS, PresentReport, write_explanation,
-    write_history, write_summary,
+    ExplainOptions, ExplainQuery, ExplainReport, HistoryError, HistoryRole, N_EVENTS, NextQuestion,
+    Source as _, explain_name, write_summary,
 };
 use schedscope_analysis::provenance::Provenance;
-use schedscope_analysis::subject::{Question, Subject, SubjectName};
+use schedscope_analysis::subject::{Question, SubjectError, SubjectName};
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{NamespacedName, Str, Time};
-use schedscope_debugger::Target;
+use schedscope_reconstruction::ClusterHistory;
 use schedscope_sandbox::edit::parse::node_name;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_tui::commands::parse_duration;
 
+use self::source::FlagSource;
 use crate::cli::exit_code;
 use crate::cli::flags::{OutputFormat, SubjectArgs};
 use crate::cli::output::print_notice;
 use crate::cli::output::report::{self, Printer};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, with_past};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget};
 use crate::cli::sources::recorded_state::RecordedPosition;
 
+const NO_EVENTS: &str = "--since requires a recorded decision or the events of a workload, but this query evaluates one state \
+                         of the cluster. Omit it, or see docs/reference/explain.md#recorded-decisions";
 const NOTHING_TO_COMPARE: &str =
     "--against requires the evaluation of one pod, and this report has none. Omit it to see the report";
 
@@ -58,162 +62,138 @@ pub struct ExplainArgs {
     pub target: AnalysisArgs,
 }
 
+/// A report, and what it is based on.
+struct Found {
+    report: ExplainReport,
+    provenance: Provenance,
+    kubectl: ConnectionFlags,
+}
+
 /// Prints the explanation and returns the exit code.
 pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let name = args.subject.name(args.target.namespace.as_ref())?;
-    let against = args.against.as_deref().map(node_name);
-    let query =
-        HistoryQuery { since: args.since, against: against.map(Str::from), ..HistoryQuery::default() };
+    let options = ExplainOptions {
+        against: args.against.as_deref().map(node_name).map(Str::from),
+        since: args.since,
+        is_detailed: args.target.input.verbose || args.output.text().is_none(),
+    };
 
     let mut recording = args.target.recording(program)?;
-    let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
-    if let Some(recording) = &mut recording
-        && let Some(name) = &name
-        && is_as_recorded
-        && let Some(report) = recording.skipping_damage(|it| history::find(it, name, &query, program))?
+    let mut found = match (&name, &mut recording) {
+        (Some(name), Some(recording)) => {
+            recording.skipping_damage(|it| of_name(name, Some(it), &options, args, program))?
+        }
+        (Some(name), None) => of_name(name, None, &options, args, program)?,
+        (None, _) => {
+            let target = AnalysisTarget::load_with(&args.target, recording.as_mut(), program)?;
+            of_manifest(args.subject.pod_file.as_deref(), target, options)?
+        }
+    };
+
+    // The text would label the message as the scheduler's. The real one is printed with the warnings.
+    if let ExplainReport::Present(report) = &mut found.report
+        && recording.is_some_and(|it| it.is_observed())
+        && report.mark_prediction()
+        && args.output.text().is_some()
     {
-        return print_recorded(report, recording, args);
+        report.explanation.diagnosis.message = None;
     }
 
-    let target = AnalysisTarget::load_with(&args.target, recording.as_mut(), program)?;
-    let subject = target.resolve(Question::Explain, name.as_ref(), args.subject.pod_file.as_deref());
-    if let Some(recording) = &mut recording
-        && let Some(name) = &name
-        && is_as_recorded
-    {
-        if subject.as_ref().ok().is_none_or(|subject| abbreviates_one_pod(name, subject, &target.cluster))
-            && let Some(report) =
-                recording.skipping_damage(|it| history::find_by_prefix(it, name, &query, program))?
-        {
-            return print_recorded(report, recording, args);
+    print(&found, args)?;
+    Ok(exit_code::from_pass(found.report.passes()))
+}
+
+fn of_name(
+    name: &SubjectName,
+    recording: Option<&RecordedPosition>,
+    options: &ExplainOptions,
+    args: &ExplainArgs,
+    program: &Program,
+) -> anyhow::Result<Found> {
+    let source = FlagSource::new(&args.target, recording, name, program)?;
+    let explain = |history: Option<ClusterHistory<'_>>| {
+        explain_name(&source, history, name, options, &JobHandle::default())
+    };
+    let answer = match recording {
+        Some(recording) => {
+            recording.with_history(source.replay.as_ref(), program, |history| explain(Some(history)))
         }
-        if args.target.whole_recording().is_some() {
+        None => explain(None),
+    };
+    let answer = answer.map_err(|error| match (source.loaded.get(), recording) {
+        (Some(target), _) if error.is::<SubjectError>() => target.with_outage(error),
+        (None, Some(recording)) if error.is::<HistoryError>() => error.context(recording.name.clone()),
+        _ => error,
+    })?;
+
+    if !answer.is_in_history {
+        answer.notices.iter().for_each(|notice| print_notice(&notice.to_string()));
+        if source.outlook().history > HistoryRole::Background && args.target.whole_recording().is_some() {
             print_notice(&format!(
                 "the recording has no decision for {}: using the state at its end",
                 name.text
             ));
         }
+        ensure!(options.since.is_none(), NO_EVENTS);
     }
 
-    ensure!(
-        args.since.is_none(),
-        "--since requires a recorded decision or the events of a workload, but this query evaluates one state of the \
-         cluster. Omit it, or see docs/reference/explain.md#recorded-decisions"
-    );
-
-    let subject = subject?;
-    let against = against.map(|node| target.node(node)).transpose()?;
-    let is_detailed = args.target.input.verbose || args.output.text().is_none();
-    let query = ExplainQuery { against, is_detailed, ..ExplainQuery::new(subject) };
-
-    let sandbox = target.cluster.to_sandbox_without_controllers();
-    // A replay has no workloads, but its fork infers them.
-    let cluster = ClusterState { scheduler: target.cluster.scheduler(), ..ClusterState::of(&sandbox) };
-    let run = |past: &Past<'_>| Ok(query.run(cluster, past, &JobHandle::default())?);
-    match with_past(cluster, recording.as_mut(), program, run)? {
-        ExplainReport::Past(report) => print_history(*report, &target.provenance, &target.kubectl, args),
-        ExplainReport::Present(mut report) => {
-            if recording.is_some_and(|it| it.is_observed()) {
-                mark_prediction(&mut report, args);
-            }
-            print_present(&report, target, args)
+    let (mut provenance, kubectl) = match (source.loaded.get(), recording) {
+        (Some(target), _) => (target.provenance.clone(), target.kubectl.clone()),
+        (None, recording) => {
+            let recording = recording.context("the input is not loaded")?;
+            (
+                recording.provenance(args.target.rec.as_deref().unwrap_or(&recording.name)),
+                ConnectionFlags::default(),
+            )
         }
-    }
-}
-
-/// States that the result for a Pending pod of an observer's recording is not that of the cluster's scheduler.
-fn mark_prediction(report: &mut PresentReport, args: &ExplainArgs) {
-    if report.pod.as_ref().is_none_or(|pod| pod.is_assigned()) {
-        return;
-    }
-
-    let summary = &mut report.explanation.diagnosis;
-    summary.remarks.push("This is a prediction, not a decision of the cluster's scheduler.".to_owned());
-    // The text labels it as the scheduler's message. The real one is printed with the warnings.
-    if args.output.text().is_some() {
-        summary.message = None;
-    }
-}
-
-/// Prints the report on the present state, and returns the exit code.
-fn print_present(report: &PresentReport, target: &AnalysisTarget, args: &ExplainArgs) -> anyhow::Result<u8> {
-    let PresentReport { explanation, warnings, pod, next_step, .. } = report;
-    ensure!(args.against.is_none() || explanation.against.is_some(), NOTHING_TO_COMPARE);
-
-    let summary = &explanation.diagnosis;
-    let code = exit_code::from_pass(report.passes());
-    let Some(format) = args.output.text() else {
-        report::print_data(args.output, explanation, warnings, &target.provenance)?;
-        return Ok(code);
     };
-
-    let printer = Printer::new(warnings, &target.provenance, format, args.target.input.verbose);
-    let Some(pod) = pod else {
-        let next = next_step.as_ref().and_then(|step| step.command.line(&target.kubectl).ok());
-        printer.with_next(next).print_on_one_screen(|out| write_summary(out, summary))?;
-        return Ok(code);
-    };
-
-    let next = match (&summary.cause, summary.placement.as_ref().and_then(|placement| placement.cause)) {
-        (Some(cause), _) => next_command(args, &target.kubectl, pod, cause.code, explanation.is_hypothetical),
-        (None, Some(code)) => next_command(args, &target.kubectl, pod, code, true),
-        (None, None) => None,
-    };
-    printer.with_next(next).print_on_one_screen(|out| write_explanation(out, explanation))?;
-    Ok(code)
-}
-
-/// Returns whether `name` is the start of the name of a single pod, and more than the name of its controller.
-fn abbreviates_one_pod(name: &SubjectName, subject: &Subject, cluster: &Target) -> bool {
-    let Subject::Replica(key) = subject else { return false };
-    let prefix = name.text.rsplit('/').next().unwrap_or_default();
-
-    let pods = cluster.scheduler().objects().pods_in(&key.namespace);
-    let matching: Vec<_> = pods.filter(|pod| pod.metadata.name.starts_with(prefix)).collect();
-    let [pod] = matching[..] else { return false };
-    *pod.metadata.name != *prefix
-        && pod.metadata.controller().is_none_or(|owner| prefix.len() > owner.name.len() + 1)
-}
-
-fn print_recorded(
-    report: HistoryReport,
-    recording: &RecordedPosition,
-    args: &ExplainArgs,
-) -> anyhow::Result<u8> {
-    let mut provenance = recording.provenance(args.target.rec.as_deref().unwrap_or(&recording.name));
-    if let Some(best) = &report.profile {
+    if let ExplainReport::Past(past) = &answer.report
+        && let Some(best) = past.profile.as_ref().filter(|_| answer.is_in_history)
+    {
         provenance.scheduler_configuration = best.choice.into();
     }
-    print_history(report, &provenance, &ConnectionFlags::default(), args)
+    Ok(Found { report: answer.into_report(), provenance, kubectl })
 }
 
-/// Prints the report on what happened, and returns the exit code.
-fn print_history(
-    found: HistoryReport,
-    provenance: &Provenance,
-    kubectl: &ConnectionFlags,
-    args: &ExplainArgs,
-) -> anyhow::Result<u8> {
-    let code = exit_code::from_pass(found.passes());
-    let HistoryReport { explanation, warnings, is_inconclusive, pending, bound, related, .. } = found;
+/// Explains the pod of a manifest, which has no history.
+fn of_manifest(
+    file: Option<&Path>,
+    target: &mut AnalysisTarget,
+    options: ExplainOptions,
+) -> anyhow::Result<Found> {
+    let ExplainOptions { against, since, is_detailed } = options;
+    ensure!(since.is_none(), NO_EVENTS);
+
+    let subject = target.resolve(Question::Explain, None, file)?;
+    let sandbox = target.cluster.clone().into_reported();
+    let cluster = ClusterState::of(&sandbox);
+
+    let query = ExplainQuery { against, is_detailed, ..ExplainQuery::new(subject) };
+    let report = query.run(cluster, &Past::of(cluster), &JobHandle::default())?;
+    Ok(Found { report, provenance: target.provenance.clone(), kubectl: target.kubectl.clone() })
+}
+
+fn print(Found { report, provenance, kubectl }: &Found, args: &ExplainArgs) -> anyhow::Result<()> {
+    let explanation = report.explanation();
     ensure!(args.against.is_none() || explanation.against.is_some(), NOTHING_TO_COMPARE);
     let Some(format) = args.output.text() else {
-        report::print_data(args.output, &explanation, &warnings, provenance)?;
-        return Ok(code);
+        return report::print_data(args.output, explanation, report.warnings(), provenance);
     };
 
-    let cause =
-        explanation.diagnosis.cause.as_ref().map(|cause| cause.code).or(is_inconclusive.then_some(""));
-    let misplaced = bound.zip(explanation.diagnosis.placement.as_ref().and_then(|placement| placement.cause));
-    let fix = pending
-        .zip(cause)
-        .or(misplaced)
-        .and_then(|(pod, cause)| next_command(args, kubectl, &pod, cause, false));
-    Printer::new(&warnings, provenance, format, args.target.input.verbose)
-        .with_next(fix)
-        .with_next(related.and_then(|(pod, at)| explain_command(&args.target, &pod, at)))
-        .print(|out| write_history(out, &explanation, N_EVENTS))?;
-    Ok(code)
+    let next = NextQuestion::after(report).and_then(|question| next_command(question, args, kubectl));
+    let printer =
+        Printer::new(report.warnings(), provenance, format, args.target.input.verbose).with_next(next);
+    match report {
+        ExplainReport::Present(present) if present.pod.is_none() => {
+            let next = present.next_step.as_ref().and_then(|step| step.command.line(kubectl).ok());
+            printer.with_next(next).print_on_one_screen(|out| write_summary(out, &explanation.diagnosis))
+        }
+        ExplainReport::Present(_) => printer.print_on_one_screen(|out| report.write(out, N_EVENTS)),
+        ExplainReport::Past(past) => {
+            let related = past.related.as_ref().and_then(|(pod, at)| explain_command(&args.target, pod, *at));
+            printer.with_next(related).print(|out| report.write(out, N_EVENTS))
+        }
+    }
 }
 
 /// Returns the command that explains a pod at a time of the same recording.
@@ -225,38 +205,21 @@ fn explain_command(args: &AnalysisArgs, pod: &NamespacedName, at: Time) -> Optio
     args.command_line(command, &ConnectionFlags::default(), false)
 }
 
-/// The causes of a bound pod whose details are in its Events, and for which no fix can be simulated.
-const DESCRIBED_BY_KUBECTL: [&str; 7] = [
-    "bound-node-missing",
-    "bound-node-not-ready",
-    "not-started",
-    "pod-sandbox",
-    "starting",
-    "volume-attach-failed",
-    "volume-mount-failed",
-];
-
-/// Returns the command to run next for a pod, or `None` if a name cannot be quoted for a shell. With `keeps_subject`, it
-/// names what the user has named instead of the pod.
-fn next_command(
-    args: &ExplainArgs,
-    kubectl: &ConnectionFlags,
-    pod: &Pod,
-    code: &str,
-    keeps_subject: bool,
-) -> Option<String> {
-    let namespace = &pod.metadata.namespace;
-    let own_name = format!("pod/{}", pod.metadata.name);
+/// Returns the command for a question, or `None` if a name cannot be quoted for a shell.
+fn next_command(question: NextQuestion<'_>, args: &ExplainArgs, kubectl: &ConnectionFlags) -> Option<String> {
+    let own_name = |pod: &Pod| format!("pod/{}", pod.metadata.name);
     let fix = ShellCommand::new("schedscope").arg("fix");
-    let name = args.subject.name(None).ok()?;
 
-    let fix = match (&args.subject.pod_file, name) {
-        (Some(file), _) => fix.flag("--pod", file.to_str()?),
-        _ if pod.is_assigned() && DESCRIBED_BY_KUBECTL.contains(&code) => {
-            return ShellCommand::kubectl("describe").arg(&own_name).namespace(namespace).line(kubectl).ok();
+    let (pod, fix) = match (question, &args.subject.pod_file) {
+        (NextQuestion::Describe(pod), _) => {
+            let describe = ShellCommand::kubectl("describe").arg(&own_name(pod));
+            return describe.namespace(&pod.metadata.namespace).line(kubectl).ok();
         }
-        (_, Some(workload)) if keeps_subject => fix.arg(&workload.text),
-        _ => fix.arg(&own_name),
+        (NextQuestion::FixPod(pod) | NextQuestion::FixSubject(pod), Some(file)) => {
+            (pod, fix.flag("--pod", file.to_str()?))
+        }
+        (NextQuestion::FixPod(pod), None) => (pod, fix.arg(&own_name(pod))),
+        (NextQuestion::FixSubject(pod), None) => (pod, fix.arg(&args.subject.name(None).ok()??.text)),
     };
-    args.target.command_line(fix.namespace(namespace), kubectl, false)
+    args.target.command_line(fix.namespace(&pod.metadata.namespace), kubectl, false)
 }

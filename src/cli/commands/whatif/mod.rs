@@ -106,5 +106,5 @@ pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
             &target.provenance,
         )?,
     }
-    Ok(exit_code::from_verdict(report.verdict()))
+    Ok(exit_code::from_pass(report.verdict().passes()))
 }

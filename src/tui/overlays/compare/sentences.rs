@@ -2,12 +2,7 @@
 
 use schedscope_api::summary::counted;
 use schedscope_debugger::comparison::{BranchComparison, CYCLES_MAX, Sides};
-use schedscope_recording::comparison::{
-    DifferenceCause, NodeResult, PodDifference, Preempted, ScoreShift, WorkloadDifference,
-};
-
-/// Maximum number of Score plugins in an explanation.
-const MAX_SHIFTS: usize = 3;
+use schedscope_recording::comparison::{DifferenceCause, PodDifference, WorkloadDifference};
 
 pub(super) fn title(comparison: &BranchComparison) -> String {
     match &comparison.sides {
@@ -123,87 +118,4 @@ pub(super) fn workload_lines(comparison: &BranchComparison, limit: usize) -> Vec
         lines.push(format!("and {}", counted(workloads.len() - limit, "more workload")));
     }
     lines
-}
-
-/// Returns a few words on why a pod differs.
-pub(super) fn cause(difference: &PodDifference, names: &[String; 2]) -> String {
-    match (&difference.preempted, &difference.ends) {
-        (Some(preempted), _) => format!("preempted in {}", names[preempted.side]),
-        (None, [Some(_), None]) => format!("only in {}", names[0]),
-        (None, [None, _]) => format!("only in {}", names[1]),
-        (None, [Some(_), Some(_)]) => {
-            let causes: Vec<String> = difference.causes().iter().map(ToString::to_string).collect();
-            causes.join(", ")
-        }
-    }
-}
-
-/// Returns one sentence for each plugin result that differs, the most significant first.
-pub(super) fn explanation(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
-    if let Some(Preempted { side, by, cycle }) = &difference.preempted {
-        return vec![
-            format!("{}: {by} preempts the pod in cycle {cycle}", names[*side]),
-            format!("{}: the pod is not preempted", names[1 - side]),
-        ];
-    }
-
-    let mut lines = Vec::new();
-    for (side, name) in names.iter().enumerate() {
-        let Some(other) = difference.node(1 - side) else { continue };
-        lines.push(match difference.result_for_other_node(side) {
-            Some(NodeResult::Rejected { plugin, reason }) => {
-                format!("{name}: {plugin} rejects {other}: {reason}")
-            }
-            Some(NodeResult::NodeAbsent) => format!("{name}: {other} does not exist"),
-            Some(NodeResult::Excluded) => format!("{name}: PreFilter excludes {other}"),
-            Some(NodeResult::NotEvaluated) => {
-                format!("{name}: {other} was not evaluated, enough feasible nodes were found")
-            }
-            Some(NodeResult::Feasible(_)) | None => continue,
-        });
-    }
-
-    lines.extend(score_lines(difference, names));
-    lines.extend([0, 1].into_iter().filter_map(|side| outcome_line(difference, side, &names[side])));
-
-    if lines.is_empty() {
-        lines.push("the plugin results are identical; a random tie-break or another pod decided".to_owned());
-    }
-    lines
-}
-
-fn score_lines(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
-    let mut lines = Vec::new();
-    if let Some(scores) = difference.scores()
-        && let Some(first) = difference.node(0)
-        && let Some(second) = difference.node(1)
-    {
-        let [a, b] = names;
-        for ScoreShift { plugin, margins: [in_a, in_b] } in
-            difference.score_shifts().into_iter().take(MAX_SHIFTS)
-        {
-            lines.push(format!("{plugin}: {first} against {second} is {in_a:+} in {a}, {in_b:+} in {b}"));
-        }
-
-        let totals = scores.map(|[first, second]| Some(format!("{} and {}", first.total?, second.total?)));
-        if let [Some(in_a), Some(in_b)] = totals {
-            lines.push(format!("totals of {first} and {second}: {in_a} in {a}, {in_b} in {b}"));
-        }
-    }
-    lines
-}
-
-/// Describes a side whose cycle is a preemption, or that has no cycle.
-fn outcome_line(difference: &PodDifference, side: usize, name: &str) -> Option<String> {
-    if let Some(decision) = &difference.decisions[side] {
-        let preemption = decision.preemption.as_ref()?;
-        let victims: Vec<String> = preemption.victims.iter().map(ToString::to_string).collect();
-        return Some(format!("{name}: preempts {} on {}", victims.join(", "), preemption.node));
-    }
-
-    Some(match difference.ends[side].as_ref().map(|end| &end.node) {
-        Some(Some(node)) => format!("{name}: the pod is on {node} without a further attempt"),
-        Some(None) => format!("{name}: the pod is not retried"),
-        None => format!("{name}: the pod does not exist"),
-    })
 }

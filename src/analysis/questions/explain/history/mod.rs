@@ -11,9 +11,10 @@ mod rebuilt;
 mod workload;
 
 pub(super) use eviction::recent_preemptions;
-pub use finished::{explain_finished, explain_from_events};
-pub use node::explain_node;
-pub use pod::{FoundPod, explain_cycle};
+pub use finished::explain_finished;
+pub(super) use finished::explain_from_events;
+pub(super) use node::explain_node;
+pub(super) use pod::{FoundPod, explain_cycle};
 pub use query::{CycleSource, ExplainedCycle, HistoryError, HistoryQuery, HistoryReport};
 pub use rebuilt::NotRebuilt;
-pub use workload::explain_workload;
+pub(super) use workload::explain_workload;

@@ -76,7 +76,7 @@ impl FoundPod {
     pub fn explain(
         &self,
         history: &mut ClusterHistory<'_>,
-        recorded: Option<&RecordedCycle<'_>>,
+        recorded: Option<&RecordedCycle>,
     ) -> Result<Option<HistoryReport>, HistoryError> {
         let pod = &self.history;
         let (since, at) = self.query.period(history);
@@ -154,17 +154,13 @@ impl FoundPod {
     }
 
     /// Returns whether the watch events confirm a recorded cycle. One of a standby or disarmed scheduler has no effect.
-    fn took_effect(
-        &self,
-        cycle: &RecordedCycle<'_>,
-        history: &ClusterHistory<'_>,
-    ) -> Result<bool, HistoryError> {
+    fn took_effect(&self, cycle: &RecordedCycle, history: &ClusterHistory<'_>) -> Result<bool, HistoryError> {
         let pod = &self.history.pod;
         if pod.is_assigned() && cycle.trace.selected_node() != Some(&pod.spec.node_name) {
             return Ok(false);
         }
 
-        let traces = [Some(cycle.trace), cycle.preemption].into_iter().flatten();
+        let traces = [Some(&cycle.trace), cycle.preemption.as_ref()].into_iter().flatten();
         let candidates = traces.filter_map(|trace| trace.preemption()?.selected_candidate());
         // A victim that is terminating or not yet bound is not marked.
         let victims = candidates.flat_map(|it| &it.victims.pods).filter(|it| !it.pod.is_terminating());
@@ -382,7 +378,7 @@ impl FoundPod {
 /// Returns an error if the node to compare with did not exist.
 pub fn explain_cycle(
     pod: &Pod,
-    cycle: &RecordedCycle<'_>,
+    cycle: &RecordedCycle,
     bound_at: Option<Time>,
     against: Option<&Str>,
 ) -> Result<HistoryReport, HistoryError> {
@@ -390,7 +386,7 @@ pub fn explain_cycle(
 
     Ok(HistoryReport {
         explanation: explain_decision(cycle, node, bound_at, against)?,
-        warnings: warnings(cycle.sandbox, cycle.trace),
+        warnings: warnings(&cycle.sandbox, &cycle.trace),
         bound: node.map(|_| Arc::new(pod.clone())),
         cycle: Some(ExplainedCycle { trace: Arc::new(cycle.trace.clone()), source: CycleSource::History }),
         ..HistoryReport::default()

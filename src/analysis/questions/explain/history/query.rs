@@ -95,7 +95,7 @@ impl HistoryReport {
     /// The workload may be deleted, or unable to create its pods. If the source does not read workloads, the two cases
     /// cannot be distinguished, and a warning that the result is inconclusive is added.
     #[must_use]
-    pub fn without_present(mut self, inventory: &Inventory) -> Self {
+    pub(crate) fn without_present(mut self, inventory: &Inventory) -> Self {
         if self.explanation.diagnosis.is_placed {
             self.warnings.merge(unread_workloads(inventory));
         }
@@ -140,7 +140,7 @@ impl HistoryQuery {
     ///
     /// # Errors
     /// Returns an error if the log cannot be read, or there are several.
-    pub fn complete_pod_name(
+    pub(crate) fn complete_pod_name(
         &self,
         history: &ClusterHistory<'_>,
     ) -> Result<Option<NamespacedName>, HistoryError> {

@@ -7,7 +7,7 @@ use schedscope_api::NamespacedName;
 use schedscope_api::autoscaling::GroupId;
 use schedscope_api::shell::ConnectionFlags;
 use serde_json::{Value, json};
-pub use totals::totals_document;
+pub(crate) use totals::totals_document;
 
 use super::{
     Availability, Certainty, DrainReport, Growth, Harm, PodEffect, Problem, ProblemCause, WhatIfReport, text,

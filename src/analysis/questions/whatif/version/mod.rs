@@ -8,12 +8,16 @@
 mod attribution;
 mod decision;
 mod error;
+mod json;
 mod query;
 mod rehearsal;
 mod report;
+mod text;
 mod timeline;
 
 pub use decision::{DecisionChange, ReleaseDecision};
 pub use error::VersionError;
+pub use json::document;
 pub use query::VersionQuery;
 pub use report::{PodRole, RejectedSetting, VersionFinding, VersionReport, VersionVerdict};
+pub use text::write;

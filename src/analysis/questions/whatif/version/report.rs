@@ -98,6 +98,11 @@ pub struct VersionReport {
 }
 
 impl VersionReport {
+    /// Returns whether the upgrade is safe, or `None` if that is inconclusive.
+    pub fn passes(&self) -> Option<bool> {
+        Checked::new(self.verdict() == VersionVerdict::Safe, &self.warnings).verdict()
+    }
+
     /// Returns the first verdict that applies, unless there is evidence against what it depends on.
     pub fn verdict(&self) -> VersionVerdict {
         let simulated = if !self.rejected.is_empty() {
