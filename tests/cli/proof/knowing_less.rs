@@ -72,14 +72,17 @@ fn a_forbidden_kind_turns_no_failure_into_a_pass() {
 fn a_damaged_or_skipped_file_turns_no_failure_into_a_pass() {
     for_all_clusters(Sweep::one_in(20), 2_000, |cluster, tally| {
         let failures = Failures::of(cluster, cluster.directory(), WHOLE);
-        for (index, (_, kind)) in kinds(cluster).into_iter().enumerate() {
+        for (index, (api_version, kind)) in kinds(cluster).into_iter().enumerate() {
             // Half of the objects of a kind remain, so that their absence does not give the loss away.
             let lost: Vec<&Value> = cluster.of_kind(kind).step_by(2).collect();
             let rest = cluster.objects.iter().filter(|it| !lost.contains(it));
             failures.dir.write(&format!("{kind}/cluster.yaml"), manifest(rest));
 
-            let (file, start) = [("more.yaml", "apiVersion: [v1\n---\n"), ("logs/all.yaml", "")][index % 2];
-            failures.dir.write(&format!("{kind}/{file}"), format!("{start}{}", manifest(lost)));
+            // One file is cut in its first object, and the other passes for the log of a container.
+            let cut = format!("apiVersion: {api_version}\nkind: {kind}\nmetadata: {{name: ");
+            let (file, text) =
+                if index % 2 == 0 { ("more.yaml", cut) } else { ("logs/all.yaml", manifest(lost)) };
+            failures.dir.write(&format!("{kind}/{file}"), text);
             failures.stay_with(&format!("-f {kind}"), tally);
         }
     });
