@@ -52,6 +52,8 @@ pub enum Limit {
     AdmissionPolicy(Str, WorkloadName),
     /// This validating webhook has not yet admitted a pod like that of this workload.
     AdmissionWebhook(Str, WorkloadName),
+    /// The input does not show the pods of this webhook, which fails closed.
+    WebhookEndpoints(Str),
     /// This mutating webhook fails open, and has no ready pod at some time while this workload gets a new one.
     SkippedWebhook(Str, WorkloadName),
     /// The first pods of this workload lack this container, which some others in their namespace get.
@@ -135,6 +137,7 @@ impl Limit {
             | Self::EvictionRate { .. }
             | Self::EvictionWebhook(_)
             | Self::EvictionWebhookRestarts(_)
+            | Self::WebhookEndpoints(_)
             | Self::LingeringTaint(_) => None,
             Self::AdmissionPolicy(_, workload)
             | Self::AdmissionWebhook(_, workload)
@@ -207,6 +210,10 @@ impl Display for Limit {
             Self::AdmissionWebhook(name, _) => {
                 format!("Webhook {name} is not called, and has admitted no such pod of {workload} yet.")
             }
+            Self::WebhookEndpoints(name) => format!(
+                "Webhook {name} has to admit pods, and the input lacks the Service that shows whether it keeps a ready \
+                 pod. Add the output of: kubectl get services -A -o yaml"
+            ),
             Self::SkippedWebhook(name, _) => format!(
                 "Webhook {name} loses all of its ready pods, and its failures are ignored. A new pod of {workload} may \
                  then lack what it adds, such as a sidecar. Move the webhook's pods first."

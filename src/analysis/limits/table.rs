@@ -103,6 +103,13 @@ impl LimitRow {
                 condition: "It selects a new pod, and is younger than those pods, or the new pod differs in its security \
                     context or in its access to the host",
             },
+            LimitKind::WebhookEndpoints => Self {
+                bearing: Worse,
+                summary: "a webhook may have no ready pod",
+                not_simulated: "The pods of a webhook whose Service the input lacks",
+                condition: "It fails closed and selects a pod that gets a node, and the change affects a pod of its \
+                    namespace, or listing Services has failed",
+            },
             LimitKind::SkippedWebhook => Self {
                 bearing: Unmeasured,
                 summary: "a webhook may be skipped for new pods",

@@ -382,7 +382,7 @@ impl<'a> Review<'a> {
         }
 
         for (pod, outcome) in &self.answer.pods {
-            if *outcome != StatedOutcome::Unchanged && self.is_new_in_changing_workload(pod) {
+            if *outcome != StatedOutcome::Unchanged && self.is_from_unknown_template(pod) {
                 needs.insert(Unwatched::Workloads);
             }
             if matches!(outcome, StatedOutcome::Scheduled | StatedOutcome::Counted) {
@@ -399,13 +399,24 @@ impl<'a> Review<'a> {
         needs
     }
 
-    fn is_new_in_changing_workload(&self, pod: &Pod) -> bool {
+    /// Whether a new pod copies a running one, although its workload is changing, or could not be listed and so may be.
+    fn is_from_unknown_template(&self, pod: &Pod) -> bool {
         let Some(owner) = pod.metadata.controller() else { return false };
+        if self.loaded.pods.get(&pod.key()).is_some_and(|old| old.uid() == pod.uid()) {
+            return false;
+        }
+
+        let sandbox = self.answer.sandbox;
         let id =
             (owner.kind.as_str().into(), NamespacedName::new(&*pod.metadata.namespace, owner.name.as_str()));
-
-        let is_new = self.loaded.pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid());
-        is_new && self.answer.sandbox.inventory().changing_controllers.contains(&id)
+        let is_unlisted = |owner: Owner<'_>| {
+            let Owner::Workload(it) = owner else { return false };
+            let coverage = sandbox.inventory().coverage(it.workload.kind_name());
+            it.origin == WorkloadOrigin::Inferred
+                && matches!(coverage, Coverage::Forbidden | Coverage::Unavailable)
+        };
+        sandbox.inventory().changing_controllers.contains(&id)
+            || sandbox.workloads().owners(pod).pop().is_some_and(is_unlisted)
     }
 
     /// Adds the doubts, except for those that another warning reports or explains.
@@ -541,8 +552,24 @@ impl<'a> Review<'a> {
 
     /// Returns the dependencies of a pod on kinds that are missing.
     fn gaps_of(&self, pod: &Pod) -> Vec<Gap> {
-        let dependencies = self.dependencies.of(pod, self.admission(pod)).into_iter();
-        let gaps = dependencies.filter_map(|dependency| {
+        let mut dependencies = self.dependencies.of(pod, self.admission(pod));
+
+        // A StatefulSet creates the claims that the input lacks, although the cluster may have them, and their volumes.
+        let claims = &self.answer.sandbox.api().objects().persistent_volume_claims;
+        let is_created =
+            |key| claims.contains_key(&key) && !self.loaded.persistent_volume_claims.contains_key(&key);
+        if claim_keys(pod).any(is_created) {
+            let kind = Kind::PersistentVolumeClaim;
+            dependencies.push(Dependency {
+                kind,
+                need: Need::Optional,
+                may_reject: true,
+                lifts: &[],
+                is_local: true,
+            });
+        }
+
+        let gaps = dependencies.into_iter().filter_map(|dependency| {
             let evidence = match &dependency.need {
                 // The simulation deleted the object.
                 Need::Object(key) if self.loaded.get(dependency.kind, key).is_some() => None,

@@ -1,5 +1,7 @@
 //! The clusters of the properties: the stored ones, and random ones that are nearly full.
 
+use std::path::Path;
+
 use schedscope_api::rng::Rng;
 use serde_json::{Value, json};
 
@@ -30,19 +32,21 @@ impl Cluster {
         let (first, last) = seeds.to_str().unwrap().split_once('-').unwrap();
         let generated = (first.parse().unwrap()..=last.parse().unwrap()).map(Generator::cluster);
 
-        let stored = stored_clusters().into_iter().map(|path| {
-            let documents: Vec<Value> =
-                serde_saphyr::from_multiple(&std::fs::read_to_string(&path).unwrap()).unwrap();
-            let items = |it: Value| match it["items"].as_array() {
-                Some(items) if !items.is_empty() => items.clone(),
-                _ => vec![it],
-            };
-            let objects = documents.into_iter().flat_map(items).filter(|it| it["kind"].is_string()).collect();
-            Self { name: path.parent().unwrap().display().to_string(), objects, releases: Vec::new() }
-        });
+        let stored = stored_clusters().into_iter().map(|path| Self::stored(&path));
         let wanted = std::env::var_os("SCHEDSCOPE_PROOF_CLUSTER").unwrap_or_default();
         let is_wanted = |it: &Self| it.name.contains(wanted.to_str().unwrap());
         generated.chain(stored).filter(|it| it.of_kind("Node").next().is_some() && is_wanted(it)).collect()
+    }
+
+    pub fn stored(path: &Path) -> Self {
+        let documents: Vec<Value> =
+            serde_saphyr::from_multiple(&std::fs::read_to_string(path).unwrap()).unwrap();
+        let items = |it: Value| match it["items"].as_array() {
+            Some(items) if !items.is_empty() => items.clone(),
+            _ => vec![it],
+        };
+        let objects = documents.into_iter().flat_map(items).filter(|it| it["kind"].is_string()).collect();
+        Self { name: path.parent().unwrap().display().to_string(), objects, releases: Vec::new() }
     }
 
     /// Returns a directory with `cluster.yaml` and the releases.

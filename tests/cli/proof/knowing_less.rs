@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::clusters::{Cluster, manifest};
 use super::{Tally, for_all_clusters};
-use crate::cli::same_answer::record;
+use crate::cli::same_answer::{record, stored_clusters};
 use crate::cli::{TestDir, text};
 use crate::support::extender::{ExtenderServer, accept_all};
 use crate::support::sweep::Sweep;
@@ -44,24 +44,28 @@ fn kinds(cluster: &Cluster) -> BTreeSet<(&str, &str)> {
     all.filter(|(_, kind)| !kind.ends_with("List") && !["ClusterDump", "Node"].contains(kind)).collect()
 }
 
+/// Returns the dump of a cluster by a user who may not list a kind.
+fn forbidding(cluster: &Cluster, kind: &str) -> String {
+    let mut objects = Vec::from_iter(cluster.objects.iter().filter(|it| it["kind"] != kind).cloned());
+    let dumps = objects.iter_mut().filter_map(|it| it.get_mut("resources")?.as_array_mut());
+    dumps.for_each(|resources| resources.retain(|it| it["kind"] != kind));
+
+    let api_version = &cluster.of_kind(kind).next().unwrap()["apiVersion"];
+    let resource = format!("{}s", kind.to_lowercase());
+    let refusal =
+        json!({"apiVersion": api_version, "kind": kind, "resource": resource, "outcome": "Forbidden"});
+    objects.push(json!({"apiVersion": "schedscope.dev/v1", "kind": "ClusterDump", "resources": [refusal]}));
+    manifest(&objects)
+}
+
 #[test]
 #[ignore = "slow"]
 fn a_forbidden_kind_turns_no_failure_into_a_pass() {
     for_all_clusters(Sweep::one_in(20), 2_000, |cluster, tally| {
         let failures = Failures::of(cluster, cluster.directory(), WHOLE);
-        for (api_version, kind) in kinds(cluster) {
-            let mut objects = Vec::from_iter(cluster.objects.iter().filter(|it| it["kind"] != kind).cloned());
-            let dumps = objects.iter_mut().filter_map(|it| it.get_mut("resources")?.as_array_mut());
-            dumps.for_each(|resources| resources.retain(|it| it["kind"] != kind));
-
-            let resource = format!("{}s", kind.to_lowercase());
-            let refusal = json!({"apiVersion": api_version, "kind": kind, "resource": resource, "outcome": "Forbidden"});
-            objects.push(
-                json!({"apiVersion": "schedscope.dev/v1", "kind": "ClusterDump", "resources": [refusal]}),
-            );
-
+        for (_, kind) in kinds(cluster) {
             let file = format!("forbidden-{kind}.yaml");
-            failures.dir.write(&file, manifest(&objects));
+            failures.dir.write(&file, forbidding(cluster, kind));
             failures.stay_with(&format!("-f {file}"), tally);
         }
     });
@@ -149,4 +153,22 @@ fn an_omitted_extender_turns_no_failure_into_a_pass() {
             Failures::of(cluster, dir, &format!("{WHOLE} --config extender.json --allow-extenders"));
         failures.stay_with(&format!("{WHOLE} --config extender.json"), tally);
     });
+}
+
+#[test]
+fn the_kinds_behind_a_webhook_a_template_or_a_claim_are_needed_for_a_pass() {
+    let restart = "whatif rollout restart deploy/batch-system/batch-webhook";
+    for (name, kind, question) in [
+        ("binding-webhook-drain-passes", "Service", "whatif drain gpu-1"),
+        ("binding-webhook-blocks-itself", "MutatingWebhookConfiguration", restart),
+        ("two-local-volumes-on-one-node", "PersistentVolumeClaim", "whatif drain worker-1"),
+        ("stateful-set-with-larger-template", "StatefulSet", "whatif drain n1"),
+    ] {
+        let path = stored_clusters().into_iter().find(|it| it.parent().unwrap().ends_with(name)).unwrap();
+        let cluster = Cluster::stored(&path);
+        let dir = cluster.directory();
+        dir.write("forbidden.yaml", forbidding(&cluster, kind));
+
+        assert_eq!([WHOLE, "-f forbidden.yaml"].map(|source| ask(&dir, question, source)), [1, 3], "{name}");
+    }
 }

@@ -413,6 +413,8 @@ impl Comparison<'_> {
             let outcome = match (from, &to) {
                 (Some(None), Some(_)) if !is_restricted && take_one(&mut more_bound) => PodOutcome::Scheduled,
                 (None, Some(_)) if !is_restricted && take_one(&mut more_bound) => PodOutcome::Added,
+                // It stands in for a Pending pod that gets a node without the change, and the rollout depends on it.
+                (None, Some(_)) if self.has_rollout(workload) => PodOutcome::Added,
                 (Some(Some(_)) | None, None) if take_one(&mut more_pending) => match from {
                     _ if self.is_foreign(pod) => PodOutcome::NotEvaluated,
                     Some(_) if self.gets_no_volume(&pod.key()) => continue,

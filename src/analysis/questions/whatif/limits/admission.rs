@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schedscope_api::Kind;
+use schedscope_api::inventory::Coverage;
 use schedscope_api::objects::Pod;
 use schedscope_api::webhooks::{PodRequest, PodWebhook};
 use schedscope_sandbox::store::node_state::is_serving;
@@ -25,6 +27,9 @@ pub(super) fn limits(run: FinishedRun<'_>) -> Vec<Limit> {
         .collect();
 
     let mut limits = Vec::from_iter(webhooks(run).filter_map(|webhook| for_evictions(run, webhook)));
+    limits.extend(
+        webhooks(run).filter(|it| may_not_answer(run, it)).map(|it| Limit::WebhookEndpoints(it.name.clone())),
+    );
     for (workload, pod) in created {
         limits.extend(policies::untried(run, workload, pod, last_admitted(run, workload).as_deref()));
         limits.extend(skipped_webhooks(run, workload, pod));
@@ -59,6 +64,23 @@ fn for_evictions(run: FinishedRun<'_>, webhook: &Arc<PodWebhook>) -> Option<Limi
 
     // A policy engine receives every request, and its rules are about the objects that are stored.
     (!webhook.is_for_all_resources).then(|| Limit::EvictionWebhook(webhook.name.clone()))
+}
+
+/// Whether a webhook has to admit a pod, and the simulation cannot see that it has none to answer.
+fn may_not_answer(run: FinishedRun<'_>, webhook: &PodWebhook) -> bool {
+    let Some(service) = webhook.service.as_ref().filter(|_| !webhook.fails_open) else { return false };
+    let objects = run.end.api().objects();
+
+    let may_be_down = match run.start.inventory().coverage(Kind::Service.as_str()) {
+        Coverage::Forbidden | Coverage::Unavailable => true,
+        coverage if *coverage == Coverage::Present || coverage.is_complete_in(&service.namespace) => false,
+        _ => run.report.pods.iter().any(|it| it.pod.namespace == service.namespace),
+    };
+    let is_called = |pod: &Arc<Pod>| {
+        webhook.intercepts(PodRequest::Binding, pod, objects)
+            || run.is_new(pod) && webhook.intercepts(PodRequest::Creation, pod, objects)
+    };
+    may_be_down && run.placed_pods().any(is_called)
 }
 
 /// Returns the newest pod of a workload, or of its namespace if the workload has none.
