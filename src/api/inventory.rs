@@ -548,6 +548,13 @@ impl Inventory {
         events.filter(|event| event.uid.is_empty() || event.uid == object.uid)
     }
 
+    /// Returns whether objects of the kind with this name were skipped or cut off when the input was loaded.
+    pub fn has_lost(&self, kind: &str) -> bool {
+        let is_truncated =
+            self.truncated_kinds.contains_key(kind) && *self.coverage(kind) != Coverage::Listed;
+        is_truncated || self.skipped_objects.iter().any(|skipped| *skipped.kind == *kind)
+    }
+
     /// Returns the coverage of the kind with this name.
     pub fn coverage(&self, kind: &str) -> &Coverage {
         match self.kinds.get(kind) {

@@ -399,7 +399,7 @@ impl<'a> Review<'a> {
         needs
     }
 
-    /// Whether a new pod copies a running one, although its workload is changing, or could not be listed and so may be.
+    /// Whether a new pod copies a running one, although its workload is changing, or could not be read and so may be.
     fn is_from_unknown_template(&self, pod: &Pod) -> bool {
         let Some(owner) = pod.metadata.controller() else { return false };
         if self.loaded.pods.get(&pod.key()).is_some_and(|old| old.uid() == pod.uid()) {
@@ -409,14 +409,15 @@ impl<'a> Review<'a> {
         let sandbox = self.answer.sandbox;
         let id =
             (owner.kind.as_str().into(), NamespacedName::new(&*pod.metadata.namespace, owner.name.as_str()));
-        let is_unlisted = |owner: Owner<'_>| {
+        let is_unread = |owner: Owner<'_>| {
             let Owner::Workload(it) = owner else { return false };
-            let coverage = sandbox.inventory().coverage(it.workload.kind_name());
-            it.origin == WorkloadOrigin::Inferred
-                && matches!(coverage, Coverage::Forbidden | Coverage::Unavailable)
+            let kind = it.workload.kind_name();
+            let has_failed =
+                matches!(sandbox.inventory().coverage(kind), Coverage::Forbidden | Coverage::Unavailable);
+            it.origin == WorkloadOrigin::Inferred && (has_failed || sandbox.inventory().has_lost(kind))
         };
         sandbox.inventory().changing_controllers.contains(&id)
-            || sandbox.workloads().owners(pod).pop().is_some_and(is_unlisted)
+            || sandbox.workloads().owners(pod).pop().is_some_and(is_unread)
     }
 
     /// Adds the doubts, except for those that another warning reports or explains.

@@ -112,6 +112,7 @@ impl Unwatched {
                 Coverage::NotRead => UnreadReason::NotRead,
                 Coverage::Forbidden => UnreadReason::Forbidden,
                 Coverage::Unavailable => UnreadReason::Unavailable,
+                _ if inventory.has_lost(kind) => UnreadReason::Damaged,
                 Coverage::Absent | Coverage::Present | Coverage::Listed | Coverage::Namespaces(_) => {
                     return None;
                 }
@@ -121,12 +122,14 @@ impl Unwatched {
     }
 }
 
-/// The values of [`Coverage`] that leave a kind unknown.
+/// Why a kind is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum UnreadReason {
     NotRead,
     Forbidden,
     Unavailable,
+    /// Some of its objects are invalid or cut off.
+    Damaged,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -154,6 +157,7 @@ impl Unread {
             UnreadReason::NotRead => WarningCode::KindNotRead,
             UnreadReason::Forbidden => WarningCode::KindForbidden,
             UnreadReason::Unavailable => WarningCode::KindUnavailable,
+            UnreadReason::Damaged => WarningCode::ObjectsSkipped,
         }
     }
 
@@ -162,6 +166,7 @@ impl Unread {
             UnreadReason::NotRead => "not read",
             UnreadReason::Forbidden => "forbidden",
             UnreadReason::Unavailable => "unavailable",
+            UnreadReason::Damaged => "skipped",
         };
         format!("{} {state}", self.list(|row| row.name))
     }
@@ -172,6 +177,7 @@ impl Unread {
             UnreadReason::NotRead => format!("{names} are not watched or recorded"),
             UnreadReason::Forbidden => format!("listing {names} is forbidden"),
             UnreadReason::Unavailable => format!("listing {names} failed"),
+            UnreadReason::Damaged => format!("some of its {names} are invalid or cut off"),
         };
         format!("The input is incomplete: {clause}. They show {}.", self.list(|row| row.decides))
     }
@@ -186,6 +192,7 @@ impl Unread {
             UnreadReason::Unavailable => {
                 format!("Try again, or add the output of: kubectl get {} -A -o yaml", resources.join(","))
             }
+            UnreadReason::Damaged => "Correct the input; --strict prints each error.".to_owned(),
         }
     }
 

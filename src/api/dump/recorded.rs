@@ -46,10 +46,7 @@ pub fn dump_of_state(
 
 /// Returns whether objects of a kind were skipped or cut off when the input was loaded. Those of no known kind count as pods.
 fn has_lost_objects(inventory: &Inventory, kind: Kind) -> bool {
-    let is_of_kind = |name: &str| name == kind.as_str() || name.is_empty() && kind == Kind::Pod;
-    let is_truncated = inventory.truncated_kinds.contains_key(kind.as_str())
-        && *inventory.coverage(kind.as_str()) != Coverage::Listed;
-    is_truncated || inventory.skipped_objects.iter().any(|skipped| is_of_kind(&skipped.kind))
+    inventory.has_lost(kind.as_str()) || kind == Kind::Pod && inventory.has_lost("")
 }
 
 fn outcome_of(coverage: &Coverage) -> Option<ListOutcome> {

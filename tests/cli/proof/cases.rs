@@ -331,3 +331,15 @@ fn a_new_pod_gets_the_labels_that_admission_has_added_to_the_running_ones() {
         assert_eq!(done.code, code, "{done:?}");
     }
 }
+
+#[test]
+fn a_release_is_inconclusive_if_a_file_is_cut_in_an_object_that_admission_reads() {
+    for (kind, code) in [("LimitRange", 3), ("ConfigMap", 0)] {
+        let dir = TestDir::new();
+        dir.write("dump/cluster.yaml", read("quota-on-replica-sets", "cluster.yaml"));
+        dir.write("dump/more.yaml", format!("apiVersion: v1\nkind: {kind}\nmetadata: {{name: "));
+
+        let done = dir.run(&["whatif", "scale", "deploy/web", "2", "-n", "shop", "-f", "dump"]);
+        assert_eq!(done.code, code, "{kind}: {done:?}");
+    }
+}
