@@ -501,9 +501,10 @@ impl Plain {
         is_complete: impl Fn(&SessionView) -> bool,
     ) -> Result<Option<ExitReason>, TuiError> {
         let mut last_printed = None;
-        let deadline = tokio::time::Instant::now() + REPLY_TIMEOUT;
+        let mut deadline = tokio::time::Instant::now() + REPLY_TIMEOUT;
         while self.is_alive && !is_complete(&self.session.view()) {
             let job = self.session.job();
+            let had_job = job.is_some();
             tokio::select! {
                 biased;
                 signal = self.signals.next() => if let Some(reason) = self.handle_signal(signal).await? {
@@ -519,6 +520,11 @@ impl Plain {
                     print("No response yet: the session is still busy.")?;
                     break;
                 }
+            }
+
+            // A job ends before the view with its result is published, so its time must not count.
+            if had_job {
+                deadline = tokio::time::Instant::now() + REPLY_TIMEOUT;
             }
             if let Some(line) = self.session.job().and_then(|job| progress(&job, &mut last_printed)) {
                 print(&line)?;
