@@ -1,6 +1,6 @@
 //! A session as the source of an explanation.
 
-use schedscope_analysis::explain::{ExplainError, HistoryRole, Outlook, RecordedCycle, Source};
+use schedscope_analysis::explain::{ExplainError, HistoryRole, RecordedCycle, Source, SourcePosition};
 use schedscope_api::objects::Pod;
 use schedscope_debugger::Debugger;
 use schedscope_debugger::decision::{RecordedDecision, find_decision, find_simulated_decision};
@@ -14,12 +14,12 @@ pub(super) struct SessionSource<'a>(pub &'a Debugger);
 impl Source for SessionSource<'_> {
     type Error = ExplainError;
 
-    fn outlook(&self) -> Outlook {
+    fn position(&self) -> SourcePosition {
         let position = self.0.position();
         let is_real = !self.0.target().scheduler().observed_periods().is_empty();
         let is_final = position.is_recorded && !position.is_past();
 
-        Outlook {
+        SourcePosition {
             time: (!is_final).then(|| self.0.target().now()),
             history: if is_real || position.is_recorded {
                 HistoryRole::Events

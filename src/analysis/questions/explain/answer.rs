@@ -12,7 +12,7 @@ use super::history::{
     explain_workload,
 };
 use super::query::{ExplainQuery, ExplainReport};
-use super::source::{HistoryRole, Outlook, Source};
+use super::source::{HistoryRole, Source, SourcePosition};
 use crate::cluster::ClusterState;
 use crate::past::Past;
 use crate::placement::PlacementReport;
@@ -76,7 +76,7 @@ pub fn explain_name<S: Source>(
     }
 
     // The index of a recording answers without a replay.
-    if search.outlook.needs_replay
+    if search.position.needs_replay
         && let Some(Decision { pod, report }) = search.by_full_name(name)?
     {
         return Ok(ExplainAnswer::of_history(report, Some(pod)));
@@ -127,7 +127,7 @@ struct Decision {
 /// The search for a subject in the history of a source.
 struct Search<'a, 'h, S> {
     source: &'a S,
-    outlook: Outlook,
+    position: SourcePosition,
     history: Option<ClusterHistory<'h>>,
     options: &'a ExplainOptions,
     /// The name of a pod for which the history is known to have no answer.
@@ -136,18 +136,18 @@ struct Search<'a, 'h, S> {
 
 impl<'a, 'h, S: Source> Search<'a, 'h, S> {
     fn new(source: &'a S, history: Option<ClusterHistory<'h>>, options: &'a ExplainOptions) -> Self {
-        Self { source, outlook: source.outlook(), history, options, searched: None }
+        Self { source, position: source.position(), history, options, searched: None }
     }
 
     fn history_for(&mut self, role: HistoryRole) -> Option<&mut ClusterHistory<'h>> {
-        self.history.as_mut().filter(|_| self.outlook.history >= role)
+        if self.position.history >= role { self.history.as_mut() } else { None }
     }
 
     fn query(&self, namespace: Option<&str>, name: &str) -> HistoryQuery {
         HistoryQuery {
             namespace: namespace.map(str::to_owned),
             name: name.to_owned(),
-            at: self.outlook.time,
+            at: self.position.time,
             since: self.options.since,
             against: self.options.against.clone(),
         }
@@ -286,7 +286,7 @@ impl<'a, 'h, S: Source> Search<'a, 'h, S> {
 /// Returns the namespace and the name of a pod. `A/B` can also be a workload, which it is if `A` is a built-in kind.
 fn as_pod(name: &SubjectName) -> Option<(Option<&str>, &str)> {
     let is_workload = name.as_workload().is_some_and(|(_, kind, _)| workload_kind(kind).is_some());
-    name.as_pod().filter(|_| !is_workload)
+    if is_workload { None } else { name.as_pod() }
 }
 
 /// Returns whether `prefix` is the start of the name of a single pod, and more than the name of its controller.

@@ -39,5 +39,5 @@ pub use missing_pods::MissingPodsReport;
 pub use model::*;
 pub use next::NextQuestion;
 pub use query::{ExplainQuery, ExplainReport, PresentReport};
-pub use source::{ExplainError, HistoryRole, Outlook, Source};
+pub use source::{ExplainError, HistoryRole, Source, SourcePosition};
 pub use summary::{CauseReport, DecidingReport, FunnelReport, Summary};

@@ -27,15 +27,17 @@ impl<'a> NextQuestion<'a> {
             _ if explanation.is_hypothetical => Self::FixSubject(pod),
             _ => Self::FixPod(pod),
         };
+
         match report {
             ExplainReport::Present(present) if cause.is_some() => present.pod.as_deref().map(about_cause),
-            ExplainReport::Present(present) => {
-                present.pod.as_deref().filter(|_| is_misplaced).map(Self::FixSubject)
+            ExplainReport::Present(present) if is_misplaced => present.pod.as_deref().map(Self::FixSubject),
+            ExplainReport::Past(past)
+                if past.pending.is_some() && (cause.is_some() || past.is_inconclusive) =>
+            {
+                past.pending.as_deref().map(about_cause)
             }
-            ExplainReport::Past(past) => {
-                let pending = past.pending.as_deref().filter(|_| cause.is_some() || past.is_inconclusive);
-                pending.map(about_cause).or(past.bound.as_deref().filter(|_| is_misplaced).map(Self::FixPod))
-            }
+            ExplainReport::Past(past) if is_misplaced => past.bound.as_deref().map(Self::FixPod),
+            ExplainReport::Present(_) | ExplainReport::Past(_) => None,
         }
     }
 }

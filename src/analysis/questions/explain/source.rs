@@ -15,7 +15,7 @@ pub trait Source {
     type Error: From<HistoryError> + From<SubjectError>;
 
     /// Returns the position, and what the history can answer there.
-    fn outlook(&self) -> Outlook;
+    fn position(&self) -> SourcePosition;
 
     /// Returns the cluster at the position, without predictions.
     ///
@@ -51,7 +51,7 @@ pub enum ExplainError {
 
 /// The position of a [`Source`], and what its history can answer there.
 #[derive(Clone, Copy, Debug)]
-pub struct Outlook {
+pub struct SourcePosition {
     /// The time of the position, or `None` at the end of a recording, where the last attempt of a pod is its result.
     pub time: Option<Time>,
     /// What the history is good for.

@@ -128,7 +128,7 @@ fn of_name(
 
     if !answer.is_in_history {
         answer.notices.iter().for_each(|notice| print_notice(&notice.to_string()));
-        if source.outlook().history > HistoryRole::Background && args.target.whole_recording().is_some() {
+        if source.position().history > HistoryRole::Background && args.target.whole_recording().is_some() {
             print_notice(&format!(
                 "the recording has no decision for {}: using the state at its end",
                 name.text

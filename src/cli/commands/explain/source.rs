@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 
-use schedscope_analysis::explain::{HistoryRole, Outlook, RecordedCycle, Source};
+use schedscope_analysis::explain::{HistoryRole, RecordedCycle, Source, SourcePosition};
 use schedscope_analysis::subject::SubjectName;
 use schedscope_debugger::{Debugger, PositionSpec};
 use schedscope_reconstruction::{PodEvent, PodHistory};
@@ -18,7 +18,7 @@ pub(super) struct FlagSource<'a> {
     args: &'a AnalysisArgs,
     program: &'a Program,
     recording: Option<&'a RecordedPosition>,
-    outlook: Outlook,
+    position: SourcePosition,
     /// The recording at its position, if it took a replay to find the time of that.
     pub replay: Option<Debugger>,
     pub loaded: OnceCell<&'static AnalysisTarget>,
@@ -31,16 +31,20 @@ impl<'a> FlagSource<'a> {
         name: &SubjectName,
         program: &'a Program,
     ) -> anyhow::Result<Self> {
-        let mut outlook = Outlook { time: None, history: HistoryRole::Background, needs_replay: true };
+        let mut position =
+            SourcePosition { time: None, history: HistoryRole::Background, needs_replay: true };
         let mut replay = None;
 
-        if let Some(recording) = recording.filter(|it| is_as_recorded(args, it, name)) {
+        if let Some(recording) = recording
+            && is_as_recorded(args, recording, name)
+        {
             replay = recording.time.is_none().then(|| recording.replay(program)).transpose()?;
-            let time = recording.time.or_else(|| Some(replay.as_ref()?.target().now()));
-            outlook.time = time.filter(|_| recording.position != PositionSpec::End);
-            outlook.history = HistoryRole::Events;
+            if recording.position != PositionSpec::End {
+                position.time = recording.time.or_else(|| Some(replay.as_ref()?.target().now()));
+            }
+            position.history = HistoryRole::Events;
         }
-        Ok(Self { args, program, recording, outlook, replay, loaded: OnceCell::new() })
+        Ok(Self { args, program, recording, position, replay, loaded: OnceCell::new() })
     }
 }
 
@@ -55,8 +59,8 @@ fn is_as_recorded(args: &AnalysisArgs, recording: &RecordedPosition, name: &Subj
 impl Source for FlagSource<'_> {
     type Error = anyhow::Error;
 
-    fn outlook(&self) -> Outlook {
-        self.outlook
+    fn position(&self) -> SourcePosition {
+        self.position
     }
 
     fn state(&self) -> anyhow::Result<Sandbox> {
