@@ -261,7 +261,19 @@ impl Decoding {
         }
 
         layout.apply_to(&mut loaded, &report.skipped);
+        name_lost_kinds(&mut loaded.inventory.skipped_objects);
         Ok(LoadedInput { loaded, sources, released: None, files: Some(report) })
+    }
+}
+
+/// Gives the losses of a file the kind that it is named for, if the scheduler reads that. They then count only for the answers
+/// that depend on the kind.
+fn name_lost_kinds(skipped: &mut [SkippedObject]) {
+    for object in skipped.iter_mut().filter(|it| it.kind.is_empty()) {
+        let named = kind_of_manifest(&object.file);
+        if let Some(kind) = Kind::ALL.iter().find(|kind| Some(kind.as_str()) == named) {
+            object.kind = kind.as_str().into();
+        }
     }
 }
 

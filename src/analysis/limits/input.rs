@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use schedscope_api::Kind;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 
@@ -29,14 +28,6 @@ pub(crate) fn of_placing<'a>(
 
 /// Returns the limits of an answer which depends on all objects.
 pub(crate) fn of_objects(inventory: &Inventory) -> impl Iterator<Item = Limit> {
-    // The gaps of a list that the scheduler reads are known, and count only for the answers that depend on its kind.
-    let is_known_list = |file: &String| {
-        Kind::ALL.iter().any(|kind| inventory.truncated_kinds.get(kind.as_str()) == Some(file))
-    };
-
     let unreadable = inventory.skipped_objects.iter().filter(|object| object.kind.is_empty());
-    unreadable
-        .map(|object| object.file.clone())
-        .filter(move |file| !is_known_list(file))
-        .map(Limit::SkippedFile)
+    unreadable.map(|object| Limit::SkippedFile(object.file.clone()))
 }

@@ -87,10 +87,34 @@ pub(super) fn read(text: &str, options: ReadOptions<'_>) -> Vec<Document> {
         documents.append(&mut parsed.documents);
     }
 
+    if may_be_cut(text, &documents, options)
+        && let Some(last) = documents.last_mut()
+    {
+        last.items.push(Item::Cut);
+    }
+
     for (position, document) in documents.iter_mut().enumerate() {
         document.number = position + 1;
     }
     documents
+}
+
+/// Returns whether a source may break off before objects of other kinds than the problem in its last document names.
+fn may_be_cut(text: &str, documents: &[Document], options: ReadOptions<'_>) -> bool {
+    let is_only = documents.len() == 1;
+    // YAML in block style is often still valid after a cut, but then an object is not.
+    let ends_abruptly = !text.ends_with(['\n', '}', ']']);
+
+    match documents.last().and_then(|document| document.items.last()) {
+        Some(Item::Foreign(_)) => ends_abruptly && !is_only,
+        Some(Item::Invalid(problem) | Item::InvalidControllerObject(problem)) => {
+            let is_of_one_kind = is_only && (problem.is_in_typed_list || options.default_type.is_some());
+            let is_complete = problem.is_too_deep || problem.is_unsupported;
+            let is_broken = (problem.is_syntax || ends_abruptly) && !is_complete;
+            is_broken && !is_of_one_kind && !problem.kind.is_empty()
+        }
+        _ => false,
+    }
 }
 
 /// The result of parsing one part of a source.
@@ -286,15 +310,27 @@ impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
     /// Returns the problem for a syntax error, and the complete items before it.
     fn salvage(
         &mut self,
-        Syntax { reason, offset }: Syntax,
+        Syntax { reason, offset, is_too_deep }: Syntax,
         items: Items<'a>,
     ) -> (DocumentProblem, Document) {
         let truncated = self.truncated_kind(&items);
         let head = self.head.partial();
-        let declared = text_at(head, 0, &["kind"]).map(|kind| kind.strip_suffix("List").unwrap_or(kind));
+        let declared = text_at(head, 0, &["kind"]);
+        let item_kind = declared.and_then(|kind| kind.strip_suffix("List"));
         let hinted = self.options.default_type.map(|hint| hint.kind.as_str());
-        let kind = declared.filter(|kind| !kind.is_empty()).or(hinted).unwrap_or_default().into();
-        let problem = DocumentProblem { kind, is_syntax: true, ..DocumentProblem::new(reason, offset) };
+        let problem = DocumentProblem {
+            kind: item_kind
+                .or(declared)
+                .filter(|kind| !kind.is_empty())
+                .or(hinted)
+                .unwrap_or_default()
+                .into(),
+            is_syntax: true,
+            is_too_deep,
+            is_in_typed_list: item_kind.is_some(),
+            ..DocumentProblem::new(reason, offset)
+        };
+
         // A tenant can cause the error in a custom resource, by nesting values too deeply.
         if may_be_single_object(&self.head.nodes, 0) {
             return (problem, Document::default());

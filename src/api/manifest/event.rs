@@ -45,11 +45,13 @@ pub struct Syntax {
     pub reason: String,
     /// Byte offset in the source.
     pub offset: usize,
+    /// Whether values are nested beyond the limit, in a source that may be valid.
+    pub is_too_deep: bool,
 }
 
 impl Syntax {
     pub(super) fn new(reason: impl Into<String>, offset: usize) -> Self {
-        Self { reason: reason.into(), offset }
+        Self { reason: reason.into(), offset, is_too_deep: false }
     }
 }
 

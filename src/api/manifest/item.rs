@@ -148,6 +148,8 @@ pub(super) enum Item {
     InvalidControllerObject(Box<DocumentProblem>),
     /// A value or text that is not a Kubernetes object.
     Foreign(Box<DocumentProblem>),
+    /// The source breaks off, and objects of any kind may have followed.
+    Cut,
     /// A duplicate key of which the last value is used.
     DuplicateKey(Box<DocumentProblem>),
     /// The fields for which an API server would refuse the preceding object, with its kind and key.
@@ -390,6 +392,10 @@ pub(super) struct DocumentProblem {
     pub offset: usize,
     /// Whether the rest of the document is lost.
     pub is_syntax: bool,
+    /// Whether the syntax error is the limit on nesting, which a tenant can reach in a custom resource.
+    pub is_too_deep: bool,
+    /// Whether the syntax error is in a list such as a `PodList`.
+    pub is_in_typed_list: bool,
     /// Whether a cluster has served the object in a version that is not read. The user cannot correct that.
     pub is_unsupported: bool,
 }

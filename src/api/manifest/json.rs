@@ -211,7 +211,7 @@ impl<'a> Json<'a> {
 
     #[cold]
     fn error<T>(&self, reason: impl Into<String>) -> Result<T, Syntax> {
-        Err(Syntax { reason: reason.into(), offset: self.base + self.at })
+        Err(Syntax::new(reason, self.base + self.at))
     }
 
     /// Returns a syntax error that names the `expected` token.

@@ -388,6 +388,10 @@ impl Loader {
             Item::Truncated(kind) => {
                 inventory.truncated_kinds.insert(kind, file.clone());
             }
+            Item::Cut => {
+                let lost = SkippedObject { kind: Str::default(), key: None, file: file.clone() };
+                inventory.skipped_objects.push(lost);
+            }
             Item::Autoscaler(mut autoscaler) => {
                 // The target of one that is applied has the replicas of the cluster, which only a sandbox has.
                 autoscaler.is_initial &= !context.file.is_applied;

@@ -49,7 +49,8 @@ impl Dialect {
             Self::Verbatim => 200,
         };
         if depth >= max {
-            return Err(Syntax::new(format!("values are nested deeper than {max} levels"), offset));
+            let reason = format!("values are nested deeper than {max} levels");
+            return Err(Syntax { reason, offset, is_too_deep: true });
         }
         Ok(())
     }

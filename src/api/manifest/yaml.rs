@@ -3,7 +3,7 @@
 //! As in kubectl, a tagged scalar is a string unless the tag names another scalar type of the core schema.
 //! Tags on mappings and lists are ignored.
 
-use granit_parser::{Event as Granit, Parser, ScalarStyle, ScanError, StrInput, Tag};
+use granit_parser::{ErrorKind, Event as Granit, Parser, ScalarStyle, ScanError, StrInput, Tag};
 
 use super::event::{Event, Events, Syntax, Token};
 use super::tree::MAX_DEPTH;
@@ -30,7 +30,8 @@ impl<'a> Yaml<'a> {
 
     fn syntax(&self, error: &ScanError) -> Syntax {
         let offset = error.marker().byte_offset().unwrap_or(self.len).min(self.len);
-        Syntax { reason: error.info(), offset: self.base + offset }
+        let is_too_deep = matches!(error.kind(), ErrorKind::RecursionLimitExceeded);
+        Syntax { reason: error.info(), offset: self.base + offset, is_too_deep }
     }
 }
 

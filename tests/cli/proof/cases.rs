@@ -333,13 +333,23 @@ fn a_new_pod_gets_the_labels_that_admission_has_added_to_the_running_ones() {
 }
 
 #[test]
-fn a_release_is_inconclusive_if_a_file_is_cut_in_an_object_that_admission_reads() {
-    for (kind, code) in [("LimitRange", 3), ("ConfigMap", 0)] {
+fn a_release_is_inconclusive_if_a_file_is_cut_before_objects_that_admission_may_read() {
+    let cut = |kind| format!("apiVersion: v1\nkind: {kind}\nmetadata: {{name: ");
+    let followed =
+        |kind| format!("{}\n---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: last}}}}\n", cut(kind));
+    let too_deep = format!(
+        "apiVersion: example.com/v1\nkind: Note\nmetadata: {{name: a}}\nspec:\n{}a\n",
+        "- ".repeat(300)
+    );
+
+    for (text, code) in
+        [(cut("ConfigMap"), 3), (followed("LimitRange"), 3), (followed("ConfigMap"), 0), (too_deep, 0)]
+    {
         let dir = TestDir::new();
         dir.write("dump/cluster.yaml", read("quota-on-replica-sets", "cluster.yaml"));
-        dir.write("dump/more.yaml", format!("apiVersion: v1\nkind: {kind}\nmetadata: {{name: "));
+        dir.write("dump/more.yaml", &text);
 
         let done = dir.run(&["whatif", "scale", "deploy/web", "2", "-n", "shop", "-f", "dump"]);
-        assert_eq!(done.code, code, "{kind}: {done:?}");
+        assert_eq!(done.code, code, "{text}: {done:?}");
     }
 }

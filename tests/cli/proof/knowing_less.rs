@@ -94,6 +94,29 @@ fn a_damaged_or_skipped_file_turns_no_failure_into_a_pass() {
 
 #[test]
 #[ignore = "slow"]
+fn a_file_of_several_kinds_that_is_cut_turns_no_failure_into_a_pass() {
+    for_all_clusters(Sweep::one_in(20), 2_000, |cluster, tally| {
+        let failures = Failures::of(cluster, cluster.directory(), WHOLE);
+        for (index, (_, kind)) in kinds(cluster).into_iter().enumerate() {
+            // The file is cut in an object of a harmless kind, after which came half of the objects of this one.
+            let lost: Vec<&Value> = cluster.of_kind(kind).step_by(2).collect();
+            let rest = Vec::from_iter(cluster.objects.iter().filter(|it| !lost.contains(it)));
+            let items = String::from_iter(rest.iter().map(|it| format!("{it},")));
+
+            let text = match index % 4 {
+                0 => manifest(rest) + "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ",
+                1 => manifest(rest) + "apiVersion: v1\nkind: Service\nmetadata:\n  na",
+                2 => manifest(rest) + r#"{"apiVersion": "v1", "kind": "ServiceList", "items": [{"meta"#,
+                _ => format!(r#"{{"apiVersion": "v1", "items": [{items}{{"kind": "CSIDriver", "meta"#),
+            };
+            failures.dir.write(&format!("{kind}/all.yaml"), text);
+            failures.stay_with(&format!("-f {kind}"), tally);
+        }
+    });
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_dump_or_a_recording_turns_no_failure_into_a_pass() {
     for_all_clusters(Sweep::one_in(10), 600, |cluster, tally| {
         let failures = Failures::of(cluster, cluster.directory(), WHOLE);

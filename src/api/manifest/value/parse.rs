@@ -79,7 +79,7 @@ impl Document {
     fn from_tree(nodes: &[tree::Node<'_>], is_json: bool) -> Result<Self, Syntax> {
         let mut converter = Converter { nodes, is_json, problems: BTreeMap::new() };
         let root = converter.node(0, 0)?;
-        let problems = converter.problems.into_iter().map(|(offset, reason)| Syntax { reason, offset });
+        let problems = converter.problems.into_iter().map(|(offset, reason)| Syntax::new(reason, offset));
         Ok(Self { root, is_json, problems: problems.collect(), second: None })
     }
 }
