@@ -242,8 +242,8 @@ impl Display for Limit {
                 "{workload} sets spec.priority to {priority}, which an API server refuses. Set only priorityClassName."
             ),
             Self::ObjectQuota(quota, resource) => format!(
-                "ResourceQuota {quota} has no room for the {resource} of the manifest, unless they exist already. Check \
-                 that with kubectl apply --dry-run=server."
+                "ResourceQuota {quota} has no room for the {resource} of the change, unless they exist already or others \
+                 are deleted first. Check its usage with kubectl describe quota."
             ),
             Self::InferredContainer(_, name) => format!(
                 "The input has only the pods of {workload}. If admission adds the container {name}, the template lacks \

@@ -100,8 +100,7 @@ impl LimitRow {
                 bearing: Worse,
                 summary: "a webhook may deny pods",
                 not_simulated: "The answer of a validating webhook for new pods or bindings",
-                condition: "It selects a new pod, and is younger than those pods, or the new pod differs in its security \
-                    context or in its access to the host",
+                condition: "It selects a new pod, and is younger than those pods, or the new pod differs from them",
             },
             LimitKind::WebhookEndpoints => Self {
                 bearing: Worse,
@@ -149,8 +148,10 @@ impl LimitRow {
             LimitKind::ObjectQuota => Self {
                 bearing: Worse,
                 summary: "a quota may reject an object",
-                not_simulated: "A ResourceQuota on the number of other objects than pods, claims and workloads",
-                condition: "It lacks room for the objects of a manifest that the input does not have",
+                not_simulated: "A ResourceQuota on the number of other objects than pods, PersistentVolumeClaims and workloads, \
+                    or on devices",
+                condition: "It lacks room for the objects of a manifest that the input does not have, or for the ResourceClaims \
+                    of new pods",
             },
             LimitKind::InferredContainer => Self {
                 bearing: Worse,

@@ -77,12 +77,13 @@ impl Warnings {
         self.iter().filter(|warning| warning.severity == Severity::Inconclusive)
     }
 
-    /// Whether the answer would be inconclusive even if its source had read every kind.
+    /// Whether the answer would be inconclusive even if its source had read every kind, and webhooks admitted any pod.
     pub(crate) fn has_contrary_evidence(&self) -> bool {
         self.iter().any(|it| {
             let is_unread = matches!(
                 it.subject,
-                WarningSubject::Unread(_) | WarningSubject::Limit(Limit::InferredContainer(..))
+                WarningSubject::Unread(_)
+                    | WarningSubject::Limit(Limit::InferredContainer(..) | Limit::AdmissionWebhook(..))
             );
             it.severity == Severity::Inconclusive && !is_unread
         })

@@ -301,17 +301,59 @@ fn a_full_quota_on_objects_that_are_not_simulated_makes_a_release_inconclusive()
 }
 
 #[test]
-fn a_validating_webhook_is_in_doubt_for_a_release_that_asks_for_more_privileges() {
+fn a_full_quota_on_devices_makes_a_pass_with_new_claims_inconclusive() {
+    let devices = "
+{apiVersion: resource.k8s.io/v1, kind: DeviceClass, metadata: {name: gpu}}
+---
+{apiVersion: resource.k8s.io/v1, kind: ResourceSlice, metadata: {name: a}, spec: {driver: gpu.example.com, nodeName: a,
+ pool: {name: a, generation: 1, resourceSliceCount: 1}, devices: [{name: gpu-0}, {name: gpu-1}]}}
+---
+{apiVersion: resource.k8s.io/v1, kind: ResourceClaimTemplate, metadata: {name: two, namespace: shop},
+ spec: {spec: {devices: {requests: [{name: gpu, exactly: {deviceClassName: gpu, count: 2}}]}}}}
+";
+    let release = web_release("resourceClaims: [{name: gpu, resourceClaimTemplateName: two}], ");
+
+    // Each quota has a usage of 1.
+    for (resource, hard, code) in [
+        ("gpu.deviceclass.resource.k8s.io/devices", 2, 3),
+        ("gpu.deviceclass.resource.k8s.io/devices", 3, 0),
+        ("nic.deviceclass.resource.k8s.io/devices", 1, 0),
+        ("count/resourceclaims.resource.k8s.io", 1, 3),
+        ("count/resourceclaims.resource.k8s.io", 2, 0),
+    ] {
+        let limit = format!("hard: {{{resource}: '{hard}'}}");
+        let quota = [("hard: {count/replicasets.apps: '1'}", &*limit), ("count/replicasets.apps", resource)];
+        let done = ask_about_web("whatif add release.yaml", &quota, devices, &release);
+        assert_eq!(done.code, code, "{limit}: {done:?}");
+    }
+}
+
+#[test]
+fn a_validating_webhook_is_in_doubt_if_the_new_pods_differ_from_those_that_it_has_admitted() {
     let webhook = format!(
         "{{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {{name: engine, {OLD}}}, \
          webhooks: [{{name: engine.example.com, clientConfig: {{url: 'https://example.com'}}, \
          rules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}}]}}]}}"
     );
+    let with_old_image = |pod_spec| web_release(pod_spec).replace("app:2", "app:1");
+    let ask = |question, release: &str| {
+        ask_about_web(question, &[("count/replicasets.apps", "secrets")], &webhook, release)
+    };
 
-    for (pod_spec, code) in [("", 0), ("hostNetwork: true, ", 3), ("securityContext: {runAsUser: 0}, ", 3)] {
-        let without_quota = [("count/replicasets.apps", "secrets")];
-        let done = ask_about_web("whatif add release.yaml", &without_quota, &webhook, &web_release(pod_spec));
-        assert_eq!(done.code, code, "{pod_spec}: {done:?}");
+    for release in [
+        web_release(""),
+        with_old_image("hostNetwork: true, "),
+        with_old_image("securityContext: {runAsUser: 0}, "),
+        with_old_image("tolerations: [{operator: Exists}], "),
+    ] {
+        let done = ask("whatif add release.yaml", &release);
+        assert_eq!(done.code, 3, "{release}: {done:?}");
+    }
+    for question in
+        ["whatif add release.yaml", "whatif rollout restart deploy/web", "whatif scale deploy/web 2"]
+    {
+        let done = ask(question, &with_old_image(""));
+        assert_eq!(done.code, 0, "{question}: {done:?}");
     }
 }
 

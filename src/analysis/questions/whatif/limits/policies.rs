@@ -20,9 +20,9 @@ const POLICY_DELAY: Duration = Duration::from_secs(1);
 const ENCLOSING_FIELDS: [&str; 4] = ["metadata", "spec", "containers", "initContainers"];
 /// The fields of a template that only its digest covers, and that policies often read.
 const UNSTORED_FIELDS: [&str; 5] = ["args", "command", "env", "envFrom", "volumeMounts"];
-/// What a webhook reads is unknown. These are the fields of the Pod Security Standards, which policy engines enforce.
-const GUARDED_FIELDS: [&str; 6] =
-    ["securityContext", "hostIPC", "hostNetwork", "hostPID", "hostPath", "hostPort"];
+/// What a webhook reads is unknown, so any change to a template counts. Without two templates, the pods of a workload differ in
+/// harmless ways, and only these fields do: those of the Pod Security Standards, and others that policy engines restrict.
+const GUARDED_FIELDS: &str = "securityContext hostIPC hostNetwork hostPID hostPath hostPort image tolerations priorityClassName nodeSelector";
 
 /// Returns the policies and webhooks that select a new pod of `workload`, and have not admitted one like it. `admitted` is
 /// the newest pod of the workload, or else of its namespace.
@@ -46,11 +46,15 @@ pub(super) fn untried(
     let mut limits =
         Vec::from_iter(policies.map(|it| Limit::AdmissionPolicy(it.name.clone(), workload.clone())));
 
+    let differs = || match run.definitions(workload) {
+        Some(_) => !changed.is_empty(),
+        None => GUARDED_FIELDS.split(' ').any(|field| changed.contains(field)),
+    };
     let is_called = |webhook: &PodWebhook| {
         [PodRequest::Creation, PodRequest::Binding].iter().any(|it| webhook.intercepts(*it, pod, objects))
     };
     for webhook in inventory.pod_webhooks.values().flatten().filter(|it| !it.is_mutating() && is_called(it)) {
-        if admitted_at < webhook.created || GUARDED_FIELDS.iter().any(|field| changed.contains(*field)) {
+        if admitted_at < webhook.created || differs() {
             limits.push(Limit::AdmissionWebhook(webhook.name.clone(), workload.clone()));
         }
     }
