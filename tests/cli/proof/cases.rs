@@ -395,3 +395,12 @@ fn a_release_is_inconclusive_if_a_file_is_cut_before_objects_that_admission_may_
         assert_eq!(done.code, code, "{text}: {done:?}");
     }
 }
+
+#[test]
+fn the_path_of_a_release_may_have_spaces() {
+    let cluster = read("quota-on-replica-sets", "cluster.yaml");
+    let dir = TestDir::with(&[("cluster.yaml", &cluster), ("next release.yaml", &web_release(""))]);
+
+    let done = dir.run(&["whatif", "add", "next release.yaml", "-n", "shop", "-f", "cluster.yaml"]);
+    expect_text(&done, "STALLS");
+}

@@ -60,10 +60,14 @@ fn after_help() -> String {
     text
 }
 
+/// With `--` or quoting, one argument may contain several words. The path of a file is one word.
+fn words_of(argument: &str) -> Vec<&str> {
+    if Path::new(argument).exists() { vec![argument] } else { argument.split_whitespace().collect() }
+}
+
 /// Runs the what-if simulation, prints the report and returns the exit code.
 pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
-    // With `--` or quoting, one argument may contain several words.
-    let words: Vec<&str> = args.words.iter().flat_map(|word| word.split_whitespace()).collect();
+    let words: Vec<&str> = args.words.iter().flat_map(|argument| words_of(argument)).collect();
     let flags = args.flags.words();
     match words.as_slice() {
         ["version", version] if flags.is_empty() => {
