@@ -30,6 +30,13 @@ impl LoadSummary {
     /// Summarizes a cluster. The file counts are 0.
     pub fn new(source: Str, objects: &ObjectStore, inventory: &Inventory) -> Self {
         let pods = || objects.pods.values().filter(|pod| !pod.is_terminal());
+
+        // What follows the object in which a file breaks off is the same damage.
+        let mut skipped = Vec::from_iter(&inventory.skipped_objects);
+        skipped.dedup_by(|next, first| {
+            next.file == first.file && next.kind.is_empty() && !first.kind.is_empty()
+        });
+
         Self {
             source,
             nodes: objects.nodes.len(),
@@ -38,7 +45,7 @@ impl LoadSummary {
             version: inventory.version,
             files: 0,
             skipped_files: 0,
-            invalid_objects: inventory.skipped_objects.len(),
+            invalid_objects: skipped.len(),
         }
     }
 }

@@ -54,7 +54,9 @@ pub(super) fn read(text: &str, options: ReadOptions<'_>) -> Vec<Document> {
     }
 
     let mut documents = Vec::new();
-    for (base, part) in split(text) {
+    let parts = split(text);
+    let last_part = parts.last().map_or("", |(_, part)| part);
+    for (base, part) in parts {
         if options.budget.check().is_err() {
             break;
         }
@@ -87,7 +89,7 @@ pub(super) fn read(text: &str, options: ReadOptions<'_>) -> Vec<Document> {
         documents.append(&mut parsed.documents);
     }
 
-    if may_be_cut(text, &documents, options)
+    if may_be_cut(last_part, &documents, options)
         && let Some(last) = documents.last_mut()
     {
         last.items.push(Item::Cut);
@@ -100,18 +102,18 @@ pub(super) fn read(text: &str, options: ReadOptions<'_>) -> Vec<Document> {
 }
 
 /// Returns whether a source may break off before objects of other kinds than the problem in its last document names.
-fn may_be_cut(text: &str, documents: &[Document], options: ReadOptions<'_>) -> bool {
+fn may_be_cut(last_part: &str, documents: &[Document], options: ReadOptions<'_>) -> bool {
     let is_only = documents.len() == 1;
-    // YAML in block style is often still valid after a cut, but then an object is not.
-    let ends_abruptly = !text.ends_with(['\n', '}', ']']);
+    // YAML in block style is often still valid after a cut, but its last object is not.
+    let ends_abruptly = !last_part.ends_with(['\n', '}', ']']);
 
     match documents.last().and_then(|document| document.items.last()) {
-        Some(Item::Foreign(_)) => ends_abruptly && !is_only,
+        Some(Item::Foreign(_)) => !is_only && (ends_abruptly || has_key(last_part, "apiVersion")),
         Some(Item::Invalid(problem) | Item::InvalidControllerObject(problem)) => {
+            let is_whole = problem.is_too_deep || problem.is_unsupported;
+            let is_broken = problem.is_syntax || ends_abruptly || !is_only && problem.key.is_none();
             let is_of_one_kind = is_only && (problem.is_in_typed_list || options.default_type.is_some());
-            let is_complete = problem.is_too_deep || problem.is_unsupported;
-            let is_broken = (problem.is_syntax || ends_abruptly) && !is_complete;
-            is_broken && !is_of_one_kind && !problem.kind.is_empty()
+            is_broken && !is_whole && !is_of_one_kind && !problem.kind.is_empty()
         }
         _ => false,
     }

@@ -393,6 +393,7 @@ fn a_release_is_inconclusive_if_a_file_is_cut_before_objects_that_admission_may_
 
         let done = dir.run(&["whatif", "scale", "deploy/web", "2", "-n", "shop", "-f", "dump"]);
         assert_eq!(done.code, code, "{text}: {done:?}");
+        assert!(done.stderr.contains("1 invalid object,"), "{text}: {done:?}");
     }
 }
 

@@ -103,10 +103,12 @@ fn a_file_of_several_kinds_that_is_cut_turns_no_failure_into_a_pass() {
             let rest = Vec::from_iter(cluster.objects.iter().filter(|it| !lost.contains(it)));
             let items = String::from_iter(rest.iter().map(|it| format!("{it},")));
 
-            let text = match index % 4 {
+            let text = match (index + cluster.objects.len()) % 6 {
                 0 => manifest(rest) + "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ",
                 1 => manifest(rest) + "apiVersion: v1\nkind: Service\nmetadata:\n  na",
                 2 => manifest(rest) + r#"{"apiVersion": "v1", "kind": "ServiceList", "items": [{"meta"#,
+                3 => manifest(rest) + "apiVersion: v1\nkind: Service\n",
+                4 => manifest(rest) + "apiVersion: v1\n",
                 _ => format!(r#"{{"apiVersion": "v1", "items": [{items}{{"kind": "CSIDriver", "meta"#),
             };
             failures.dir.write(&format!("{kind}/all.yaml"), text);
