@@ -152,7 +152,7 @@ impl<'a> Answer<'a> {
         let placed: Vec<&Pod> = placed.map(|(pod, _)| &**pod).collect();
 
         let mut limits = input::of_placing(inventory, placed.iter().copied());
-        if self.has(Aspect::AllPods) || !placed.is_empty() {
+        if self.has(Aspect::AllPods) || self.has(Aspect::Workloads) || !placed.is_empty() {
             limits.extend(input::of_objects(inventory));
         }
         limits

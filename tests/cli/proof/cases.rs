@@ -398,6 +398,18 @@ fn a_release_is_inconclusive_if_a_file_is_cut_before_objects_that_admission_may_
 }
 
 #[test]
+fn a_workload_is_not_known_to_be_fine_if_a_cut_file_may_hide_its_other_pods() {
+    let cluster = read("quota-on-replica-sets", "cluster.yaml");
+    let cut = format!("{cluster}---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: ");
+    let dir = TestDir::with(&[("whole/all.yaml", &cluster), ("cut/all.yaml", &cut)]);
+
+    for command in ["explain", "fix"] {
+        let codes = ["whole", "cut"].map(|it| dir.run(&[command, "deploy/web", "-n", "shop", "-f", it]).code);
+        assert_eq!(codes, [0, 3], "{command}");
+    }
+}
+
+#[test]
 fn the_path_of_a_release_may_have_spaces() {
     let cluster = read("quota-on-replica-sets", "cluster.yaml");
     let dir = TestDir::with(&[("cluster.yaml", &cluster), ("next release.yaml", &web_release(""))]);
