@@ -181,6 +181,15 @@ fn an_audit_fails_if_a_drain_fails_in_some_orders() {
 }
 
 #[test]
+fn a_node_is_not_removable_if_a_check_then_fails_in_some_orders() {
+    for command in ["audit", "audit --exhaustive"] {
+        let done = run("removal-passes-by-luck", &format!("{command} -f @cluster.yaml -o json"), "");
+        let report: Value = serde_json::from_str(&done.stdout).unwrap();
+        assert_eq!(report["removal"]["order"], json!(["n3"]), "{command}");
+    }
+}
+
+#[test]
 fn explain_names_the_node_that_remains_after_the_pods_ahead() {
     expect("explain-names-another-node", "explain second", 0, "would be placed on n2");
 }

@@ -64,8 +64,7 @@ impl<'a> KnownProblems<'a> {
         runner: &Runner,
     ) -> Result<Option<Regression>, Canceled> {
         let has_passed = before.problems.is_empty();
-        let sampling =
-            if has_passed && runner.sampling == Sampling::All { Sampling::All } else { Sampling::Once };
+        let sampling = if has_passed { runner.sampling } else { Sampling::Once };
         let (Check { disruption, mut problems, .. }, _) =
             runner.check(cluster, &before.disruption, sampling)?;
 

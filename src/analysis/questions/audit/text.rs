@@ -133,10 +133,6 @@ pub fn notes(report: &AuditReport) -> Vec<String> {
         (!waiting.is_empty() && !report.findings.is_empty(), &*waiting),
         (!limits.is_empty(), &*of_limits),
         (
-            report.checks.iter().any(|check| check.runs.total == 1 && check.problems.is_empty()),
-            "A check that passes its first run is not repeated in other orders. audit --exhaustive repeats all.",
-        ),
-        (
             report
                 .checks
                 .iter()
