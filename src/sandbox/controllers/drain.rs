@@ -55,6 +55,10 @@ struct Drain {
 
 impl Controller for Drainer {
     fn observe(&mut self, cx: &mut ControllerContext<'_>, event: &WatchEvent) {
+        if self.budgets.observe(cx, event) {
+            cx.queue.insert(Item::Drains);
+        }
+
         let may_unblock = matches!(event.object(), Object::Pod(_) | Object::PodDisruptionBudget(_));
         for drain in self.drains.values_mut() {
             drain.is_blocked &= !may_unblock;

@@ -190,6 +190,11 @@ fn a_node_is_not_removable_if_a_check_then_fails_in_some_orders() {
 }
 
 #[test]
+fn preemption_spares_a_pod_whose_budget_the_change_has_exhausted() {
+    expect("outage-exhausts-a-budget", "whatif down a", 1, "UNSAFE: rs/db in shop has no ready pod");
+}
+
+#[test]
 fn explain_names_the_node_that_remains_after_the_pods_ahead() {
     expect("explain-names-another-node", "explain second", 0, "would be placed on n2");
 }

@@ -304,7 +304,7 @@ fn expected_scale(cx: &ControllerContext<'_>, pods: &[Arc<Pod>]) -> Result<i32, 
     Ok(scales.values().sum())
 }
 
-/// Stands in for the disruption controller during a drain in a sandbox without the optional controllers.
+/// Stands in for the disruption controller during a drain or a prediction in a sandbox without the optional controllers.
 ///
 /// A budget starts from the status that it was loaded with, and its allowed disruptions follow the number of healthy pods.
 #[derive(Clone, Debug, Default)]
@@ -314,6 +314,8 @@ pub(crate) struct BudgetEstimator {
     baselines: BTreeMap<NamespacedName, Baseline>,
     /// The pods at the last update.
     counted: PodTable,
+    /// The pods that have become healthy or unhealthy since the last update.
+    changed: Vec<Arc<Pod>>,
 }
 
 /// The state of a budget when it was loaded or last computed.
@@ -336,15 +338,35 @@ impl BudgetEstimator {
         self.baselines.retain(|key, _| budgets.get(key).is_some_and(|budget| !is_edited(cx, budget)));
     }
 
-    /// Recomputes the status of the budgets that cover any of `pods`.
+    /// Returns whether a watch event calls for an update. Preemption reads the budgets too, so they follow every pod.
+    pub(crate) fn observe(&mut self, cx: &ControllerContext<'_>, event: &WatchEvent) -> bool {
+        let Object::Pod(pod) = event.object() else { return false };
+        if cx.has_manager || cx.api.prediction.is_none() || cx.api.objects().pod_disruption_budgets.is_empty()
+        {
+            return false;
+        }
+
+        let is_changed = match event {
+            WatchEvent::Modified { old: Object::Pod(old), .. } => {
+                is_healthy(cx.api, old) != is_healthy(cx.api, pod)
+            }
+            _ => is_healthy(cx.api, pod),
+        };
+        self.changed.extend(is_changed.then(|| Arc::clone(pod)));
+        is_changed
+    }
+
+    /// Recomputes the status of the budgets that cover any of `pods`, or a pod whose health has changed.
     pub(crate) fn update(&mut self, cx: &mut ControllerContext<'_>, pods: &[Arc<Pod>]) {
         let api: &SandboxApi = cx.api;
+        let changed = std::mem::take(&mut self.changed);
         if api.objects().pod_disruption_budgets.is_empty() {
             return self.baselines.clear();
         }
 
         let budgets: BTreeMap<NamespacedName, Arc<PodDisruptionBudget>> = pods
             .iter()
+            .chain(&changed)
             .flat_map(|pod| covering(api, &pod.metadata.namespace, &pod.metadata.labels))
             .map(|budget| (budget.metadata.key(), Arc::clone(budget)))
             .collect();
