@@ -1,4 +1,4 @@
-//! Decodes pods and nodes so that they share their equal parts.
+//! Decodes pods, ReplicaSets and nodes so that they share their equal parts.
 //!
 //! The pods of one template differ in little more than their names. A field whose source was decoded before gets
 //! the earlier result, which saves both the time to decode it and its memory. The source is compared instead of
@@ -14,8 +14,8 @@ use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 use super::decode::{DecodeError, Decoder};
 use super::tree::{Node, Value, entries, get, get_all, get_path, items, text};
 use crate::objects::{
-    Affinity, Container, ContainerStatus, Labels, OwnerReference, Pod, PodStatus, ResourceList,
-    SecurityContext, Toleration, TopologySpreadConstraint, Volume,
+    Affinity, Container, ContainerStatus, LabelSelector, Labels, ObjectMeta, OwnerReference, Pod, PodStatus,
+    ResourceList, SecurityContext, Toleration, TopologySpreadConstraint, Volume,
 };
 use crate::workloads::PodTemplate;
 use crate::{Kind, Object, Shared, Str};
@@ -65,7 +65,10 @@ impl Interner {
         }
 
         let mut object = Object::deserialize_kind(kind, Decoder::new(nodes, root))?;
-        if let Object::Node(node) = &mut object {
+        if let Object::ReplicaSet(set) = &mut object {
+            let set = Arc::make_mut(set);
+            self.share_replica_set(nodes, root, &mut set.metadata, set.spec.selector.as_mut());
+        } else if let Object::Node(node) = &mut object {
             let node = Arc::make_mut(node);
             node.metadata.labels = self.strings.labels(&node.metadata.labels);
             node.metadata.name = self.strings.get(&node.metadata.name);
@@ -87,6 +90,34 @@ impl Interner {
             }
         }
         Ok(object)
+    }
+
+    /// Makes the ReplicaSet at `root` share its labels, owners and selector. Each is decoded twice, for the scheduler and for
+    /// its controller, and a Deployment keeps ten old ones.
+    pub(super) fn share_replica_set(
+        &mut self,
+        nodes: &[Node<'_>],
+        root: usize,
+        metadata: &mut ObjectMeta,
+        selector: Option<&mut LabelSelector>,
+    ) {
+        let at = |path: &[&str]| get_path(nodes, root, path);
+        metadata.namespace = self.strings.get(&metadata.namespace);
+        if let Some(owners) = self.owners.decode(nodes, at(&["metadata", "ownerReferences"]), &[]) {
+            Shared::share_if_equal(&mut metadata.owner_references, &owners);
+        }
+
+        let mut share = |labels: &mut Labels, path: &[&str]| {
+            let mut finish = |labels: Labels| self.strings.labels(&labels);
+            if let Some(shared) = self.labels.decode_with(nodes, at(path), &[], &mut finish) {
+                Shared::share_if_equal(labels, &shared);
+            }
+        };
+        share(&mut metadata.labels, &["metadata", "labels"]);
+        share(&mut metadata.annotations, &["metadata", "annotations"]);
+        if let Some(selector) = selector {
+            share(&mut selector.match_labels, &["spec", "selector", "matchLabels"]);
+        }
     }
 
     /// Makes a template that was decoded from the value at `root` share its fields with its pods.

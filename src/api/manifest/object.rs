@@ -19,7 +19,7 @@ use crate::dump::{
 use crate::names::default_prefix;
 use crate::objects::ObjectMeta;
 use crate::template_digest::{RECORDED_FIELD, TemplateDigest};
-use crate::workloads::{ControllerObject, ControllerObjectKind, WorkloadKind};
+use crate::workloads::{ControllerObject, ControllerObjectKind, Workload, WorkloadKind, WorkloadSpec};
 use crate::{Kind, NamespacedName, Object, Str};
 
 /// The value tree of an object to decode, with its list context.
@@ -645,6 +645,15 @@ impl<'t> ObjectReader<'t, '_> {
             && let Ok(template) = serde_json::Value::deserialize(Decoder::new(self.nodes, at))
         {
             self.options.interner.borrow_mut().share_template(self.nodes, at, workload.template_mut());
+            if let Workload { metadata, spec: WorkloadSpec::ReplicaSet(spec), .. } = &mut **workload {
+                self.options.interner.borrow_mut().share_replica_set(
+                    self.nodes,
+                    root,
+                    metadata,
+                    spec.selector.as_mut(),
+                );
+            }
+
             let is_stored = !workload.metadata.resource_version.is_empty();
             workload.template_digest =
                 TemplateDigest::read(&template, is_stored, self.text(root, &[RECORDED_FIELD]));
