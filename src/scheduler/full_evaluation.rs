@@ -132,6 +132,7 @@ impl Scheduler {
         let mut evaluator = Evaluator::new(framework, handle, Arc::clone(&trace.pod_info));
         evaluator.pre_filter();
         let evaluations = evaluator.nodes(0..scheduler.shared.snapshot.list().len(), on_progress)?;
+        self.shared.states.keep_caches_of(&scheduler.shared.states);
         let n_feasible = evaluations.iter().filter(|evaluation| evaluation.rejections.is_empty()).count();
 
         let (nodes, scores) = match node {

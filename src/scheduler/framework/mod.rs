@@ -63,7 +63,7 @@ pub use filter_batch::FilterBatch;
 pub use filter_evidence::{Demand, FilterEvidence};
 pub use handle::{Handle, HandleRequest, NoNominations, PodNominator, TieBreak};
 pub use label_bits::LabelBits;
-pub use node_info::{HostPort, HostPortInfo, ImageStateSummary, NodeInfo, host_ports};
+pub use node_info::{HostPort, HostPortInfo, ImageStateSummary, NodeInfo, PodsVersion, host_ports};
 pub use node_list::NodeList;
 pub use node_set::NodeSet;
 pub use plugin::{

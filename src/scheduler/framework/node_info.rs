@@ -55,6 +55,17 @@ struct Pods {
     claims: BTreeMap<NamespacedName, i32>,
 }
 
+/// The pods that a node had at some time, for a cache of what is derived from them.
+#[derive(Clone, Debug, PartialEq)]
+pub struct PodsVersion(Arc<Pods>);
+
+impl PodsVersion {
+    /// Returns whether the node has had no change of its pods since. This takes constant time.
+    pub fn is_current_for(&self, node: &NodeInfo) -> bool {
+        Arc::ptr_eq(&self.0, &node.pods)
+    }
+}
+
 impl Clone for Pods {
     /// Leaves room for one more pod, because adding one is the usual reason for a copy.
     fn clone(&self) -> Self {
@@ -130,6 +141,11 @@ impl NodeInfo {
     /// into the gap.
     pub fn pods(&self) -> &[Arc<PodInfo>] {
         &self.pods.list
+    }
+
+    /// Returns the current version of [`Self::pods`].
+    pub fn pods_version(&self) -> PodsVersion {
+        PodsVersion(Arc::clone(&self.pods))
     }
 
     /// Returns the number of pods, as one of the totals that [`PodDependence::Totals`](super::PodDependence) names.

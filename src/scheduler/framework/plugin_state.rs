@@ -30,6 +30,9 @@ pub enum QueueUpdate {
 
 /// A plugin's persistent state.
 pub trait PluginState: Any + Clone + Send + Sync + fmt::Debug + Digestible {
+    /// Whether the state only saves work, so that a scheduler can keep what a dry run has added to it.
+    const IS_CACHE: bool = false;
+
     /// Returns the kinds of objects whose changes the state receives.
     fn kinds(&self) -> &'static [Kind] {
         &[]
@@ -97,6 +100,7 @@ struct RegisteredState {
     type_id: TypeId,
     /// The first plugin that added the state.
     plugin: &'static str,
+    is_cache: bool,
     state: Arc<dyn AnyState>,
 }
 
@@ -120,7 +124,12 @@ impl PluginStates {
         let entries = self.0.get_mut();
         let type_id = TypeId::of::<T>();
         if entries.iter().all(|entry| entry.type_id != type_id) {
-            entries.push(RegisteredState { type_id, plugin: "", state: Arc::new(state) });
+            entries.push(RegisteredState {
+                type_id,
+                plugin: "",
+                is_cache: T::IS_CACHE,
+                state: Arc::new(state),
+            });
         }
     }
 
@@ -128,6 +137,15 @@ impl PluginStates {
         let n_before = self.0.get_mut().len();
         plugin.add_states(self);
         self.0.get_mut().iter_mut().skip(n_before).for_each(|entry| entry.plugin = plugin.name());
+    }
+
+    /// Takes over the caches of a clone that has seen the same objects.
+    pub(crate) fn keep_caches_of(&self, clone: &Self) {
+        for (own, filled) in
+            self.0.borrow_mut().iter_mut().zip(clone.0.borrow().iter()).filter(|(it, _)| it.is_cache)
+        {
+            own.state = Arc::clone(&filled.state);
+        }
     }
 
     /// Saves all states, in order.

@@ -4,6 +4,8 @@
 //! node-allocatable devices (KEP-5517). No scheduling decision depends on limits; admission totals them with
 //! [`container_totals`].
 
+use std::sync::LazyLock;
+
 use crate::config::{Behavior, FeatureGates, Gate};
 use schedscope_api::objects::{
     ActualResources, Container, ContainerStatus, NodeAllocatableResourceClaimStatus, Pod, PodSpec,
@@ -68,7 +70,9 @@ impl RequestOptions {
 impl Default for RequestOptions {
     /// Returns the options for an assigned pod under the default gates.
     fn default() -> Self {
-        Self::from_gates(&FeatureGates::default())
+        static DEFAULT: LazyLock<RequestOptions> =
+            LazyLock::new(|| RequestOptions::from_gates(&FeatureGates::default()));
+        *DEFAULT
     }
 }
 

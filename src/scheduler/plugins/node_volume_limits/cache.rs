@@ -11,7 +11,7 @@ use rustc_hash::FxHashMap;
 use super::attachments::Attachments;
 use super::usage::{CountedVolume, Lookup, Migration, VolumeError, Volumes};
 use crate::framework::saved::{StateWriter, Value};
-use crate::framework::{NodeInfo, PluginState, PodInfo, QueueUpdate};
+use crate::framework::{NodeInfo, PluginState, PodsVersion, QueueUpdate};
 use crate::plugins::helper::{ephemeral, volumes};
 use schedscope_api::objects::{CSINode, Pod};
 use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, Str};
@@ -19,9 +19,8 @@ use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectSto
 /// A node's volume usage and limits, without the incoming pod.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct NodeUsage {
-    /// The pods from which the usage was computed. Holding them keeps their addresses from being reused, so
-    /// pointer comparison is safe.
-    pods: Vec<Arc<PodInfo>>,
+    /// The pods from which the usage was computed.
+    pods: PodsVersion,
     pub(super) csi_node: Option<Arc<CSINode>>,
     pub(super) migration: Migration,
     /// The volume limit of each driver. Drivers without a limit are omitted.
@@ -74,7 +73,7 @@ impl NodeUsage {
     ) -> Self {
         let csi_node = objects.csi_nodes.get(&NamespacedName::cluster(node.name().clone())).cloned();
         let mut usage = Self {
-            pods: node.pods().to_vec(),
+            pods: node.pods_version(),
             limits: csi_node.as_deref().map(limits).unwrap_or_default(),
             migration: Migration::of(csi_node.as_deref(), portworx_is_opt_in),
             csi_node,
@@ -115,12 +114,6 @@ impl NodeUsage {
         self.present = per_driver(used.values().chain(self.attached.values()));
         self.used = first_error.map_or(Ok(used), Err);
     }
-
-    fn is_current_for(&self, node: &NodeInfo) -> bool {
-        let pods = node.pods();
-        self.pods.len() == pods.len()
-            && self.pods.iter().zip(pods).all(|(cached, pod)| Arc::ptr_eq(cached, pod))
-    }
 }
 
 /// The state that the plugin keeps across scheduling cycles.
@@ -136,7 +129,7 @@ pub(super) struct UsageCache {
 impl UsageCache {
     /// Returns the cached usage of a node if it was computed for exactly the node's current pods.
     pub(super) fn get(&self, node: &NodeInfo) -> Option<Arc<NodeUsage>> {
-        self.by_node.get(node.name()).filter(|usage| usage.is_current_for(node)).cloned()
+        self.by_node.get(node.name()).filter(|usage| usage.pods.is_current_for(node)).cloned()
     }
 
     pub(super) fn insert(&mut self, name: &Str, usage: Arc<NodeUsage>) {
@@ -197,6 +190,8 @@ impl Digestible for UsageCache {
 }
 
 impl PluginState for UsageCache {
+    const IS_CACHE: bool = true;
+
     fn save(&self, _: &mut StateWriter) -> Option<Value> {
         Some(Value::Null)
     }

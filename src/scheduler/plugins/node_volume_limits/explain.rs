@@ -8,22 +8,18 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 
 use super::IncomingVolumes;
-use super::cache::{NodeUsage, UsageCache};
+use super::cache::NodeUsage;
 use super::usage::placeholder_claim;
-use crate::framework::{CycleState, NodeInfo};
+use crate::framework::CycleState;
 use schedscope_api::Str;
 
-/// The volume usage of the nodes that Filter evaluated.
+/// The volume usage of the nodes at the time of Filter.
 #[derive(Clone, Debug, Default)]
-pub(super) struct EvaluatedNodes(FxHashMap<Str, Arc<NodeUsage>>);
+pub(super) struct EvaluatedNodes(pub(super) FxHashMap<Str, Arc<NodeUsage>>);
 
 impl EvaluatedNodes {
     pub(super) fn n_nodes(&self) -> usize {
         self.0.len()
-    }
-
-    pub(super) fn of(cache: &UsageCache, nodes: &[Arc<NodeInfo>]) -> Self {
-        Self(nodes.iter().filter_map(|node| Some((node.name().clone(), cache.get(node)?))).collect())
     }
 }
 

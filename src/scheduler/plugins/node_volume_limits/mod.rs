@@ -169,9 +169,10 @@ impl FilterPlugin for NodeVolumeLimits {
         nodes: &[Arc<NodeInfo>],
     ) {
         if state.read::<IncomingVolumes>().is_some() {
-            let evaluated =
-                handle.state(|cache: &UsageCache| EvaluatedNodes::of(cache, nodes)).unwrap_or_default();
-            state.write(self.name(), evaluated);
+            let usage = |node: &Arc<NodeInfo>| {
+                (node.name().clone(), node_usage(handle, node, self.portworx_is_opt_in))
+            };
+            state.write(self.name(), EvaluatedNodes(nodes.iter().map(usage).collect()));
         }
     }
 }
@@ -213,9 +214,8 @@ impl NodeVolumeLimits {
             Err(error) => return Status::error(error),
         };
 
-        let new = per_driver(
-            incoming.iter().filter(|(name, _)| !used.contains_key(*name)).map(|(_, driver)| driver),
-        );
+        let limited = incoming.iter().filter(|(_, driver)| usage.limits.contains_key(*driver));
+        let new = per_driver(limited.filter(|(name, _)| !used.contains_key(*name)).map(|(_, driver)| driver));
         let is_exceeded = new.into_iter().any(|(driver, count)| {
             let present = usage.present.get(&driver).copied().unwrap_or_default();
             usage.limits.get(&driver).is_some_and(|limit| present + count > *limit)

@@ -126,6 +126,16 @@ pub(crate) fn evaluate_node(claims: &PodVolumeClaims, node: &Node) -> Result<Vol
     Ok(VolumeEvaluation { reasons: conflicts.into_iter().flatten().map(Conflict::reason).collect(), volumes })
 }
 
+/// Returns whether [`evaluate_node`] reads nothing of the node, because no claim has a volume or can get one anywhere.
+pub(crate) fn is_same_on_all_nodes(claims: &PodVolumeClaims) -> bool {
+    let has_no_source = |delayed: &DelayedClaim| {
+        delayed.selected_node.is_none()
+            && delayed.candidates.as_ref().is_ok_and(|candidates| candidates.n_volumes() == 0)
+            && matches!(delayed.provisioning, Provisioning::NotSupported)
+    };
+    claims.bound.is_empty() && !claims.delayed.is_empty() && claims.delayed.iter().all(has_no_source)
+}
+
 fn bound_conflict(
     claims: &PodVolumeClaims,
     bound: &BoundClaim,

@@ -40,7 +40,7 @@ pub use self::scoring::ClassUse;
 
 pub use self::wait::{VolumeWait, volume_wait};
 
-use self::binder::{PodVolumes, VolumeEvaluation, evaluate_node};
+use self::binder::{PodVolumes, VolumeEvaluation, evaluate_node, is_same_on_all_nodes};
 use self::claims::{PodVolumeClaims, are_all_bound, usable_claims};
 use self::error::{BindError, VolumeError};
 use self::pre_bind::{Checker, PreBindAction, PreBindStage};
@@ -51,8 +51,8 @@ use crate::config::plugin_args::VolumeBindingArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value, saved_struct};
 use crate::framework::{
-    ClusterEventWithHint, Code, CycleState, EnqueueExtensions, ExplainPlugin, FilterPlugin, Handle,
-    HandleRequest, NodeInfo, NodeList, Plugin, PluginStates, PodDependence, PodInfo, PreBindPlugin,
+    ClusterEventWithHint, Code, CycleState, EnqueueExtensions, ExplainPlugin, FilterBatch, FilterPlugin,
+    Handle, HandleRequest, NodeInfo, NodeList, Plugin, PluginStates, PodDependence, PodInfo, PreBindPlugin,
     PreBindPreFlightResult, PreBindProgress, PreFilterPlugin, PreFilterResult, PreScorePlugin, Reason,
     ReasonCode, ReservePlugin, SavePlugin, ScorePlugin, SignFragment, SignPlugin, Status,
 };
@@ -271,6 +271,22 @@ impl FilterPlugin for VolumeBinding {
                 Status::SUCCESS
             }
             Ok(evaluation) => Status::with_reasons(Code::UnschedulableAndUnresolvable, evaluation.reasons),
+        }
+    }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
+        let claims = state.read::<StateData>().and_then(|data| data.claims.as_ref());
+        if !state.is_in_post_filter && claims.is_some_and(|claims| is_same_on_all_nodes(claims)) {
+            batch.filter_by_membership(&[], filter);
+        } else {
+            batch.filter_each(filter);
         }
     }
 
