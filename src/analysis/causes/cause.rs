@@ -703,8 +703,8 @@ pub struct Shortage {
     pub total_free: i64,
     /// The part of the pod that requests the most.
     pub requester: Requester,
-    /// The workloads that request the resource, largest first. For cpu and memory, only those on the 200 nodes
-    /// with the most free are counted.
+    /// The workloads that request the resource, largest first. Empty unless it is an extended resource, or there is only
+    /// one node.
     pub holders: Vec<Holder>,
     /// The number of other eligible nodes that cannot hold the request even if they are drained.
     pub n_too_small: usize,

@@ -257,7 +257,7 @@ pub(super) fn daemon_overhead(pod: &Pod, node: &NodeInfo, resource: &str) -> i64
     }
     let amounts = node.pods().iter().map(|other| (other, amount_of(&other.resources.requests, resource)));
     amounts
-        .filter(|(other, amount)| *amount > 0 && is_daemon(&other.pod))
+        .filter(|(other, amount)| *amount > 0 && other.is_daemon)
         .fold(0, |sum, it| sum.saturating_add(it.1))
 }
 
@@ -265,15 +265,11 @@ pub(super) fn daemon_overhead(pod: &Pod, node: &NodeInfo, resource: &str) -> i64
 fn daemon_overhead_exceeds(pod: &Pod, node: &NodeInfo, resource: &str, limit: i64) -> bool {
     // DaemonSet pods start with their node, so a few of the last pods usually show that the rest is within the limit.
     let mut rest = amount_of(node.requested(), resource);
-    let is_within_limit = node.pods().iter().rev().filter(|other| !is_daemon(&other.pod)).any(|other| {
+    let is_within_limit = node.pods().iter().rev().filter(|other| !other.is_daemon).any(|other| {
         rest = rest.saturating_sub(amount_of(&other.resources.requests, resource));
         rest <= limit
     });
     !is_within_limit && daemon_overhead(pod, node, resource) > limit
-}
-
-fn is_daemon(pod: &Pod) -> bool {
-    pod.metadata.controller().is_some_and(|it| matches!(&*it.kind, "DaemonSet" | "Node"))
 }
 
 /// Returns the node that the DaemonSet controller has created a pod for.

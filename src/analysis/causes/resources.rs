@@ -16,9 +16,6 @@ use super::labels::nearest;
 use super::obstacle::daemon_overhead;
 use crate::wording::amount_of;
 
-/// Maximum number of nodes whose pods are listed as holders of cpu or memory, which nearly every pod requests.
-const MAX_HOLDER_NODES: usize = 200;
-
 /// Containers that admission webhooks inject. They identify a sidecar if the input lacks the pod's template.
 const INJECTED: [&str; 8] = [
     "istio-proxy",
@@ -123,8 +120,9 @@ pub(super) fn shortage(
         nodes.iter().filter_map(|node| Some((node, node.shortage(resource)?))).collect();
     by_free.sort_by_key(|(_, demand)| Reverse(free(demand)));
 
-    let n_listed = if matches!(&**resource, CPU | MEMORY) { MAX_HOLDER_NODES } else { usize::MAX };
-    let pods = by_free.iter().take(n_listed).flat_map(|(node, _)| node.info.pods());
+    // Nearly every pod requests cpu and memory, so their holders on many nodes would say nothing.
+    let names_holders = resource.contains('/') || set.names.len() == 1;
+    let pods = by_free.iter().filter(|_| names_holders).flat_map(|(node, _)| node.info.pods());
     let held = pods.map(|it| (&*it.pod, amount_of(&it.resources.requests, resource))).filter(|(_, n)| *n > 0);
 
     let (best, demand) = by_free.first()?;

@@ -194,7 +194,6 @@ impl Wording {
         let [requested, most, total] =
             [it.requested, it.most_free, it.total_free].map(|amount| scale.show(amount));
 
-        let is_device = resource.contains('/');
         let free = match (nodes.names.len(), it.most_free) {
             (1, 0) => format!("node {node} has none free"),
             (1, _) => format!("node {node} has {most} free"),
@@ -207,10 +206,10 @@ impl Wording {
 
         let holders =
             it.holders.iter().map(|holder| format!("{} ({})", namespaced(holder), scale.show(holder.amount)));
-        let held = if (is_device || nodes.names.len() == 1) && !it.holders.is_empty() {
-            self.aside(&format!("in use by {}", first_and_more(holders, MAX_NAMES)))
-        } else {
+        let held = if it.holders.is_empty() {
             String::new()
+        } else {
+            self.aside(&format!("in use by {}", first_and_more(holders, MAX_NAMES)))
         };
 
         let by = requested_by(resource, &it.requester, scale);

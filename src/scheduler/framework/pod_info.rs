@@ -35,6 +35,8 @@ pub struct PodInfo {
     pub priority: i32,
     /// `status.startTime`.
     pub start_time: Option<Time>,
+    /// Whether its controller is a DaemonSet or a node.
+    pub is_daemon: bool,
 }
 
 impl PodInfo {
@@ -61,6 +63,7 @@ impl PodInfo {
             class,
             priority: pod.priority(),
             start_time: pod.status.start_time,
+            is_daemon: pod.metadata.controller().is_some_and(|it| matches!(&*it.kind, "DaemonSet" | "Node")),
             pod,
         }
     }
