@@ -19,7 +19,7 @@ use super::objects::{
     ReplicaSet, ReplicationController, ResourceClaim, ResourceClaimTemplate, ResourceQuota, ResourceSlice,
     RuntimeClass, Service, StatefulSet, StorageClass, VolumeAttachment,
 };
-use super::{NamespacedName, PodTable, Str};
+use super::{NamespacedName, PodTable, SelectorTable, Str};
 
 /// A type of object that an [`Object`] can hold.
 pub trait TypedObject: Sized {
@@ -79,11 +79,13 @@ impl<'a, T> IntoIterator for &'a Table<T> {
     }
 }
 
-/// The map type for a kind. Pods and nodes are numerous and change in every simulation, so they use persistent maps.
-/// Plugins iterate over the other kinds, which is faster with a `BTreeMap`.
+/// The map type for a kind. Pods, nodes and budgets are numerous and change in every simulation, so they use persistent maps.
+/// Services are looked up by label. Plugins iterate over the other kinds, which is faster with a `BTreeMap`.
 macro_rules! table {
     (Pod) => { PodTable };
     (Node) => { NodeTable };
+    (PodDisruptionBudget) => { SelectorTable<PodDisruptionBudget> };
+    (Service) => { SelectorTable<Service> };
     ($kind:ident) => { Table<$kind> };
 }
 
@@ -301,8 +303,7 @@ impl Object {
 impl ObjectStore {
     /// Iterates over the pods of a namespace, sorted by name.
     pub fn pods_in<'a>(&'a self, namespace: &'a Str) -> impl Iterator<Item = &'a Arc<Pod>> {
-        let first = NamespacedName::new(namespace.clone(), "");
-        self.pods.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, pod)| pod)
+        self.pods.in_namespace(namespace)
     }
 
     /// Returns the pods that are assigned to a node which is not in the store, sorted by key.

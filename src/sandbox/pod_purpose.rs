@@ -82,8 +82,8 @@ fn name_before_node(pod: &Pod) -> Option<&str> {
 }
 
 fn has_clients_or_data(pod: &Pod, objects: &ObjectStore) -> bool {
-    let mut services = objects.services.in_namespace(&pod.metadata.namespace);
+    let has_service = || !objects.services.covering(&pod.metadata.namespace, &pod.metadata.labels).is_empty();
     let has_host_port = pod.spec.containers.iter().flat_map(|it| &it.ports).any(|port| port.host_port > 0);
 
-    has_host_port || pod.claim_names().next().is_some() || services.any(|service| service.selects(pod))
+    has_host_port || pod.claim_names().next().is_some() || has_service()
 }

@@ -919,7 +919,7 @@ impl Sandbox {
         scenario::run::run_due(self);
     }
 
-    /// Returns a view of the workloads and the optional controllers, if there are any.
+    /// Returns a view of the controllers, if there are workloads or optional controllers.
     pub fn controllers_view(&self) -> Option<ControllersView> {
         self.controllers.view(&self.api)
     }

@@ -6,12 +6,13 @@ use schedscope_api::objects::{Node, OwnerReference, Pod};
 use schedscope_api::workloads::{JobSpec, Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, Str};
 
+use crate::controllers::manager::WorkloadRow;
 pub use crate::controllers::manager::workloads::job_failure::JobFailure;
 pub use crate::controllers::manager::workloads::neighbors::UncertainSidecars;
 pub use crate::controllers::manager::workloads::progress::{RolloutPod, RolloutProgress};
 pub use crate::controllers::manager::workloads::store::WorkloadOrigin;
 use crate::controllers::manager::workloads::store::{Managed, WorkloadStore};
-use crate::controllers::manager::workloads::{new_nodes, progress, single_pod};
+use crate::controllers::manager::workloads::{new_nodes, progress, single_pod, status};
 use crate::store::SandboxApi;
 
 /// Maximum length of a chain of owners. References in an invalid input can form a cycle.
@@ -60,6 +61,17 @@ impl<'a> Workloads<'a> {
         self.store.iter().map(WorkloadRef::from)
     }
 
+    /// Returns the workloads that users see, without the old, empty ReplicaSets of Deployments.
+    pub fn listed(self) -> impl Iterator<Item = WorkloadRef<'a>> {
+        status::listed(self.store, self.api).map(WorkloadRef::from)
+    }
+
+    /// Returns the observed status of a workload, unless it is only inferred.
+    pub fn status(self, workload: &Workload) -> Option<WorkloadRow> {
+        let managed = self.store.get(&(workload.kind(), workload.key())).filter(|it| it.is_listed())?;
+        Some(status::row(self.store, self.api, managed))
+    }
+
     /// Returns the workloads that are missing from the input and were reconstructed.
     pub fn inferred(self) -> impl Iterator<Item = WorkloadRef<'a>> {
         self.iter().filter(|it| it.origin == WorkloadOrigin::Inferred)
@@ -87,6 +99,19 @@ impl<'a> Workloads<'a> {
             metadata = &managed.workload.metadata;
         }
         owners
+    }
+
+    /// Returns the keys of the pods that a workload controls, directly or through others, or `None` if it does not exist.
+    pub fn descendant_pods(self, kind: WorkloadKind, key: &NamespacedName) -> Option<Vec<NamespacedName>> {
+        let mut level = vec![self.store.get(&(kind, key.clone()))?];
+        let mut pods = Vec::new();
+        for _ in 0..MAX_OWNERS {
+            pods.extend(
+                level.iter().flat_map(|it| self.store.pods.pods(self.api, it.uid())).map(|pod| pod.key()),
+            );
+            level = level.into_iter().flat_map(|it| self.store.dependents(it)).collect();
+        }
+        Some(pods)
     }
 
     /// Returns the Job that controls a pod, with its spec.

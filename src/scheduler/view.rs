@@ -10,8 +10,8 @@ use crate::config::FeatureGates;
 use crate::framework::explain::About;
 use crate::framework::saved::saved_struct;
 use crate::framework::{ClusterEvent, NodeInfo};
-use schedscope_api::objects::{Pod, PodDisruptionBudget, PodGroup, ResourceClaim};
-use schedscope_api::{Duration, Kind, NamespacedName, SharedMap, Str, Time, Uid};
+use schedscope_api::objects::{Pod, PodGroup, ResourceClaim};
+use schedscope_api::{BudgetTable, Duration, Kind, NamespacedName, SharedMap, Str, Time, Uid};
 
 use super::internals::Profiles;
 use super::observed_periods::ObservedPeriods;
@@ -302,7 +302,7 @@ pub struct View {
     /// The ResourceClaims that have allocated devices, including assumed allocations.
     pub device_claims: Vec<Arc<ResourceClaim>>,
     /// The disruption budgets, by name.
-    pub pdbs: Vec<Arc<PodDisruptionBudget>>,
+    pub pdbs: BudgetTable,
     /// The pod groups, by name.
     pub pod_groups: Vec<Arc<PodGroup>>,
     /// A bounded history of moves between queues, oldest first.

@@ -117,7 +117,7 @@ impl Scheduler {
             out_of_tree_plugins: Arc::clone(&self.shared.out_of_tree_plugins),
             assumptions: self.assumptions(),
             device_claims: self.device_claims(),
-            pdbs: self.shared.objects.pod_disruption_budgets.values().map(Arc::clone).collect(),
+            pdbs: self.shared.objects.pod_disruption_budgets.clone(),
             pod_groups: self.shared.objects.pod_groups.values().map(Arc::clone).collect(),
             moves: Arc::clone(&self.log.moves),
             profiles: Profiles::new(&self.shared.profiles, &self.options),

@@ -10,7 +10,6 @@ use schedscope_api::reported::{ObjectId, explains_kept_node};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::controllers::manager::is_half_requested;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
-use schedscope_sandbox::store::eviction::covers;
 use schedscope_scheduler::framework::RequestOptions;
 
 use super::estimator::{Estimator, PRIORITY_CUTOFF};
@@ -104,8 +103,7 @@ impl ScaleDownBlocker {
     /// Returns why cluster-autoscaler does not evict a pod.
     fn of_pod(estimator: &Estimator<'_>, pod: &Pod) -> Option<Self> {
         let annotation = |key: &str| pod.metadata.annotations.get(key).map_or("", |it| &**it);
-        let mut budgets =
-            estimator.cluster.objects().pod_disruption_budgets.in_namespace(&pod.metadata.namespace);
+        let budgets = &estimator.cluster.objects().pod_disruption_budgets;
         let has_local_storage = pod.spec.volumes.iter().any(|volume| {
             let is_local = volume.contains_key("hostPath")
                 || volume.get("emptyDir").is_some_and(|it| it["medium"] != "Memory");
@@ -119,7 +117,9 @@ impl ScaleDownBlocker {
             None
         } else if pod.metadata.controller().is_none() {
             Some(Self::BarePod(pod.key()))
-        } else if &*pod.metadata.namespace == "kube-system" && !budgets.any(|budget| covers(budget)(pod)) {
+        } else if &*pod.metadata.namespace == "kube-system"
+            && budgets.covering(&pod.metadata.namespace, &pod.metadata.labels).is_empty()
+        {
             Some(Self::SystemPod(pod.key()))
         } else {
             has_local_storage.then(|| Self::LocalStorage(pod.key()))

@@ -1,6 +1,6 @@
 //! The cluster that an analysis reads, and the workloads that own its pods.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::inventory::{Coverage, Inventory, PodAutoscaler};
@@ -11,6 +11,9 @@ use schedscope_api::{Kind, NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin, Workloads};
 use schedscope_scheduler::Scheduler;
+
+/// The name of a pod starts with at least this many characters of its workload's name.
+const KEPT_PREFIX: usize = 40;
 
 /// A read-only view of a cluster.
 #[derive(Clone, Copy, Debug)]
@@ -106,7 +109,7 @@ impl<'a> ClusterState<'a> {
     /// Returns the pods whose top controller or replica owner is `workload`, sorted by name, except terminating ones.
     pub fn pods_of(self, workload: &WorkloadName) -> Vec<Arc<Pod>> {
         let mut is_owned: BTreeMap<(&str, &str), bool> = BTreeMap::new();
-        let pods = self.objects().pods_in(&workload.key.namespace).filter(|pod| !pod.is_terminating());
+        let pods = self.possible_pods_of(workload).into_iter().filter(|pod| !pod.is_terminating());
         let mut owned = Vec::new();
         for pod in pods {
             let belongs = || self.workload_of(pod) == *workload || self.replica_owner(pod) == *workload;
@@ -115,6 +118,25 @@ impl<'a> ClusterState<'a> {
             }
         }
         owned
+    }
+
+    /// Returns the pods of a workload and a few others, sorted by name.
+    fn possible_pods_of(self, workload: &WorkloadName) -> Vec<&'a Arc<Pod>> {
+        let pods = &self.objects().pods;
+        let NamespacedName { namespace, name } = &workload.key;
+        let kind = WorkloadKind::from_name(&workload.kind).unwrap_or(WorkloadKind::Custom);
+        let Some(descendants) = self.workloads.descendant_pods(kind, &workload.key) else {
+            return pods.in_namespace(namespace).collect();
+        };
+
+        // The pods of an earlier workload of this name refer to another UID.
+        let prefix = name.get(..name.floor_char_boundary(KEPT_PREFIX)).unwrap_or_default();
+        let later = pods.range(NamespacedName::new(namespace.clone(), prefix)..);
+        let namesakes =
+            later.take_while(|(key, _)| key.namespace == *namespace && key.name.starts_with(prefix));
+
+        let keys = BTreeSet::from_iter(namesakes.map(|(key, _)| key.clone()).chain(descendants));
+        pods.with_keys(keys.iter()).collect()
     }
 
     /// Returns the closest or the top workload of a pod, if its definition is in the input and not inferred.

@@ -1,5 +1,6 @@
 //! What kubelets have done with other pods, where that explains a pod.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
 
 use schedscope_api::objects::Pod;
@@ -69,7 +70,9 @@ impl ResizeReservation {
             _ => Quantity::from_value(shortage.requested),
         };
 
-        shortage.nodes.names.iter().find_map(|node| {
+        let resizing =
+            BTreeSet::from_iter(objects.pods.with_pending_resize().values().map(|pod| &pod.spec.node_name));
+        shortage.nodes.names.iter().filter(|node| resizing.contains(node)).find_map(|node| {
             let pods = objects.pods.on_node(node).into_iter();
             let (amount, pod) =
                 pods.map(|it| (deferred(it, resource), it)).max_by_key(|(amount, _)| *amount)?;

@@ -4,10 +4,7 @@
 //! The criteria are those of `pickOneNodeForPreemption`. Each in turn keeps the best of the remaining
 //! candidates.
 
-use std::sync::Arc;
-
-use schedscope_api::Time;
-use schedscope_api::objects::PodDisruptionBudget;
+use schedscope_api::{BudgetTable, Time};
 use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence, Reprieve};
 
 use super::preemption_victims::{CandidateNumbers, candidate_numbers, matching_budgets};
@@ -134,7 +131,7 @@ pub struct ReprieveLine {
 }
 
 /// Describes a candidate's lower-priority pods in the order in which they were considered for reprieve.
-pub fn reprieves(candidate: &Candidate, pdbs: &[Arc<PodDisruptionBudget>]) -> Vec<ReprieveLine> {
+pub fn reprieves(candidate: &Candidate, pdbs: &BudgetTable) -> Vec<ReprieveLine> {
     let line = |(at, reprieve): (usize, &Reprieve)| {
         let pod = &reprieve.pod.pod;
         let budgets: Vec<String> = matching_budgets(pdbs, pod)
@@ -164,6 +161,8 @@ pub fn reprieves(candidate: &Candidate, pdbs: &[Arc<PodDisruptionBudget>]) -> Ve
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
     use schedscope_api::Str;
     use schedscope_api::objects::{ObjectMeta, Pod};

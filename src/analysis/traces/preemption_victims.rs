@@ -3,11 +3,9 @@
 //! Mirrors the criteria of DefaultPreemption (`pkg/scheduler/framework/plugins/defaultpreemption`) without
 //! affecting its decisions.
 
-use std::sync::Arc;
-
+use schedscope_api::SelectsPods as _;
 use schedscope_api::objects::{Pod, PodDisruptionBudget};
-use schedscope_api::{NamespacedName, Selector, Str, Time};
-use schedscope_sandbox::store::eviction::covers;
+use schedscope_api::{BudgetTable, NamespacedName, Str, Time};
 use schedscope_scheduler::config::Behavior;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::preemption::{Candidate, Reprieve};
@@ -37,16 +35,14 @@ impl Evictable {
 }
 
 /// Returns the PodDisruptionBudgets that match a pod, each with its `disruptionsAllowed`.
-pub fn matching_budgets(pdbs: &[Arc<PodDisruptionBudget>], pod: &Pod) -> Vec<(Str, i32)> {
+pub fn matching_budgets(pdbs: &BudgetTable, pod: &Pod) -> Vec<(Str, i32)> {
     let counts = |budget: &PodDisruptionBudget| {
-        let Ok(selector) = Selector::from_label_selector(budget.spec.selector.as_ref()) else { return false };
         !pod.metadata.labels.is_empty()
-            && !selector.is_empty()
-            && budget.metadata.namespace == pod.metadata.namespace
-            && selector.matches(&pod.metadata.labels)
+            && !budget.selector().is_empty()
             && !budget.status.disrupted_pods.contains_key(&*pod.metadata.name)
     };
-    pdbs.iter()
+    pdbs.covering(&pod.metadata.namespace, &pod.metadata.labels)
+        .into_iter()
         .filter(|budget| counts(budget))
         .map(|budget| (budget.metadata.name.clone(), budget.status.disruptions_allowed))
         .collect()
@@ -79,11 +75,8 @@ pub fn ignored_budget(view: &View, candidate: &Candidate) -> Option<String> {
 
     candidate.victims.pods.iter().find_map(|victim| {
         let pod = &victim.pod;
-        let mut covering = view.pdbs.iter().filter(|budget| covers(budget)(pod));
-        let budget = covering.find(|budget| {
-            let selector = Selector::from_label_selector(budget.spec.selector.as_ref());
-            pod.metadata.labels.is_empty() || selector.is_ok_and(|it| it.is_empty())
-        })?;
+        let mut covering = view.pdbs.covering(&pod.metadata.namespace, &pod.metadata.labels).into_iter();
+        let budget = covering.find(|budget| pod.metadata.labels.is_empty() || budget.selector().is_empty())?;
 
         Some(format!(
             "The PodDisruptionBudget {} of {} is ignored: in this release, preemption honors no budget with an empty selector, and \

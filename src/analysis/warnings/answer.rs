@@ -9,7 +9,7 @@ use schedscope_api::objects::{Pod, PodReadiness, ResourceRequirements};
 use schedscope_api::{Kind, NamespacedName, ObjectStore, SelectedVersion, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::PodResult;
-use schedscope_sandbox::store::eviction::covers;
+use schedscope_sandbox::store::eviction::covered_pods;
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin};
 use schedscope_scheduler::config::Behavior;
 use schedscope_scheduler::framework::{Code, ReasonCode, Status};
@@ -538,9 +538,7 @@ impl<'a> Review<'a> {
 
         for budget in self.loaded.pod_disruption_budgets.values() {
             let Some(value) = UnknownValue::in_budget(budget) else { continue };
-            let is_covered = covers(budget);
-            let mut pods = self.loaded.pods_in(&budget.metadata.namespace);
-            if pods.any(|pod| is_covered(pod) && pod.readiness() == PodReadiness::NotReady) {
+            if covered_pods(self.loaded, budget).iter().any(|pod| pod.readiness() == PodReadiness::NotReady) {
                 self.builder.add_general(Severity::Inconclusive, WarningSubject::UnknownValue(value));
             }
         }

@@ -123,11 +123,12 @@ fn new_history(seed: u64) -> History<Target> {
 fn state(sandbox: &Sandbox) -> String {
     let objects: Vec<String> = sandbox.api().objects().iter().map(|object| format!("{object:?}")).collect();
     let controller_events = sandbox.controllers().unwrap().n_events();
+    let rows = Vec::from_iter(sandbox.workloads().listed().map(|it| sandbox.workloads().status(it.workload)));
     format!(
         "{:?} {} {controller_events} {:?}\n{}",
         sandbox.now(),
         sandbox.scheduler().digest(),
-        sandbox.controllers_view(),
+        (sandbox.controllers_view(), rows),
         objects.join("\n")
     )
 }

@@ -130,6 +130,7 @@ impl SandboxApi {
             self.events.clear();
         }
 
+        self.objects.pods.index_labels();
         self.quota.start(self.objects.len());
         errors.sort_by_key(|error| error.index);
         errors
@@ -137,12 +138,13 @@ impl SandboxApi {
 
     /// Creates a cluster from an existing store, without admission. Terminating pods are removed at their
     /// deletion timestamp.
-    pub(crate) fn resumed(objects: ObjectStore, mut quota: ObjectQuota, now: Time) -> Self {
+    pub(crate) fn resumed(mut objects: ObjectStore, mut quota: ObjectQuota, now: Time) -> Self {
         let version_of = |object: &Object| object.metadata().resource_version.parse().unwrap_or(0);
         let version = objects.iter().map(|object| version_of(&object)).max().unwrap_or(0);
         let due = |pod: &Arc<Pod>| Some((pod.metadata.deletion_timestamp?.max(now), pod.key()));
         let terminating = objects.pods.values().filter_map(due).collect();
         quota.start(objects.len());
+        objects.pods.index_labels();
         Self { objects, version, terminating, quota, ..Self::default() }
     }
 

@@ -4,9 +4,10 @@
 
 use std::sync::Arc;
 
-use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget, PodReadiness};
+use schedscope_api::SelectsPods as _;
+use schedscope_api::objects::{Pod, PodDisruptionBudget, PodReadiness};
 use schedscope_api::webhooks::PodRequest;
-use schedscope_api::{Duration, NamespacedName, Selector, Str, Time};
+use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
 
 use super::api::{SandboxApi, pod_condition};
 use super::denial::Denial;
@@ -111,7 +112,7 @@ fn budget_for_eviction(
         return Ok(None);
     }
 
-    let budgets: Vec<_> = covering(api, &pod.metadata.namespace, &pod.metadata.labels).collect();
+    let budgets = budgets_of(api, pod);
     let budget = match budgets.as_slice() {
         [] => return Ok(None),
         [budget] => budget,
@@ -138,33 +139,18 @@ fn budget_for_eviction(
 /// Returns a predicate for the pods that a budget covers. A missing selector matches none; an empty one
 /// matches the whole namespace.
 pub fn covers(budget: &PodDisruptionBudget) -> impl Fn(&Pod) -> bool + '_ {
-    let selector = selector(budget);
-    move |pod| {
-        pod.metadata.namespace == budget.metadata.namespace
-            && selector.as_ref().is_some_and(|selector| selector.matches(&pod.metadata.labels))
-    }
+    let selector = budget.selector();
+    move |pod| pod.metadata.namespace == budget.metadata.namespace && selector.matches(&pod.metadata.labels)
 }
 
-fn selector(budget: &PodDisruptionBudget) -> Option<Selector> {
-    let selector = budget.spec.selector.as_ref();
-    selector.and_then(|selector| Selector::from_label_selector(Some(selector)).ok())
+/// Returns the budgets that cover a pod, sorted by name.
+pub fn budgets_of<'a>(api: &'a SandboxApi, pod: &Pod) -> Vec<&'a Arc<PodDisruptionBudget>> {
+    api.objects().pod_disruption_budgets.covering(&pod.metadata.namespace, &pod.metadata.labels)
 }
 
-/// Returns the budgets that cover a pod with this namespace and these labels.
-pub fn covering<'a>(
-    api: &'a SandboxApi,
-    namespace: &'a Str,
-    labels: &'a Labels,
-) -> impl Iterator<Item = &'a Arc<PodDisruptionBudget>> + 'a {
-    let budgets = api.objects().pod_disruption_budgets.in_namespace(namespace);
-    // This rules out most budgets without parsing their selectors.
-    let has_labels = |budget: &&Arc<PodDisruptionBudget>| {
-        let mut required = budget.spec.selector.iter().flat_map(|selector| selector.match_labels.iter());
-        required.all(|(key, value)| labels.get(key) == Some(value))
-    };
-    budgets
-        .filter(has_labels)
-        .filter(|budget| selector(budget).is_some_and(|selector| selector.matches(labels)))
+/// Returns the pods that a budget covers, sorted by name.
+pub fn covered_pods<'a>(objects: &'a ObjectStore, budget: &PodDisruptionBudget) -> Vec<&'a Arc<Pod>> {
+    objects.pods.matching(&budget.metadata.namespace, &budget.selector())
 }
 
 /// Whether the pod's Ready condition is true. A running pod without one, from a manifest that omits it,

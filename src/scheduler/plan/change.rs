@@ -10,7 +10,7 @@ use crate::config::FeatureGates;
 use crate::cycle::Cycle;
 use crate::effect::EffectKind;
 use crate::framework::{ApiWrite, WriteVerb};
-use crate::plugins::default_preemption::DisruptionBudget;
+use crate::plugins::default_preemption::DisruptionBudgets;
 use crate::plugins::{dynamic_resources, volume_binding};
 
 /// A change to the cluster that a scheduling cycle has decided on.
@@ -104,24 +104,17 @@ impl PlannedChange {
         victims.sort_by_key(|victim| victim.key());
         victims.dedup_by_key(|victim| victim.key());
 
-        let budgets = DisruptionBudget::all(objects, gates);
-        let mut allowed: Vec<i64> = budgets.iter().map(|budget| i64::from(budget.allowed())).collect();
-
+        let mut spending =
+            DisruptionBudgets::new(objects, gates).stopping_at_first_violation(false).spending();
         let mut evictions = Vec::new();
         for victim in victims {
             let latest = objects.pods.get(&victim.key()).unwrap_or(victim);
-            let mut violates_budget = false;
-            for (_, allowed) in budgets.iter().zip(&mut allowed).filter(|(budget, _)| budget.counts(latest)) {
-                *allowed -= 1;
-                violates_budget |= *allowed < 0;
-            }
-
             evictions.push(Self::Evict {
                 pod: victim.key(),
                 uid: victim.uid().clone(),
                 node: victim.spec.node_name.clone(),
                 controller: latest.metadata.controller().cloned(),
-                violates_budget,
+                violates_budget: spending.evict(latest),
             });
         }
         evictions

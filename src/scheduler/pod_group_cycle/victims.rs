@@ -10,7 +10,7 @@ use std::sync::Arc;
 use crate::config::Gate;
 use crate::framework::preemption::{Candidate, Victims};
 use crate::framework::{Code, Framework, PodInfo, Status};
-use crate::plugins::default_preemption::DisruptionBudget;
+use crate::plugins::default_preemption::DisruptionBudgets;
 use crate::plugins::names;
 use schedscope_api::{NamespacedName, Str, Uid};
 
@@ -165,19 +165,10 @@ impl Scheduler {
     /// importance.
     fn sort_for_reprieve(&self, mut units: Vec<EvictionUnit>) -> VecDeque<EvictionUnit> {
         units.sort_by_key(EvictionUnit::rank);
-        let budgets = DisruptionBudget::all(&self.shared.objects, self.gates());
-        let mut allowed: Vec<i64> = budgets.iter().map(|budget| i64::from(budget.allowed())).collect();
-        let mut violates = |info: &Arc<PodInfo>| {
-            budgets.iter().zip(&mut allowed).any(|(budget, allowed)| {
-                if !budget.counts(&info.pod) {
-                    return false;
-                }
-                *allowed -= 1;
-                *allowed < 0
-            })
-        };
+        let budgets = DisruptionBudgets::new(&self.shared.objects, self.gates());
+        let mut spending = budgets.stopping_at_first_violation(true).spending();
         let (violating, others): (Vec<EvictionUnit>, Vec<EvictionUnit>) =
-            units.into_iter().partition(|unit| unit.pods.iter().any(&mut violates));
+            units.into_iter().partition(|unit| unit.pods.iter().any(|info| spending.evict(&info.pod)));
         violating.into_iter().chain(others).collect()
     }
 

@@ -93,9 +93,9 @@ fn unique_namesake(call: &Invocation<'_>, edit: &Edit) -> Option<NamespacedName>
     let (key, found) = match edit {
         Edit::DeletePod(key) => (key, call.pod(&key.name)),
         Edit::DeleteWorkload { kind, key } => {
-            let all = call.view.controllers.iter().flat_map(|controllers| &controllers.workloads);
-            let namesakes = all.filter(|row| row.kind == *kind && row.key.name == key.name);
-            (key, unique_or_default(&key.name, namesakes.map(|row| row.key.clone())))
+            let all = super::controllers::listed_workloads(call.view).into_iter();
+            let namesakes = all.filter(|(it, other)| it == kind && other.name == key.name);
+            (key, unique_or_default(&key.name, namesakes.map(|(_, other)| other)))
         }
         _ => return None,
     };

@@ -1,5 +1,7 @@
 //! The command that switches the sandbox's simulated controllers.
 
+use schedscope_api::NamespacedName;
+use schedscope_api::workloads::WorkloadKind;
 use schedscope_sandbox::controllers::manager::{ControllerKind, ControllersView};
 use schedscope_sandbox::edit::Edit;
 use schedscope_session::SessionView;
@@ -39,6 +41,15 @@ pub(super) fn controllers(call: &Invocation<'_>) -> ParseResult {
 
 /// Returns the workload references for completion.
 pub(super) fn workload_names(view: &SessionView) -> Vec<String> {
-    let rows = view.controllers.iter().flat_map(|controllers| &controllers.workloads);
-    rows.map(|row| format!("{}/{}", row.kind.as_str().to_lowercase(), row.key)).collect()
+    let name =
+        |(kind, key): (WorkloadKind, NamespacedName)| format!("{}/{key}", kind.as_str().to_lowercase());
+    listed_workloads(view).into_iter().map(name).collect()
+}
+
+/// Returns the kinds and keys of the workloads that a command can name.
+pub(super) fn listed_workloads(view: &SessionView) -> Vec<(WorkloadKind, NamespacedName)> {
+    let Some((_, diagnoser)) = view.controllers.as_ref().zip(view.diagnoser.as_ref()) else {
+        return Vec::new();
+    };
+    diagnoser.cluster().workloads().listed().map(|it| (it.workload.kind(), it.workload.key())).collect()
 }

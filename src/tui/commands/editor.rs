@@ -65,6 +65,6 @@ pub(super) fn kinds() -> Vec<String> {
 /// Returns the listed workloads of a kind as `NAMESPACE/NAME`.
 pub(super) fn workload_names(kind: &str, view: &SessionView) -> Vec<String> {
     let kind = WorkloadKind::from_name(kind);
-    let rows = view.controllers.iter().flat_map(|controllers| &controllers.workloads);
-    rows.filter(|row| Some(row.kind) == kind).map(|row| row.key.to_string()).collect()
+    let all = super::controllers::listed_workloads(view).into_iter();
+    all.filter(|(it, _)| Some(*it) == kind).map(|(_, key)| key.to_string()).collect()
 }

@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_api::NamespacedName;
-use schedscope_api::workloads::WorkloadKind;
-use schedscope_sandbox::controllers::manager::{ControllerKind, ControllersView, WorkloadRow};
+use schedscope_sandbox::controllers::manager::{ControllerKind, ControllersView};
 use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
 use schedscope_session::{SessionCommand, SessionView};
 use schedscope_tui::shell::{Shell, ShellEffect};
@@ -12,21 +10,10 @@ use schedscope_tui::shell::{Shell, ShellEffect};
 use super::console::{dark_shell, screen, session, type_command};
 
 fn view() -> SessionView {
-    let web = WorkloadRow {
-        kind: WorkloadKind::Deployment,
-        key: NamespacedName::new("shop", "web"),
-        owner: None,
-        desired: 0,
-        current: 0,
-        ready: 0,
-        pending: 0,
-        note: String::new(),
-        pods: Vec::new(),
-    };
     let enabled =
         ControllerKind::ALL.iter().map(|kind| (*kind, *kind != ControllerKind::Autoscaler)).collect();
     let (groups, events) = Default::default();
-    let controllers = ControllersView { controllers: enabled, workloads: vec![web], groups, events };
+    let controllers = ControllersView { controllers: enabled, groups, events };
     SessionView { controllers: Some(Arc::new(controllers)), ..session(2) }
 }
 

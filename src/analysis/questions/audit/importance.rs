@@ -2,8 +2,9 @@
 
 use schedscope_api::objects::Pod;
 use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::store::eviction::budgets_of;
 
-use crate::whatif::{budgets_of, services_of};
+use crate::whatif::services_of;
 
 /// The namespaces and labels of the pods of the cluster's DNS. Not every distribution gives them a priority.
 const DNS_PODS: [(&str, &str, &str); 3] = [

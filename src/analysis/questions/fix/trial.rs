@@ -12,7 +12,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::prediction::waits_for_volume;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
-use schedscope_sandbox::store::eviction::covers;
+use schedscope_sandbox::store::eviction::budgets_of;
 use schedscope_sandbox::variation::Variation;
 
 use super::change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
@@ -372,9 +372,11 @@ impl Baseline<'_> {
         consequences.extend(changes.iter().filter_map(|change| self.weakened_guarantee(change, copy)));
 
         let disrupted: Vec<&Arc<Pod>> = turnover.values().flat_map(|it| &it.stopped).collect();
-        for budget in self.cluster.api().objects().pod_disruption_budgets.values() {
-            let is_covered = covers(budget);
-            let n_disrupted = disrupted.iter().filter(|pod| is_covered(pod)).count();
+        let mut budgets =
+            Vec::from_iter(disrupted.iter().flat_map(|pod| budgets_of(self.cluster.api(), pod)));
+        budgets.sort_by_cached_key(|budget| budget.metadata.key());
+        for same in budgets.chunk_by(|a, b| Arc::ptr_eq(a, b)) {
+            let (budget, n_disrupted) = (same[0], same.len());
             if n_disrupted > usize::try_from(budget.status.disruptions_allowed).unwrap_or(0) {
                 return Err(FixFailure::Budget(budget.metadata.key()));
             }

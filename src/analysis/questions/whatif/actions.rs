@@ -8,10 +8,11 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome, is_controlled_by};
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::store::eviction::budgets_of;
 use schedscope_sandbox::store::eviction::counts_as_ready;
 use schedscope_sandbox::store::node_state::is_out_of_service;
 
-use super::budgets::{Blocker, budgets_of};
+use super::budgets::Blocker;
 use super::effect::{PodEffect, PodOutcome};
 use super::problem_cause::ProblemCause;
 use super::report::{Verdict, WhatIfReport};

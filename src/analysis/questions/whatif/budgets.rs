@@ -11,7 +11,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::manager::disruption::effective_budget_status;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::store::denial::Denial;
-use schedscope_sandbox::store::eviction::{self, EvictionError, counts_as_ready, covering, covers};
+use schedscope_sandbox::store::eviction::{self, EvictionError, budgets_of, counts_as_ready, covers};
 use schedscope_sandbox::workloads::Owner;
 
 use crate::causes::WorkloadName;
@@ -119,11 +119,6 @@ impl Blocker {
     pub(crate) const fn is_independent_of_scheduling(&self) -> bool {
         !matches!(self, Self::Budget(BudgetRefusal { shortage: BudgetShortage::ReplacementUnavailable, .. }))
     }
-}
-
-/// Returns the budgets that select a pod.
-pub(crate) fn budgets_of<'a>(api: &'a SandboxApi, pod: &'a Pod) -> Vec<&'a Arc<PodDisruptionBudget>> {
-    covering(api, &pod.metadata.namespace, &pod.metadata.labels).collect()
 }
 
 /// Returns why the Eviction API refuses to evict a pod, if it does. `unavailable` are the pods that were evicted

@@ -11,11 +11,12 @@ use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome, is_controlled_by};
 use schedscope_sandbox::edit::NodeSelection;
+use schedscope_sandbox::store::eviction::budgets_of;
 use schedscope_sandbox::store::eviction::counts_as_ready;
 use schedscope_sandbox::store::grace_period;
 use schedscope_sandbox::store::node_state::is_out_of_service;
 
-use super::budgets::{Blocker, budgets_of, refusal};
+use super::budgets::{Blocker, refusal};
 use super::effect::{PodEffect, PodOutcome};
 use super::problem_cause::ProblemCause;
 use super::readiness::whole_seconds;

@@ -33,7 +33,6 @@ pub mod text;
 pub mod version;
 
 pub use availability::{Availability, Impact, ReadyCount};
-pub(crate) use budgets::budgets_of;
 pub use budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
 pub use drain::{BlockedPods, DrainFlag, DrainNote, DrainReport, UpgradeProgress};
 pub(crate) use drain::{autoscaler_annotations, has_host_data};

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use schedscope_api::Str;
 use schedscope_api::objects::{Pod, Service};
+use schedscope_api::{Selector, SelectsPods as _};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::store::eviction::covers;
+use schedscope_sandbox::store::eviction::budgets_of;
 
-use super::budgets::budgets_of;
 use crate::causes::WorkloadName;
 use crate::cluster::ClusterState;
 
@@ -33,7 +33,7 @@ impl PeerGroup {
     pub fn of(pod: &Pod, cluster: &Sandbox) -> Option<Self> {
         for budget in budgets_of(cluster.api(), pod) {
             let name = WorkloadName::beside(pod, "PodDisruptionBudget", &budget.metadata.name);
-            let group = Self::selected(name, cluster, covers(budget));
+            let group = Self::selected(name, cluster, &budget.selector());
 
             if group.has_one_role() && group.is_one_application(pod, cluster) {
                 return Some(group);
@@ -43,13 +43,13 @@ impl PeerGroup {
         // Members have the same Services, so any one of those selects them all.
         services_of(pod, cluster).find_map(|service| {
             let name = WorkloadName::beside(pod, "Service", &service.metadata.name);
-            let group = Self::selected(name, cluster, |pod| service.selects(pod));
+            let group = Self::selected(name, cluster, &service.selector());
             (group.has_one_role() && group.has_same_services(cluster)).then_some(group)
         })
     }
 
-    fn selected(name: WorkloadName, cluster: &Sandbox, selects: impl Fn(&Pod) -> bool) -> Self {
-        let pods = cluster.api().objects().pods_in(&name.key.namespace).filter(|pod| selects(pod));
+    fn selected(name: WorkloadName, cluster: &Sandbox, selector: &Selector) -> Self {
+        let pods = cluster.api().objects().pods.matching(&name.key.namespace, selector).into_iter();
         let owned = pods.map(|pod| (ClusterState::of(cluster).replica_owner(pod), Arc::clone(pod)));
         let members = owned.filter(|(workload, _)| &*workload.kind != "Job").collect();
         Self { name, members }
@@ -98,12 +98,7 @@ impl PeerGroup {
 
 /// Returns the Services that select a pod.
 pub(crate) fn services_of<'a>(pod: &'a Pod, cluster: &'a Sandbox) -> impl Iterator<Item = &'a Arc<Service>> {
-    cluster
-        .api()
-        .objects()
-        .services
-        .in_namespace(&pod.metadata.namespace)
-        .filter(|service| service.selects(pod))
+    cluster.api().objects().services.covering(&pod.metadata.namespace, &pod.metadata.labels).into_iter()
 }
 
 /// Returns a name without its last part, if that is a number or one letter.

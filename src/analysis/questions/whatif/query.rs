@@ -13,7 +13,7 @@ use schedscope_sandbox::controllers::pod_replacement::{controller_reference, is_
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_sandbox::store::denial::Denial;
-use schedscope_sandbox::store::eviction::covers;
+use schedscope_sandbox::store::eviction::budgets_of;
 use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::store::{CreateRejection, ObjectRef};
 use schedscope_sandbox::unstarted_pods::lacks_recorded_replicas;
@@ -21,7 +21,7 @@ use schedscope_sandbox::variation::Variation;
 
 use super::actions::{actions, successes};
 use super::availability::compare_runs;
-use super::budgets::{budgets_of, violations};
+use super::budgets::violations;
 use super::certainty;
 use super::changes::Changes;
 use super::comparison::Comparison;
@@ -421,9 +421,10 @@ fn without_backlog(
     let leaving = || closed.iter().flat_map(|node| pods.on_node(node));
     let workloads: BTreeSet<_> = leaving().map(|pod| cluster.replica_owner(pod)).collect();
     let budgets = leaving().flat_map(|pod| budgets_of(start.api(), pod));
-    let budgets: BTreeMap<_, _> = budgets.map(|budget| (budget.metadata.key(), covers(budget))).collect();
+    let budgets: BTreeSet<_> = budgets.map(|budget| budget.metadata.key()).collect();
     let is_related = |pod: &Pod| {
-        workloads.contains(&cluster.replica_owner(pod)) || budgets.values().any(|is_covered| is_covered(pod))
+        workloads.contains(&cluster.replica_owner(pod))
+            || budgets_of(start.api(), pod).iter().any(|budget| budgets.contains(&budget.metadata.key()))
     };
     schedule_ahead(start, closed, is_related, job)
 }

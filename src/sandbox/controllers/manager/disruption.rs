@@ -20,7 +20,7 @@ use crate::controllers::context::{Controller, ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
 use crate::controllers::pod_replacement::is_controlled_by;
 use crate::store::SandboxApi;
-use crate::store::eviction::{counts_as_ready, covering, covers};
+use crate::store::eviction::{budgets_of, counts_as_ready, covered_pods};
 use crate::store::node_state::has_lost_node;
 
 const NAME: &str = "disruption-controller";
@@ -53,8 +53,8 @@ impl Controller for DisruptionController {
         match item {
             Item::Owner(key) => cx.queue.extend(cx.api.objects().pods.get(key).map(|pod| covering_item(pod))),
             Item::CoveringBudgets(namespace, labels) => {
-                cx.queue
-                    .extend(covering(cx.api, namespace, labels).map(|it| Item::Budget(it.metadata.key())));
+                let budgets = cx.api.objects().pod_disruption_budgets.covering(namespace, labels);
+                cx.queue.extend(budgets.iter().map(|it| Item::Budget(it.metadata.key())));
             }
             Item::Budget(key) => sync(cx, key),
             _ => {}
@@ -66,7 +66,7 @@ impl Controller for DisruptionController {
 ///
 /// The scheduler reads only the status, and an empty one allows no disruption.
 ///
-/// Computing a status reads every pod of the namespace. A binding changes only the number of healthy pods, so it adjusts the
+/// Computing a status reads every pod of the budget. A binding changes only the number of healthy pods, so it adjusts the
 /// last result instead.
 #[derive(Clone, Debug, Default)]
 pub(in crate::controllers) struct NewBudgetController {
@@ -156,9 +156,7 @@ impl NewBudgetController {
         }
 
         let members = if is_same_member { &[new][..] } else { &[old, new] };
-        for budget in
-            members.iter().flat_map(|pod| covering(cx.api, &pod.metadata.namespace, &pod.metadata.labels))
-        {
+        for budget in members.iter().flat_map(|pod| budgets_of(cx.api, pod)) {
             let key = budget.metadata.key();
             let Some(known) = self.budgets.get_mut(&key) else { continue };
             match known {
@@ -214,12 +212,8 @@ pub fn effective_budget_status(api: &SandboxApi, budget: &PodDisruptionBudget) -
 }
 
 /// Returns the pods that a budget covers.
-fn covered<'a>(
-    api: &'a SandboxApi,
-    budget: &'a PodDisruptionBudget,
-) -> impl Iterator<Item = &'a Arc<Pod>> + 'a {
-    let is_covered = covers(budget);
-    api.objects().pods_in(&budget.metadata.namespace).filter(move |pod| is_covered(pod))
+fn covered<'a>(api: &'a SandboxApi, budget: &PodDisruptionBudget) -> std::vec::IntoIter<&'a Arc<Pod>> {
+    covered_pods(api.objects(), budget).into_iter()
 }
 
 /// Recomputes the status of every budget, if the controller is enabled.
@@ -340,6 +334,10 @@ impl BudgetEstimator {
 
     /// Returns whether a watch event calls for an update. Preemption reads the budgets too, so they follow every pod.
     pub(crate) fn observe(&mut self, cx: &ControllerContext<'_>, event: &WatchEvent) -> bool {
+        if let WatchEvent::Deleted(Object::PodDisruptionBudget(budget)) = event {
+            self.baselines.remove(&budget.metadata.key());
+        }
+
         let Object::Pod(pod) = event.object() else { return false };
         if cx.has_manager || cx.api.prediction.is_none() || cx.api.objects().pod_disruption_budgets.is_empty()
         {
@@ -367,10 +365,9 @@ impl BudgetEstimator {
         let budgets: BTreeMap<NamespacedName, Arc<PodDisruptionBudget>> = pods
             .iter()
             .chain(&changed)
-            .flat_map(|pod| covering(api, &pod.metadata.namespace, &pod.metadata.labels))
+            .flat_map(|pod| budgets_of(api, pod))
             .map(|budget| (budget.metadata.key(), Arc::clone(budget)))
             .collect();
-        self.baselines.retain(|key, _| api.objects().pod_disruption_budgets.contains_key(key));
         self.count_changes(api);
 
         for budget in budgets.into_values() {
@@ -411,11 +408,10 @@ impl BudgetEstimator {
 
     /// Returns how many of the loaded pods the status of a loaded budget counts as healthy.
     fn n_reported_healthy(&self, api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
-        let is_covered = covers(budget);
         let mut n_healthy = 0;
         let mut n_from_cluster = 0;
-        for pod in self.loaded.pods_in(&budget.metadata.namespace) {
-            if is_covered(pod) && is_healthy(api, pod) {
+        for pod in covered_pods(&self.loaded, budget) {
+            if is_healthy(api, pod) {
                 n_healthy += 1;
                 n_from_cluster += i32::from(!is_bound_by_sandbox(pod));
             }
@@ -432,7 +428,7 @@ impl BudgetEstimator {
         }
         for (pod, sign) in self.counted.changes_since(&earlier).flat_map(|it| [(it.old, -1), (it.new, 1)]) {
             let Some(pod) = pod.filter(|pod| is_healthy(api, pod)) else { continue };
-            for budget in covering(api, &pod.metadata.namespace, &pod.metadata.labels) {
+            for budget in budgets_of(api, pod) {
                 self.baselines.entry(budget.metadata.key()).and_modify(|baseline| baseline.change += sign);
             }
         }

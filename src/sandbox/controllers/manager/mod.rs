@@ -38,13 +38,11 @@ pub use workloads::status::WorkloadRow;
 /// Maximum number of events in a view.
 const MAX_VIEW_EVENTS: u64 = 200;
 
-/// A read-only view of the workloads and the optional controllers.
+/// A read-only view of the controllers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControllersView {
     /// Each controller and whether it is enabled.
     pub controllers: Vec<(ControllerKind, bool)>,
-    /// The workloads, grouped by kind.
-    pub workloads: Vec<WorkloadRow>,
     /// The node groups.
     pub groups: Vec<NodeGroupRow>,
     /// The most recent events, oldest first.
@@ -58,7 +56,6 @@ impl ControllersView {
             |kind: &ControllerKind| (*kind, manager.is_some() && state.settings.is_enabled(*kind));
         Self {
             controllers: ControllerKind::ALL.iter().map(with_state).collect(),
-            workloads: workloads::status::rows(&state.workloads, api),
             groups: manager.map(|manager| manager.autoscaler.rows(api)).unwrap_or_default(),
             events: log.since(log.n_events().saturating_sub(MAX_VIEW_EVENTS)).cloned().collect(),
         }

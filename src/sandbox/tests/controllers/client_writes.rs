@@ -58,5 +58,5 @@ fn deployment_created_by_a_client_is_reconciled_and_reports_status() {
     request(&mut sandbox, ClientVerb::Delete(DeleteOptions::default()));
     run_for(&mut sandbox, 60 * SECOND);
     assert!(names(&sandbox, "web-").is_empty());
-    assert!(sandbox.controllers_view().unwrap().workloads.is_empty());
+    assert!(super::fixture::rows(&sandbox).is_empty());
 }

@@ -94,8 +94,12 @@ pub fn is_ready(pod: &Pod) -> bool {
 }
 
 pub fn row(sandbox: &Sandbox, name: &str) -> WorkloadRow {
-    let view = sandbox.controllers_view().unwrap();
-    view.workloads.into_iter().find(|row| *row.key.name == *name).unwrap()
+    rows(sandbox).into_iter().find(|row| *row.key.name == *name).unwrap()
+}
+
+pub fn rows(sandbox: &Sandbox) -> Vec<WorkloadRow> {
+    let workloads = sandbox.workloads();
+    workloads.listed().filter_map(|it| workloads.status(it.workload)).collect()
 }
 
 /// Applies an edit, runs all pending cycles and returns the edit's message.

@@ -120,7 +120,7 @@ fn a_deployment_is_scaled_and_restarted() {
 fn replica_set_sizes(sandbox: &Sandbox) -> Vec<i32> {
     let mut sets: Vec<_> = sandbox.api().objects().replica_sets.values().collect();
     sets.sort_by_key(|set| set.metadata.creation_timestamp);
-    let rows = sandbox.controllers_view().unwrap().workloads;
+    let rows = super::fixture::rows(sandbox);
     let size = |name: &str| rows.iter().find(|row| *row.key.name == *name).map_or(0, |row| row.desired);
     sets.iter().map(|set| size(&set.metadata.name)).collect()
 }
@@ -558,7 +558,7 @@ fn finished_job_is_deleted_after_its_ttl() {
     let mut sandbox = started(&(nodes(1) + &job("ttlSecondsAfterFinished: 100", RUN)), 60);
     assert_eq!(row(&sandbox, "pi").note, "complete: 1 succeeded");
     run_for(&mut sandbox, Duration::from_secs(120));
-    assert!(sandbox.controllers_view().unwrap().workloads.is_empty());
+    assert!(super::fixture::rows(&sandbox).is_empty());
 }
 
 const CRON_JOB: &str = "
@@ -586,7 +586,7 @@ fn cron_job_creates_a_job_every_minute_and_keeps_three() {
     let cron = CRON_JOB.replace("POLICY", "Allow").replace("TIME", "10s");
     let mut sandbox = with_all_controllers(&(nodes(1) + &cron));
     run_for(&mut sandbox, Duration::from_secs(10 * 60 + 50));
-    let rows = sandbox.controllers_view().unwrap().workloads;
+    let rows = super::fixture::rows(&sandbox);
     let jobs = rows.iter().filter(|row| row.kind == WorkloadKind::Job);
     let jobs: Vec<&str> = jobs.map(|row| &*row.key.name).collect();
     // The suffix is the number of minutes since the Unix epoch.
@@ -641,7 +641,7 @@ fn deleting_the_stateful_set_object_deletes_the_workload() {
     sandbox.edit(&Edit::Delete { kind: Kind::StatefulSet, key: key("web") }).unwrap();
     run_for(&mut sandbox, 60 * SECOND);
     assert!(names(&sandbox, "web-").is_empty());
-    assert!(sandbox.controllers_view().unwrap().workloads.is_empty());
+    assert!(super::fixture::rows(&sandbox).is_empty());
 }
 
 const GROUP: &str = "

@@ -5,6 +5,7 @@
 //! evictions themselves are performed by the core ([`HandleRequest::Preempt`]).
 
 mod about;
+mod budgets;
 mod candidates;
 #[cfg(test)]
 mod extender_tests;
@@ -15,9 +16,10 @@ mod victims;
 
 use std::sync::Arc;
 
+pub use budgets::DisruptionBudgets;
 pub use candidates::{best_candidates, pick_candidate};
 pub use extenders::{call_extenders, may_add_victims};
-pub use victims::{DisruptionBudget, DisruptionBudgets, default_start_time, select_victims_on_node};
+pub use victims::{default_start_time, select_victims_on_node};
 
 use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
@@ -85,11 +87,8 @@ impl DefaultPreemption {
     }
 
     /// Returns the PodDisruptionBudgets for [`select_victims_on_node`].
-    pub fn budgets(&self, objects: &ObjectStore) -> DisruptionBudgets {
-        DisruptionBudgets {
-            budgets: DisruptionBudget::all(objects, &self.gates),
-            stops_at_first_violation: self.gates.has(Behavior::FirstViolatedBudgetOnly),
-        }
+    pub const fn budgets<'a>(&self, objects: &'a ObjectStore) -> DisruptionBudgets<'a> {
+        DisruptionBudgets::new(objects, &self.gates)
     }
 
     /// Checks whether the pod is eligible to preempt (`PodEligibleToPreemptOthers`). `nominated_node_status`

@@ -30,69 +30,12 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use super::budgets::DisruptionBudgets;
 use crate::config::{Behavior, FeatureGates};
 use crate::framework::preemption::{Reprieve, Victims};
 use crate::framework::runtime::DryRun;
-use crate::framework::{Handle, LabelBits, NodeInfo, PodInfo, PodSummary, SchedulingOperation, Status};
-use schedscope_api::objects::Pod;
-use schedscope_api::{ObjectStore, Selector, Str, Time};
-
-/// A PodDisruptionBudget with its selector parsed.
-#[derive(Clone, Debug)]
-pub struct DisruptionBudget {
-    namespace: Str,
-    selector: Selector,
-    /// The labels that every covered pod has.
-    needed: LabelBits,
-    covers_unlabeled_pods: bool,
-    allowed: i32,
-    /// `status.disruptedPods`: pods whose eviction is already subtracted from `allowed`.
-    disrupted: Vec<String>,
-}
-
-impl DisruptionBudget {
-    /// Returns every budget that can protect a pod. Preemption ignores a budget whose selector is missing or invalid,
-    /// and in older releases one whose selector is empty.
-    pub fn all(objects: &ObjectStore, gates: &FeatureGates) -> Vec<Self> {
-        let honors_empty = gates.has(Behavior::EmptyBudgetSelector);
-        let budgets = objects.pod_disruption_budgets.values();
-        let parsed = budgets.filter_map(|budget| {
-            let selector = Selector::from_label_selector(budget.spec.selector.as_ref()).ok()?;
-            let protects = (honors_empty || !selector.is_empty()) && !selector.is_nothing();
-            protects.then(|| Self {
-                namespace: budget.metadata.namespace.clone(),
-                needed: LabelBits::needed_by_parsed(&selector),
-                selector,
-                covers_unlabeled_pods: honors_empty,
-                allowed: budget.status.disruptions_allowed,
-                disrupted: budget.status.disrupted_pods.keys().cloned().collect(),
-            })
-        });
-        parsed.collect()
-    }
-
-    /// Returns the number of further evictions that the budget allows (`status.disruptionsAllowed`).
-    pub const fn allowed(&self) -> i32 {
-        self.allowed
-    }
-
-    /// Whether evicting the pod counts against the budget.
-    pub fn counts(&self, pod: &Pod) -> bool {
-        (self.covers_unlabeled_pods || !pod.metadata.labels.is_empty())
-            && self.namespace == pod.metadata.namespace
-            && self.selector.matches(&pod.metadata.labels)
-            && !self.disrupted.iter().any(|name| *name == *pod.metadata.name)
-    }
-}
-
-/// The budgets that protect victims, and how victims count against them.
-#[derive(Clone, Debug)]
-pub struct DisruptionBudgets {
-    pub(super) budgets: Vec<DisruptionBudget>,
-    /// Whether a pod that violates a budget is not counted against the following ones. They are ordered by name
-    /// here, and at random in kube-scheduler.
-    pub(super) stops_at_first_violation: bool,
-}
+use crate::framework::{Handle, NodeInfo, PodInfo, PodSummary, SchedulingOperation, Status};
+use schedscope_api::Time;
 
 /// Returns the start time that preemption assumes for a pod that has not started.
 pub const fn default_start_time(gates: &FeatureGates, now: Time) -> Time {
@@ -130,19 +73,15 @@ fn order_equal_pods(pods: &mut [Preemptible<'_>], handle: &Handle<'_>) {
 
 /// Sorts the pods into reprieve order: first those whose eviction would violate a budget, then the others, each group
 /// by rank.
-fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &DisruptionBudgets, default_start: Time) {
-    let DisruptionBudgets { budgets, stops_at_first_violation } = budgets;
+fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &DisruptionBudgets<'_>, default_start: Time) {
     pods.sort_by_key(|pod| rank(pod.summary, default_start));
     if budgets.is_empty() {
         return;
     }
-    for budget in budgets {
-        // The allowed disruptions are spent on the most important pods that the budget covers.
-        let candidates = pods.iter_mut().filter(|pod| pod.summary.label_bits.may_have(budget.needed));
-        let candidates = candidates.filter(|pod| !(*stops_at_first_violation && pod.violates_budget));
-        let covered = candidates.filter(|pod| budget.counts(&pod.info.pod));
-        covered.skip(usize::try_from(budget.allowed).unwrap_or(0)).for_each(|pod| pod.violates_budget = true);
-    }
+
+    // The allowed disruptions are spent on the most important pods that a budget covers.
+    let mut spending = budgets.spending();
+    pods.iter_mut().for_each(|pod| pod.violates_budget = spending.evict(&pod.info.pod));
     pods.sort_by_key(|pod| !pod.violates_budget);
 }
 
@@ -162,7 +101,7 @@ pub(super) fn no_victims(operation: SchedulingOperation) -> Status {
 pub fn select_victims_on_node(
     dry_run: &DryRun<'_>,
     node: &NodeInfo,
-    budgets: &DisruptionBudgets,
+    budgets: &DisruptionBudgets<'_>,
 ) -> Result<Victims, Status> {
     let priority = dry_run.pod().priority;
     let handle = dry_run.handle();

@@ -2,7 +2,7 @@
 //!
 //! Follows `helper/spread.go`.
 
-use schedscope_api::objects::{LabelSelector, Labels, Pod, Service};
+use schedscope_api::objects::{LabelSelector, Labels, Pod};
 use schedscope_api::selector::Requirement;
 use schedscope_api::{NamespacedName, ObjectStore, Selector};
 
@@ -10,7 +10,7 @@ use schedscope_api::{NamespacedName, ObjectStore, Selector};
 /// (`DefaultSelector`). Empty if it belongs to none.
 pub(crate) fn default_selector(pod: &Pod, objects: &ObjectStore) -> Selector {
     let mut labels = Labels::new();
-    for service in services_of(pod, objects) {
+    for service in objects.services.covering(&pod.metadata.namespace, &pod.metadata.labels) {
         labels.extend(service.spec.selector.iter().map(|(key, value)| (key.clone(), value.clone())));
     }
 
@@ -53,21 +53,13 @@ pub fn merged(first: &Selector, other: &Selector) -> Selector {
     Selector::new(requirements)
 }
 
-/// Returns the Services in the pod's namespace that select the pod (`GetPodServices`).
-fn services_of<'a>(pod: &'a Pod, objects: &'a ObjectStore) -> impl Iterator<Item = &'a Service> {
-    let services = objects.services.in_namespace(&pod.metadata.namespace);
-    let selects =
-        |service: &Service| service.spec.selector.iter().all(|(k, v)| pod.metadata.labels.get(k) == Some(v));
-    services.map(AsRef::as_ref).filter(move |service| selects(service))
-}
-
 #[cfg(test)]
 mod tests {
 
     use super::*;
     use crate::plugins::fixtures::{parse, pod};
     use schedscope_api::Object;
-    use schedscope_api::objects::{ReplicaSet, ReplicationController, StatefulSet};
+    use schedscope_api::objects::{ReplicaSet, ReplicationController, Service, StatefulSet};
 
     fn selector(owner: &str, objects: &[Object]) -> String {
         let mut store = ObjectStore::default();

@@ -317,9 +317,6 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, read: Option<&PodRows>, 
 
 /// Returns the workloads of one kind, or of all. They are sorted by name, so a workload precedes those that it owns.
 fn workloads(cluster: &Sandbox, kind: Option<WorkloadKind>) -> Vec<Record> {
-    let statuses = cluster.controllers_view().map(|view| view.workloads).unwrap_or_default();
-    let statuses: BTreeMap<_, _> = statuses.into_iter().map(|row| ((row.kind, row.key), row.note)).collect();
-
     let mut all: Vec<_> = cluster.workloads().iter().collect();
     all.retain(|it| kind.is_none_or(|kind| kind == it.workload.kind()));
     all.sort_by_cached_key(|it| it.workload.key());
@@ -337,7 +334,7 @@ fn workloads(cluster: &Sandbox, kind: Option<WorkloadKind>) -> Vec<Record> {
 
         let n_ready = pods.iter().filter(|it| it.is_ready).count();
         let n_pending = pods.iter().filter(|it| !it.pod.is_assigned()).count();
-        let status = statuses.get(&(workload.kind(), workload.key())).filter(|status| !status.is_empty());
+        let status = cluster.workloads().status(workload).map(|it| it.note).filter(|note| !note.is_empty());
         let is_inferred = entry.origin == WorkloadOrigin::Inferred;
         let created = cluster.inventory().workloads_created.get(&(workload.kind(), workload.key())).copied();
         let default_status = if is_inferred { "inferred" } else { "" };
@@ -350,7 +347,7 @@ fn workloads(cluster: &Sandbox, kind: Option<WorkloadKind>) -> Vec<Record> {
             count(n_ready, n_ready < desired),
             count(n_pending, n_pending > 0),
             Value::Age(if is_inferred { None } else { created.or(metadata.creation_timestamp) }),
-            text(status.map_or(default_status, String::as_str), Role::Muted),
+            text(status.as_deref().unwrap_or(default_status), Role::Muted),
         ];
 
         let with_kind = WorkloadName { kind: workload.kind_name().into(), key: workload.key() }.to_string();
@@ -398,7 +395,7 @@ fn budgets(cx: &Cx<'_>) -> Vec<Record> {
         None => text("N/A", Role::Muted),
     };
 
-    let records = cx.view.scheduler.pdbs.iter().map(|budget| {
+    let records = cx.view.scheduler.pdbs.values().map(|budget| {
         let metadata = &budget.metadata;
         let status = &budget.status;
         let values = vec![

@@ -5,7 +5,6 @@ use schedscope_api::label::HOSTNAME;
 use schedscope_api::node_selector::RequiredNodeAffinity;
 use schedscope_api::objects::{Node, Pod, Taint, TaintEffect};
 use schedscope_api::{NamespacedName, Quantity};
-use schedscope_sandbox::store::eviction::covers;
 use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, HUGEPAGES_PREFIX, MEMORY};
 
 use super::context::{Context, is_owned_by};
@@ -177,7 +176,7 @@ fn can_use_copy(cx: &Context<'_>, node: &Node) -> bool {
 /// Returns whether a running pod may be evicted so that its controller recreates it on another node.
 pub(super) fn is_movable(cx: &Context<'_>, pod: &Pod) -> bool {
     let has = |key: &str, value: &str| pod.metadata.annotations.get(key).is_some_and(|it| **it == *value);
-    let mut budgets = cx.objects().pod_disruption_budgets.values();
+    let budgets = cx.objects().pod_disruption_budgets.covering(&pod.metadata.namespace, &pod.metadata.labels);
     is_owned_by(pod, &["ReplicaSet", "StatefulSet", "ReplicationController"])
         && !pod.is_terminating()
         && !pod.has_critical_priority()
@@ -185,11 +184,7 @@ pub(super) fn is_movable(cx: &Context<'_>, pod: &Pod) -> bool {
         && !has("karpenter.sh/do-not-disrupt", "true")
         && !cx.is_sibling(pod)
         && !has_host_data(pod)
-        && !budgets.any(|budget| {
-            budget.status.disruptions_allowed <= 0
-                && budget.metadata.namespace == pod.metadata.namespace
-                && covers(budget)(pod)
-        })
+        && budgets.iter().all(|budget| budget.status.disruptions_allowed > 0)
 }
 
 /// Returns whether a container that requests `from` could work with `to`.

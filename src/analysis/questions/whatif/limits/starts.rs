@@ -11,11 +11,12 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::kubelet_admission::unlisted_local_image;
 use schedscope_sandbox::pod_timing::{StartTime, min_start_time};
 use schedscope_sandbox::store::admission::is_safe_sysctl;
+use schedscope_sandbox::store::eviction::budgets_of;
 
 use super::{FinishedRun, Limit};
 use crate::causes::WorkloadName;
 use crate::cluster::ClusterState;
-use crate::whatif::{PodEffect, PodOutcome, budgets_of};
+use crate::whatif::{PodEffect, PodOutcome};
 
 /// Few pods take longer than this to start, beyond the delays of their probes.
 const USUAL_START: Duration = Duration::from_secs(2 * 60);

@@ -73,8 +73,13 @@ fn total(sets: &[Arc<Managed>]) -> i32 {
 
 /// Counts the available pods of a ReplicaSet, and schedules a sync for when the next one becomes available.
 fn available(cx: &mut ControllerContext<'_>, managed: &Managed, set: &Managed) -> i32 {
-    let pods = cx.workloads.active_pods_of(cx.api, set.uid());
-    pods.iter().map(|pod| i32::from(is_available(cx, managed, pod))).sum()
+    let count = if managed.workload.min_ready_seconds() == 0 {
+        cx.workloads.count_replicas(cx.api, set.uid()).ready
+    } else {
+        let pods = cx.workloads.active_pods_of(cx.api, set.uid());
+        pods.iter().filter(|pod| is_available(cx, managed, pod)).count()
+    };
+    i32::try_from(count).unwrap_or(i32::MAX)
 }
 
 /// Scales a ReplicaSet and returns whether its size changed.
@@ -125,12 +130,12 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Dep
 fn record_progress(cx: &mut ControllerContext<'_>, managed: &Managed, sets: &ReplicaSets) {
     let mut counts = PodCounts::default();
     for set in sets.all() {
-        let pods = cx.workloads.active_pods_of(cx.api, set.uid());
-        counts.available += pods.iter().filter(|pod| is_available(cx, managed, pod)).count();
+        counts.available += usize::try_from(available(cx, managed, set)).unwrap_or(0);
+        let n_active = cx.workloads.count_replicas(cx.api, set.uid()).active;
         if set.revision == managed.revision {
-            counts.updated += pods.len();
+            counts.updated += n_active;
         } else {
-            counts.old += pods.len();
+            counts.old += n_active;
         }
     }
 

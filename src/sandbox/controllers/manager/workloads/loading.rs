@@ -298,13 +298,12 @@ fn rank(owner: &Managed, set: &Managed) -> impl Ord + use<> {
 /// Whether a workload is handwritten, and the input has nothing that its controller would have created or adopted.
 fn is_new(cx: &ControllerContext<'_>, managed: &Managed) -> bool {
     let workload = &managed.workload;
-    let selector = workload.selector();
     let adopts_pods = !matches!(workload.spec, WorkloadSpec::Deployment(_));
-    let is_orphan = |pod: &Arc<Pod>| {
-        pod.metadata.controller().is_none() && is_active(pod) && selector.matches(&pod.metadata.labels)
-    };
+    let selected = || cx.api.objects().pods.matching(&workload.metadata.namespace, &workload.selector());
+    let is_orphan = |pod: &Arc<Pod>| pod.metadata.controller().is_none() && is_active(pod);
+
     managed.origin == WorkloadOrigin::Manifest
         && cx.workloads.pods_of(cx.api, managed.uid()).is_empty()
         && cx.workloads.children(managed).is_empty()
-        && !(adopts_pods && cx.api.objects().pods_in(&workload.metadata.namespace).any(is_orphan))
+        && !(adopts_pods && selected().into_iter().any(is_orphan))
 }

@@ -20,6 +20,7 @@ pub(crate) mod object_counts;
 mod operations;
 pub(crate) mod progress;
 mod progress_clock;
+mod replica_counter;
 mod replica_sets;
 pub(crate) mod single_pod;
 mod stateful_sets;

@@ -178,12 +178,18 @@ fn adopt_orphans(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
     let is_orphan = |pod: &&Arc<Pod>| {
         pod.metadata.controller().is_none()
             && is_active(pod)
-            && selector.matches(&pod.metadata.labels)
             && (key.0 != WorkloadKind::StatefulSet
                 || stateful_sets::ordinal(&key.1.name, &pod.metadata.name).is_some())
     };
-    let orphans: Vec<Arc<Pod>> =
-        cx.api.objects().pods_in(&key.1.namespace).filter(is_orphan).cloned().collect();
+    let orphans: Vec<Arc<Pod>> = cx
+        .api
+        .objects()
+        .pods
+        .matching(&key.1.namespace, &selector)
+        .into_iter()
+        .filter(is_orphan)
+        .cloned()
+        .collect();
     if orphans.is_empty() {
         return;
     }

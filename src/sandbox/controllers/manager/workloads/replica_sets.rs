@@ -23,20 +23,21 @@ const BURST: usize = 500;
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 
 pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &ReplicaSetSpec) {
-    let mut active = cx.workloads.active_pods_of(cx.api, managed.uid());
+    let n_active = cx.workloads.count_replicas(cx.api, managed.uid()).active;
     let desired = usize::try_from(spec.replicas.unwrap_or(1)).unwrap_or(0);
 
-    if active.len() < desired {
-        for _ in 0..(desired - active.len()).min(BURST) {
+    if n_active < desired {
+        for _ in 0..(desired - n_active).min(BURST) {
             let name = free_name(cx, managed, "");
             if !create_pod(cx, managed, templates::pod(managed, name)) {
                 break;
             }
         }
-    } else if active.len() > desired {
+    } else if n_active > desired {
+        let mut active = cx.workloads.active_pods_of(cx.api, managed.uid());
         let related = related_pods(cx, managed);
         sort_for_deletion(cx, &mut active, &related);
-        let surplus = active.len() - desired;
+        let surplus = active.len().saturating_sub(desired);
         for pod in active.iter().take(surplus.min(BURST)) {
             delete_pod(cx, managed, pod);
         }

@@ -62,17 +62,18 @@ pub(crate) fn state(store: &WorkloadStore, api: &SandboxApi, key: &WorkloadKey) 
     })
 }
 
-/// Returns the summaries of the workloads, without the old, empty ReplicaSets of Deployments.
-pub(crate) fn rows(store: &WorkloadStore, api: &SandboxApi) -> Vec<WorkloadRow> {
-    let is_listed = |row: &WorkloadRow| {
-        row.kind != WorkloadKind::ReplicaSet || row.desired > 0 || row.current > 0 || row.owner.is_none()
+/// Returns the workloads that users see, without the old, empty ReplicaSets of Deployments.
+pub(crate) fn listed<'a>(
+    store: &'a WorkloadStore,
+    api: &'a SandboxApi,
+) -> impl Iterator<Item = &'a Arc<Managed>> {
+    let is_old_revision = |it: &Managed| {
+        it.kind() == WorkloadKind::ReplicaSet
+            && it.replicas() <= 0
+            && it.workload.metadata.controller().is_some()
+            && store.active_pods_of(api, it.uid()).is_empty()
     };
-    store
-        .iter()
-        .filter(|it| it.is_listed())
-        .map(|managed| row(store, api, managed))
-        .filter(is_listed)
-        .collect()
+    store.iter().filter(move |it| it.is_listed() && !is_old_revision(it))
 }
 
 /// Returns how many of its desired pods a workload lacks.
@@ -81,7 +82,7 @@ pub(super) fn n_missing(store: &WorkloadStore, api: &SandboxApi, managed: &Manag
     usize::try_from(row.desired.saturating_sub(row.current)).unwrap_or(0)
 }
 
-fn row(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> WorkloadRow {
+pub(crate) fn row(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> WorkloadRow {
     let mut pods = store.all_pods_of(api, managed);
     pods.retain(|pod| is_active(pod));
     let current = count(pods.len());

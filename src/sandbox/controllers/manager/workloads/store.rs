@@ -15,6 +15,7 @@ use super::injected::Injected;
 use super::job_state::JobState;
 use super::neighbors::Neighbors;
 use super::progress_clock::ProgressClock;
+use super::replica_counter::{ReplicaCounter, ReplicaCounts};
 use crate::controllers::manager::pods::is_active;
 use crate::controllers::pod_index::PodIndex;
 use crate::store::{ObjectRef, SandboxApi};
@@ -27,6 +28,9 @@ pub(super) const ROLLOUT_HASH: &str = "rollouts-pod-template-hash";
 pub(super) const TEMPLATE_GENERATION: &str = "pod-template-generation";
 /// Label on the pods of a StatefulSet or DaemonSet.
 pub(super) const REVISION_HASH: &str = "controller-revision-hash";
+
+/// Up to this many pods, a debug build compares the kept counts of a controller with fresh ones.
+const MAX_RECOUNTED: usize = 16;
 
 /// The kind, namespace and name of a workload.
 pub(crate) type WorkloadKey = (WorkloadKind, NamespacedName);
@@ -180,15 +184,32 @@ impl Managed {
     }
 }
 
+/// What determines the entries of a workload in the indexes of the store.
+#[derive(Default)]
+struct Filing {
+    owner: Option<Uid>,
+    is_simulated: bool,
+}
+
+impl Filing {
+    fn of(managed: &Managed) -> Self {
+        let owner = controller_uid(&managed.workload.metadata).map(|uid| Uid::from(&*uid));
+        Self { owner, is_simulated: managed.is_simulated }
+    }
+}
+
 /// All workloads.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WorkloadStore {
     items: SharedMap<WorkloadKey, Arc<Managed>>,
     by_uid: SharedHashMap<Uid, WorkloadKey>,
+    /// The workloads that have a controller, by its UID.
+    by_owner: SharedHashMap<Uid, Arc<BTreeSet<WorkloadKey>>>,
     /// The workloads whose controllers run. In a dump, they are few.
     simulated: SharedSet<WorkloadKey>,
     /// Pods by the UID of their controller.
     pub pods: PodIndex,
+    replica_counter: ReplicaCounter,
     pub neighbors: Neighbors,
     /// The pods that are bound before the scheduler runs, highest priority first: the DaemonSet pods of new nodes,
     /// and the pods of the Helm hooks that precede a release.
@@ -243,12 +264,14 @@ impl WorkloadStore {
 
     /// Returns the workloads of a kind that `owner` controls.
     pub fn owned_by(&self, kind: WorkloadKind, owner: &Managed) -> Vec<Arc<Managed>> {
-        let namespace = &owner.workload.metadata.namespace;
-        self.iter_from(kind, namespace)
-            .take_while(|it| it.kind() == kind && it.workload.metadata.namespace == *namespace)
-            .filter(|it| controller_uid(&it.workload.metadata).is_some_and(|uid| *uid == **owner.uid()))
-            .cloned()
-            .collect()
+        self.dependents(owner).filter(|it| it.kind() == kind).cloned().collect()
+    }
+
+    /// Returns the workloads that `owner` controls, in key order.
+    pub(crate) fn dependents<'a>(&'a self, owner: &'a Managed) -> impl Iterator<Item = &'a Arc<Managed>> {
+        let keys = self.by_owner.get(owner.uid()).into_iter().flat_map(|keys| keys.iter());
+        keys.filter(|(_, key)| key.namespace == owner.workload.metadata.namespace)
+            .filter_map(|key| self.get(key))
     }
 
     /// Returns the ReplicaSets and Jobs that `owner` controls.
@@ -276,6 +299,20 @@ impl WorkloadStore {
         self.pods_of(api, uid).into_iter().filter(|pod| is_active(pod)).collect()
     }
 
+    /// Counts the pods of the controller with this UID. After the first call, it takes time in proportion to the changes.
+    pub(super) fn count_replicas(&mut self, api: &SandboxApi, uid: &Uid) -> ReplicaCounts {
+        let counts = self.replica_counter.count(api, uid, self.pods.pods(api, uid));
+        debug_assert!(
+            counts.active > MAX_RECOUNTED || counts == self.recount(api, uid),
+            "the counts of {uid} have drifted"
+        );
+        counts
+    }
+
+    fn recount(&self, api: &SandboxApi, uid: &Uid) -> ReplicaCounts {
+        ReplicaCounter::default().count(api, uid, self.pods.pods(api, uid))
+    }
+
     /// Returns the UID and scale of a pod's controller. For a ReplicaSet owned by a Deployment, returns the
     /// Deployment's.
     pub fn scale_of(&self, pod: &Pod) -> Option<(Uid, i32)> {
@@ -299,24 +336,43 @@ impl WorkloadStore {
     }
 
     pub fn insert(&mut self, managed: Managed) {
-        self.by_uid.insert(managed.uid().clone(), managed.key());
-        self.index_simulated(&managed.key(), managed.is_simulated);
-        self.items.insert(managed.key(), Arc::new(managed));
+        let key = managed.key();
+        let new = Filing::of(&managed);
+        self.by_uid.insert(managed.uid().clone(), key.clone());
+
+        let old = self.items.insert(key.clone(), Arc::new(managed));
+        self.refile(&key, old.as_deref().map(Filing::of).unwrap_or_default(), new);
     }
 
     pub fn edit(&mut self, key: &WorkloadKey, change: impl FnOnce(&mut Managed)) {
-        if let Some(managed) = self.items.get_mut(key) {
-            change(Arc::make_mut(managed));
-            let is_simulated = managed.is_simulated;
-            self.index_simulated(key, is_simulated);
-        }
+        let Some(managed) = self.items.get_mut(key) else { return };
+        let old = Filing::of(managed);
+        change(Arc::make_mut(managed));
+        let new = Filing::of(managed);
+        self.refile(key, old, new);
     }
 
-    fn index_simulated(&mut self, key: &WorkloadKey, is_simulated: bool) {
-        if is_simulated {
-            self.simulated.insert(key.clone());
-        } else {
-            self.simulated.remove(key);
+    /// Moves a workload in the indexes that depend on its state.
+    fn refile(&mut self, key: &WorkloadKey, old: Filing, new: Filing) {
+        match (old.is_simulated, new.is_simulated) {
+            (false, true) => _ = self.simulated.insert(key.clone()),
+            (true, false) => _ = self.simulated.remove(key),
+            _ => {}
+        }
+        if old.owner == new.owner {
+            return;
+        }
+
+        if let Some(owner) = old.owner
+            && let Some(siblings) = self.by_owner.get_mut(&owner).map(Arc::make_mut)
+        {
+            siblings.remove(key);
+            if siblings.is_empty() {
+                self.by_owner.remove(&owner);
+            }
+        }
+        if let Some(owner) = new.owner {
+            Arc::make_mut(self.by_owner.entry(owner).or_default()).insert(key.clone());
         }
     }
 
@@ -340,7 +396,8 @@ impl WorkloadStore {
     pub fn remove(&mut self, key: &WorkloadKey) -> Option<Arc<Managed>> {
         let managed = self.items.remove(key)?;
         self.by_uid.remove(managed.uid());
-        self.simulated.remove(key);
+        self.refile(key, Filing::of(&managed), Filing::default());
+        self.replica_counter.forget(managed.uid());
         *self.n_deleted.entry(key.clone()).or_default() += 1;
         Some(managed)
     }
