@@ -10,6 +10,8 @@ mod conformance;
 mod cycles;
 #[cfg(unix)]
 mod docs;
+#[cfg(target_os = "linux")]
+mod growth;
 mod measure;
 #[cfg(target_os = "linux")]
 mod nodes;
