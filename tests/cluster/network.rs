@@ -203,3 +203,20 @@ fn a_watch_that_is_reopened_is_not_stale_and_one_that_cannot_be_is() {
         wait_for_with("the outage is reported", || observer.log().contains("stale"), || observer.log());
     });
 }
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_watch_without_headers_is_not_stale_if_the_server_only_throttles() {
+    let cluster = ControlPlane::start(Options::default());
+    let proxy = Proxy::start(&cluster);
+    let observer = ServeProcess::spawn(program(), &["serve", "--observe"], proxy.kubeconfig(), &[]);
+    wait_for("the observer is ready", || observer.status(&cluster, "", "/readyz") == Some(200));
+
+    let statuses = || Vec::from_iter(proxy.exchanges("GET", "/version").iter().map(|it| it.status));
+    proxy.fault("GET", &["/version"], LONG_THROTTLE, 1);
+    proxy.fault("GET", &["/api/v1/services?"], Fault::Held, 1);
+    proxy.cut();
+
+    wait_for("the server is asked again", || statuses().ends_with(&[200]) && statuses().contains(&429));
+    assert!(!observer.log().contains("stale"), "{}", observer.log());
+}

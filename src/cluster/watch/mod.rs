@@ -9,8 +9,10 @@ mod request;
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use http::StatusCode;
 use kube::Client;
 use kube::api::WatchEvent;
+use kube::client::Body;
 use kube::runtime::watcher::DefaultBackoff;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -19,6 +21,7 @@ use schedscope_api::url::mask_urls;
 use self::request::{End, Request};
 use crate::list::RequestError;
 use crate::list::requests::{self, Form, Page, escaped};
+use crate::retry::{self, SingleAttempt};
 use crate::watched_object::WatchedObject;
 
 /// The server ends a request after this time.
@@ -317,10 +320,14 @@ impl Watch {
     }
 }
 
+/// Whether the server answers. Each attempt has the grace period, since the pause that a server asks for is no silence.
 async fn is_reachable(client: &Client) -> bool {
-    match timeout(GRACE_PERIOD, client.apiserver_version()).await {
-        Ok(Err(kube::Error::Api(status))) => status.code == 403,
-        Ok(result) => result.is_ok(),
-        Err(_) => false,
-    }
+    let send = || async {
+        let request = http::Request::get("/version").extension(SingleAttempt).body(Body::empty());
+        let attempt = timeout(GRACE_PERIOD, client.send(request.map_err(kube::Error::HttpError)?)).await;
+        attempt.map_err(|elapsed| kube::Error::Service(elapsed.into()))?
+    };
+
+    let status = retry::until_final("GET", send, |_| {}).await.map(|response| response.status());
+    status.is_ok_and(|status| status.is_success() || status == StatusCode::FORBIDDEN)
 }
