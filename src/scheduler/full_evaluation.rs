@@ -78,7 +78,7 @@ impl Scheduler {
     /// Runs every plugin for the pod on all nodes. If `node` is given, reports only that node and also scores
     /// it.
     ///
-    /// The evaluation is deterministic and leaves the scheduler unchanged. Returns `None` if no profile is
+    /// The evaluation is deterministic and changes only the scheduler's caches. Returns `None` if no profile is
     /// responsible for the pod or the node does not exist.
     ///
     /// Costs one clone of the scheduler, which shares all objects, and one call per plugin and node.

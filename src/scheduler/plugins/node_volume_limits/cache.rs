@@ -14,7 +14,7 @@ use crate::framework::saved::{StateWriter, Value};
 use crate::framework::{NodeInfo, PluginState, PodsVersion, QueueUpdate};
 use crate::plugins::helper::{ephemeral, volumes};
 use schedscope_api::objects::{CSINode, Pod};
-use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, Str};
+use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, SharedHashMap, Str};
 
 /// A node's volume usage and limits, without the incoming pod.
 #[derive(Clone, Debug, PartialEq)]
@@ -43,7 +43,7 @@ fn limits(csi_node: &CSINode) -> BTreeMap<Str, i64> {
 }
 
 /// Counts volumes by driver.
-pub(super) fn per_driver<'a>(drivers: impl IntoIterator<Item = &'a Str>) -> BTreeMap<Str, i64> {
+fn per_driver<'a>(drivers: impl IntoIterator<Item = &'a Str>) -> BTreeMap<Str, i64> {
     let mut counts = BTreeMap::new();
     for driver in drivers {
         *counts.entry(driver.clone()).or_default() += 1;
@@ -122,14 +122,14 @@ pub(super) struct UsageCache {
     pub(super) attachments: Attachments,
     by_node: FxHashMap<Str, Arc<NodeUsage>>,
     /// The nodes whose cached usage depends on each claim or volume.
-    by_claim: FxHashMap<NamespacedName, Vec<Str>>,
-    by_volume: FxHashMap<Str, Vec<Str>>,
+    by_claim: SharedHashMap<NamespacedName, Vec<Str>>,
+    by_volume: SharedHashMap<Str, Vec<Str>>,
 }
 
 impl UsageCache {
     /// Returns the cached usage of a node if it was computed for exactly the node's current pods.
-    pub(super) fn get(&self, node: &NodeInfo) -> Option<Arc<NodeUsage>> {
-        self.by_node.get(node.name()).filter(|usage| usage.pods.is_current_for(node)).cloned()
+    pub(super) fn get(&self, node: &NodeInfo) -> Option<&Arc<NodeUsage>> {
+        self.by_node.get(node.name()).filter(|usage| usage.pods.is_current_for(node))
     }
 
     pub(super) fn insert(&mut self, name: &Str, usage: Arc<NodeUsage>) {
@@ -144,7 +144,11 @@ impl UsageCache {
     }
 
     fn invalidate(&mut self, node: &Str) {
-        fn unlink<K: std::hash::Hash + Eq>(index: &mut FxHashMap<K, Vec<Str>>, key: &K, node: &Str) {
+        fn unlink<K: std::hash::Hash + Eq + Clone>(
+            index: &mut SharedHashMap<K, Vec<Str>>,
+            key: &K,
+            node: &Str,
+        ) {
             if let Some(nodes) = index.get_mut(key) {
                 nodes.retain(|other| other != node);
                 if nodes.is_empty() {

@@ -19,7 +19,7 @@ use std::sync::Arc;
 pub use explain::{DriverUse, NewVolume, explain_limits};
 
 use attachments::Attachments;
-use cache::{NodeUsage, UsageCache, per_driver};
+use cache::{NodeUsage, UsageCache};
 use explain::EvaluatedNodes;
 use usage::{CountedVolume, Lookup, Migration, VolumeError, Volumes};
 
@@ -28,8 +28,8 @@ use super::names;
 use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, ExplainPlugin,
-    FilterPlugin, Handle, NodeInfo, Plugin, PluginStates, PodInfo, PreFilterPlugin, PreFilterResult, Reason,
-    ReasonCode, SignFragment, SignPlugin, Status,
+    FilterBatch, FilterPlugin, Handle, NodeInfo, Plugin, PluginStates, PodInfo, PreFilterPlugin,
+    PreFilterResult, Reason, ReasonCode, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{after_used_claim_change, always, hinted};
 use schedscope_api::objects::{CSINode, Pod};
@@ -94,7 +94,7 @@ impl IncomingVolumes {
 
 /// Returns the node's volume usage without the incoming pod, computing and caching it if needed.
 fn node_usage(handle: &Handle<'_>, node: &NodeInfo, portworx_is_opt_in: bool) -> Arc<NodeUsage> {
-    if let Some(cached) = handle.state(|cache: &UsageCache| cache.get(node)).flatten() {
+    if let Some(cached) = handle.state(|cache: &UsageCache| cache.get(node).cloned()).flatten() {
         return cached;
     }
     let compute =
@@ -154,11 +154,23 @@ impl FilterPlugin for NodeVolumeLimits {
             }
         };
 
-        match incoming.on(usage.migration) {
-            Ok(incoming) => self.check(&pod.pod, incoming, &usage, handle.objects),
-            Err(error @ VolumeError::ClaimNotFound { .. }) => Status::unresolvable(error.to_string()),
-            Err(error) => Status::error(error),
-        }
+        self.status(&pod.pod, incoming, &usage, handle.objects)
+    }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        let incoming = state.read::<IncomingVolumes>();
+        batch.filter_each(|node| {
+            let from_cache = handle.state(|cache: &UsageCache| {
+                Some(self.status(&pod.pod, incoming?, cache.get(node)?, handle.objects))
+            });
+            from_cache.flatten().unwrap_or_else(|| self.filter(handle, state, pod, node))
+        });
     }
 
     fn keep_evidence(
@@ -190,6 +202,20 @@ impl NodeVolumeLimits {
                 .is_some_and(|node| node.spec.drivers.iter().any(|installed| installed.name == *driver))
     }
 
+    fn status(
+        &self,
+        pod: &Pod,
+        incoming: &IncomingVolumes,
+        usage: &NodeUsage,
+        objects: &ObjectStore,
+    ) -> Status {
+        match incoming.on(usage.migration) {
+            Ok(incoming) => self.check(pod, incoming, usage, objects),
+            Err(error @ VolumeError::ClaimNotFound { .. }) => Status::unresolvable(error.to_string()),
+            Err(error) => Status::error(error),
+        }
+    }
+
     /// Checks whether the volumes in `incoming` can be added to the node.
     fn check(&self, pod: &Pod, incoming: &Volumes, usage: &NodeUsage, objects: &ObjectStore) -> Status {
         let csi_node = usage.csi_node.as_deref();
@@ -214,11 +240,10 @@ impl NodeVolumeLimits {
             Err(error) => return Status::error(error),
         };
 
-        let limited = incoming.iter().filter(|(_, driver)| usage.limits.contains_key(*driver));
-        let new = per_driver(limited.filter(|(name, _)| !used.contains_key(*name)).map(|(_, driver)| driver));
-        let is_exceeded = new.into_iter().any(|(driver, count)| {
-            let present = usage.present.get(&driver).copied().unwrap_or_default();
-            usage.limits.get(&driver).is_some_and(|limit| present + count > *limit)
+        let is_exceeded = usage.limits.iter().any(|(driver, limit)| {
+            let new = incoming.iter().filter(|(name, of)| *of == driver && !used.contains_key(*name));
+            let n_new: i64 = new.map(|_| 1).sum();
+            n_new > 0 && usage.present.get(driver).copied().unwrap_or_default() + n_new > *limit
         });
         if is_exceeded { Status::unschedulable(REASON) } else { Status::SUCCESS }
     }
