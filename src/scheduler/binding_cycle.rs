@@ -58,6 +58,8 @@ impl Scheduler {
             self.record_attempt_stage(&cycle, PodStage::Binding);
         }
 
+        // Nothing reads the scores any more, and each clone of the scheduler would copy those of every waiting pod.
+        cycle.scores = None;
         let binding = BindingCycle {
             host,
             since: self.shared.now,
