@@ -62,7 +62,12 @@ impl<'a> FilterBatch<'a> {
 
     /// Calls `filter` for each node.
     pub fn filter_each(&mut self, filter: impl Fn(&NodeInfo) -> Status) {
-        for position in self.remaining.clone().iter() {
+        self.filter_each_of(&self.remaining.clone(), filter);
+    }
+
+    /// Like [`Self::filter_each`], for some nodes. The others pass.
+    pub fn filter_each_of(&mut self, nodes: &NodeSet, filter: impl Fn(&NodeInfo) -> Status) {
+        for position in nodes.iter() {
             self.filter_blocks(&[Block::of(position)], &filter);
         }
     }

@@ -53,6 +53,9 @@ struct Pods {
     used_ports: HostPortInfo,
     /// Number of pod volumes that refer to each claim (`PVCRefCounts`).
     claims: BTreeMap<NamespacedName, i32>,
+    /// The number of pods that [`has_unnamed_storage`].
+    n_with_unnamed_storage: i32,
+    daemon_requests: Resource,
 }
 
 /// The pods that a node had at some time, for a cache of what is derived from them.
@@ -79,6 +82,7 @@ impl Clone for Pods {
             summaries: with_room(&self.summaries),
             used_ports: self.used_ports.clone(),
             claims: self.claims.clone(),
+            daemon_requests: self.daemon_requests.clone(),
             ..*self
         }
     }
@@ -102,7 +106,40 @@ impl Pods {
         for port in host_ports(&pod_info.pod) {
             if change > 0 { self.used_ports.add(&port) } else { self.used_ports.remove(&port) }
         }
+        self.n_with_unnamed_storage += change * i32::from(has_unnamed_storage(pod_info));
+
+        if pod_info.is_daemon && change > 0 {
+            self.daemon_requests.add(&pod_info.resources.requests);
+        } else if pod_info.is_daemon {
+            // Nothing can be subtracted from a sum that has stopped at the largest integer.
+            self.daemon_requests = Resource::default();
+            for daemon in self.list.iter().filter(|other| other.is_daemon) {
+                self.daemon_requests.add(&daemon.resources.requests);
+            }
+        }
     }
+}
+
+/// Returns whether a pod may have an attached volume that is not that of a claim which it names.
+fn has_unnamed_storage(pod_info: &PodInfo) -> bool {
+    let is_known = |field: &str| {
+        matches!(
+            field,
+            "name"
+                | "configMap"
+                | "csi"
+                | "downwardAPI"
+                | "emptyDir"
+                | "hostPath"
+                | "image"
+                | "nfs"
+                | "persistentVolumeClaim"
+                | "projected"
+                | "secret"
+        )
+    };
+    let mut fields = pod_info.pod.spec.volumes.iter().flat_map(|volume| volume.iter());
+    fields.any(|(field, _)| !is_known(field)) || pod_info.claims.iter().any(|claim| claim.name.is_empty())
 }
 
 /// A summary of an image on a node.
@@ -204,6 +241,17 @@ impl NodeInfo {
     /// Iterates, in sorted order, over the claims that the pods' volumes refer to by name.
     pub fn claims(&self) -> impl Iterator<Item = &NamespacedName> {
         self.pods.claims.keys()
+    }
+
+    /// Returns the most volumes that the pods can have attached, or `i64::MAX` if their claims do not show that.
+    pub(super) fn max_volumes(&self) -> i64 {
+        let n_claims = i64::try_from(self.pods.claims.len()).ok();
+        n_claims.filter(|_| self.pods.n_with_unnamed_storage == 0).unwrap_or(i64::MAX)
+    }
+
+    /// Returns the sum of the requests of the DaemonSet and static pods.
+    pub fn daemon_requests(&self) -> &Resource {
+        &self.pods.daemon_requests
     }
 
     /// Returns the generation of the cache at this entry's last change, or 0 if it is unknown.

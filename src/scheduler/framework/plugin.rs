@@ -212,6 +212,8 @@ pub enum PodDependence<'a> {
     None,
     /// Only [`NodeInfo::requested`], [`NodeInfo::non_zero_requested`] and [`NodeInfo::num_pods`].
     Totals,
+    /// Only the pods for which the function returns `true`, and only through the extensions.
+    Counted(PodPredicate<'a>),
     /// Only the pods for which the function returns `true`.
     Matching(PodPredicate<'a>),
     /// Anything.

@@ -25,6 +25,7 @@ pub enum NodeColumn {
     FreeMemory,
     FreeStorage,
     FreePods,
+    MaxVolumes,
     /// The lowest priority of a pod on the node, or `i64::MAX` if it has no pods.
     LowestPriority,
 }
@@ -50,6 +51,7 @@ fn row(node: &NodeInfo) -> [i64; N_COLUMNS] {
         allocatable.memory.saturating_sub(requested.memory),
         allocatable.ephemeral_storage.saturating_sub(requested.ephemeral_storage),
         allocatable.allowed_pod_number.saturating_sub(node.num_pods()),
+        node.max_volumes(),
         node.summarized_pods().map(|(pod, _)| i64::from(pod.priority)).min().unwrap_or(i64::MAX),
     ]
 }

@@ -18,7 +18,7 @@
 //! - Plugins are skipped only after all of them have passed the node, and only until a pod that one of them reads
 //!   is added or removed.
 //! - The totals of a simulated node are always right, but its list of pods is right only for the pods that a plugin
-//!   has declared. A plugin that reads more than it declares gets wrong results. The differential test finds that,
+//!   reads there. A plugin that reads more than it declares gets wrong results. The differential test finds that,
 //!   because its reference takes no shortcut.
 
 use std::borrow::Cow;
@@ -28,6 +28,17 @@ use crate::framework::call_observer::{Call, Method, Returned};
 use crate::framework::{
     CycleState, Evaluation, Handle, NodeInfo, PodDependence, PodInfo, PodSummary, Status,
 };
+
+/// Where plugins see a pod. Each includes the earlier ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reading {
+    /// In the totals of its node.
+    Totals,
+    /// In the calls of their PreFilter extensions.
+    Extensions,
+    /// In its node's list of pods, which a simulation has to copy.
+    List,
+}
 
 /// The dry runs for one pod in one cycle.
 pub struct DryRun<'a> {
@@ -102,11 +113,19 @@ impl<'a> DryRun<'a> {
 
     /// Returns whether any plugin reads more of `other` than its requests.
     pub(super) fn reads(&self, summary: &PodSummary, other: &PodInfo) -> bool {
-        self.on_pods.iter().any(|dependence| match dependence {
-            PodDependence::Matching(matches) => matches(summary, other),
-            PodDependence::All => true,
-            PodDependence::None | PodDependence::Totals => false,
-        })
+        self.reading(summary, other) > Reading::Totals
+    }
+
+    /// Returns the most that any plugin reads of `other`.
+    fn reading(&self, summary: &PodSummary, other: &PodInfo) -> Reading {
+        let readings = self.on_pods.iter().map(|dependence| match dependence {
+            PodDependence::Counted(matches) if matches(summary, other) => Reading::Extensions,
+            PodDependence::Matching(matches) if matches(summary, other) => Reading::List,
+            PodDependence::All => Reading::List,
+            PodDependence::None | PodDependence::Totals => Reading::Totals,
+            PodDependence::Counted(_) | PodDependence::Matching(_) => Reading::Totals,
+        });
+        readings.max().unwrap_or(Reading::Totals)
     }
 
     /// Returns whether the Filter plugin at this position of the profile reads only the totals.
@@ -135,12 +154,17 @@ impl Simulation<'_> {
     /// Returns an error status if a PreFilter extension fails.
     #[inline]
     pub fn add_pod(&mut self, summary: &PodSummary, other: &Arc<PodInfo>) -> Result<(), Status> {
-        if !self.lists_every_pod && !self.dry_run.reads(summary, other) {
+        let reading = self.reading(summary, other);
+        if reading == Reading::List {
+            self.node.add_pod(Arc::clone(other));
+        } else {
             self.node.add_to_totals(summary, other);
+        }
+        if reading == Reading::Totals {
             return Ok(());
         }
+
         self.only_totals_changed = false;
-        self.node.add_pod(Arc::clone(other));
         let DryRun { handle, pod, .. } = self.dry_run;
         let state = self.state.to_mut();
         succeeded(&handle.framework.run_pre_filter_extension_add_pod(handle, state, pod, other, &self.node))
@@ -152,16 +176,19 @@ impl Simulation<'_> {
     /// Returns an error status if the pod is not on the node or a PreFilter extension fails.
     #[inline]
     pub fn remove_pod(&mut self, summary: &PodSummary, other: &PodInfo) -> Result<(), Status> {
-        if !self.lists_every_pod && !self.dry_run.reads(summary, other) {
+        let reading = self.reading(summary, other);
+        if reading < Reading::List {
             self.node.subtract_from_totals(summary, other);
-            return Ok(());
-        }
-        self.only_totals_changed = false;
-        self.node.remove_pod(&other.pod).ok_or_else(|| {
+        } else if self.node.remove_pod(&other.pod).is_none() {
             let key = other.pod.key();
             let name = self.node.name();
-            Status::error(format!("no corresponding pod {key} in pods of node {name}"))
-        })?;
+            return Err(Status::error(format!("no corresponding pod {key} in pods of node {name}")));
+        }
+        if reading == Reading::Totals {
+            return Ok(());
+        }
+
+        self.only_totals_changed = false;
         let DryRun { handle, pod, .. } = self.dry_run;
         let state = self.state.to_mut();
         succeeded(
@@ -202,6 +229,10 @@ impl Simulation<'_> {
     pub(crate) fn report_reprieve(&self, pod: &PodInfo, rejection: Option<&Status>) {
         let returned = rejection.map_or(Returned::Nothing, Returned::Status);
         self.state.report(|| Call { returned, ..Call::step(Method::Reprieve, &self.node, Some(pod)) });
+    }
+
+    fn reading(&self, summary: &PodSummary, other: &PodInfo) -> Reading {
+        if self.lists_every_pod { Reading::List } else { self.dry_run.reading(summary, other) }
     }
 
     fn run_plugins(&self) -> Status {

@@ -242,7 +242,7 @@ impl FilterPlugin for InterPodAffinity {
         let rejects = |term: &AffinityTerm| {
             term.matches(&incoming.namespace, &incoming.labels, &terms.namespace_labels)
         };
-        PodDependence::Matching(Box::new(move |summary, other| {
+        PodDependence::Counted(Box::new(move |summary, other| {
             needed.iter().any(|labels| summary.label_bits.may_have(*labels))
                 || summary.has_required_anti_affinity
                     && other.affinity.iter().flat_map(|it| &it.required_anti_affinity).any(rejects)

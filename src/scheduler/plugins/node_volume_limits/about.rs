@@ -53,7 +53,7 @@ impl ExplainPlugin for NodeVolumeLimits {
 
     fn describe_state(&self, data: &dyn Any, _: &StateContext<'_>) -> Option<StateDescription> {
         if let Some(nodes) = data.downcast_ref::<EvaluatedNodes>() {
-            let short = format!("attached volumes of {}", counted(nodes.n_nodes(), "node"));
+            let short = format!("attached volumes of {}", counted(nodes.n_nodes, "node"));
             return Some(StateDescription::without_upstream_key("VolumeUsage", short));
         }
         let IncomingVolumes { with_csi_node, .. } = data.downcast_ref()?;

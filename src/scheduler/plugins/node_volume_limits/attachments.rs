@@ -43,6 +43,11 @@ impl Attachments {
         })
     }
 
+    /// Returns the nodes that have more than `n` attachments.
+    pub(super) fn nodes_above(&self, n: usize) -> impl Iterator<Item = &Str> {
+        self.by_node.iter().filter(move |(_, keys)| keys.len() > n).map(|(node, _)| node)
+    }
+
     /// Returns the number of nodes with attachments.
     pub(super) fn len(&self) -> usize {
         self.by_node.len()

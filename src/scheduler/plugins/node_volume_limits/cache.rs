@@ -6,9 +6,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rustc_hash::FxHashMap;
-
 use super::attachments::Attachments;
+use super::limits::{LimitCounts, limits};
 use super::usage::{CountedVolume, Lookup, Migration, VolumeError, Volumes};
 use crate::framework::saved::{StateWriter, Value};
 use crate::framework::{NodeInfo, PluginState, PodsVersion, QueueUpdate};
@@ -34,12 +33,6 @@ pub(super) struct NodeUsage {
     /// The claims and volumes that the usage depends on, whether or not they exist.
     claims: Vec<NamespacedName>,
     volumes: Vec<Str>,
-}
-
-/// Returns the node's volume limit for each driver.
-fn limits(csi_node: &CSINode) -> BTreeMap<Str, i64> {
-    let drivers = csi_node.spec.drivers.iter();
-    drivers.filter_map(|driver| Some((driver.name.clone(), driver.allocatable?.count?.into()))).collect()
 }
 
 /// Counts volumes by driver.
@@ -120,7 +113,8 @@ impl NodeUsage {
 #[derive(Clone, Debug, Default)]
 pub(super) struct UsageCache {
     pub(super) attachments: Attachments,
-    by_node: FxHashMap<Str, Arc<NodeUsage>>,
+    pub(super) limits: LimitCounts,
+    pub(super) by_node: SharedHashMap<Str, Arc<NodeUsage>>,
     /// The nodes whose cached usage depends on each claim or volume.
     by_claim: SharedHashMap<NamespacedName, Vec<Str>>,
     by_volume: SharedHashMap<Str, Vec<Str>>,
@@ -212,6 +206,7 @@ impl PluginState for UsageCache {
 
     fn object_changed(&mut self, _: &ObjectStore, old: Option<&Object>, new: Option<&Object>) -> QueueUpdate {
         self.attachments.changed(old, new);
+        self.limits.changed(old, new);
         for object in old.into_iter().chain(new) {
             self.changed(object);
         }

@@ -5,22 +5,18 @@
 use std::fmt;
 use std::sync::Arc;
 
-use rustc_hash::FxHashMap;
-
 use super::IncomingVolumes;
 use super::cache::NodeUsage;
 use super::usage::placeholder_claim;
 use crate::framework::CycleState;
-use schedscope_api::Str;
+use schedscope_api::{SharedHashMap, Str};
 
 /// The volume usage of the nodes at the time of Filter.
-#[derive(Clone, Debug, Default)]
-pub(super) struct EvaluatedNodes(pub(super) FxHashMap<Str, Arc<NodeUsage>>);
-
-impl EvaluatedNodes {
-    pub(super) fn n_nodes(&self) -> usize {
-        self.0.len()
-    }
+#[derive(Clone, Debug)]
+pub(super) struct EvaluatedNodes {
+    /// It shares its memory with the cache, so it can also have nodes that are deleted.
+    pub(super) usage: SharedHashMap<Str, Arc<NodeUsage>>,
+    pub(super) n_nodes: usize,
 }
 
 /// The volume usage of one CSI driver on a node.
@@ -74,7 +70,7 @@ impl DriverUse {
 /// Returns the node's usage for each driver of the pod's volumes, sorted by driver name. Returns `None` if
 /// Filter did not evaluate the node or the volumes cannot be determined.
 pub fn explain_limits(state: &CycleState, node: &Str) -> Option<Vec<DriverUse>> {
-    let usage = state.read::<EvaluatedNodes>()?.0.get(node)?;
+    let usage = state.read::<EvaluatedNodes>()?.usage.get(node)?;
     let incoming = state.read::<IncomingVolumes>()?.on(usage.migration).as_ref().ok()?;
     let used = usage.used.as_ref().ok()?;
 

@@ -11,7 +11,7 @@ mod attachments;
 mod cache;
 mod explain;
 mod hints;
-
+mod limits;
 mod usage;
 
 use std::sync::Arc;
@@ -26,10 +26,11 @@ use usage::{CountedVolume, Lookup, Migration, VolumeError, Volumes};
 use super::helper::signers;
 use super::names;
 use crate::config::{Behavior, FeatureGates, Gate};
+use crate::framework::index::NodeColumn;
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, ExplainPlugin,
-    FilterBatch, FilterPlugin, Handle, NodeInfo, Plugin, PluginStates, PodInfo, PreFilterPlugin,
-    PreFilterResult, Reason, ReasonCode, SignFragment, SignPlugin, Status,
+    FilterBatch, FilterPlugin, Handle, NodeInfo, NodeSet, Plugin, PluginStates, PodDependence, PodInfo,
+    PreFilterPlugin, PreFilterResult, Reason, ReasonCode, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{after_used_claim_change, always, hinted};
 use schedscope_api::objects::{CSINode, Pod};
@@ -92,6 +93,10 @@ impl IncomingVolumes {
     }
 }
 
+fn has_counted_volume(pod: &Pod) -> bool {
+    pod.spec.volumes.iter().any(|volume| CountedVolume::of(volume).is_some())
+}
+
 /// Returns the node's volume usage without the incoming pod, computing and caching it if needed.
 fn node_usage(handle: &Handle<'_>, node: &NodeInfo, portworx_is_opt_in: bool) -> Arc<NodeUsage> {
     if let Some(cached) = handle.state(|cache: &UsageCache| cache.get(node).cloned()).flatten() {
@@ -129,7 +134,7 @@ impl PreFilterPlugin for NodeVolumeLimits {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        if pod.pod.spec.volumes.iter().all(|volume| CountedVolume::of(volume).is_none()) {
+        if !has_counted_volume(&pod.pod) {
             return (None, Status::skip());
         }
         state.write(self.name(), IncomingVolumes::of(&pod.pod, handle.objects, self.portworx_is_opt_in));
@@ -164,13 +169,16 @@ impl FilterPlugin for NodeVolumeLimits {
         pod: &PodInfo,
         batch: &mut FilterBatch<'_>,
     ) {
+        let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
         let incoming = state.read::<IncomingVolumes>();
-        batch.filter_each(|node| {
-            let from_cache = handle.state(|cache: &UsageCache| {
-                Some(self.status(&pod.pod, incoming?, cache.get(node)?, handle.objects))
-            });
-            from_cache.flatten().unwrap_or_else(|| self.filter(handle, state, pod, node))
-        });
+        match incoming.and_then(|incoming| self.nodes_near_limit(handle, incoming, batch.remaining())) {
+            Some(nodes) => batch.filter_each_of(&nodes, filter),
+            None => batch.filter_each(filter),
+        }
+    }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::Matching(Box::new(|_, other| has_counted_volume(&other.pod)))
     }
 
     fn keep_evidence(
@@ -180,16 +188,59 @@ impl FilterPlugin for NodeVolumeLimits {
         _: &PodInfo,
         nodes: &[Arc<NodeInfo>],
     ) {
-        if state.read::<IncomingVolumes>().is_some() {
-            let usage = |node: &Arc<NodeInfo>| {
-                (node.name().clone(), node_usage(handle, node, self.portworx_is_opt_in))
-            };
-            state.write(self.name(), EvaluatedNodes(nodes.iter().map(usage).collect()));
+        if state.read::<IncomingVolumes>().is_none() {
+            return;
         }
+
+        for node in nodes {
+            node_usage(handle, node, self.portworx_is_opt_in);
+        }
+        let usage = handle.state(|cache: &UsageCache| cache.by_node.clone()).unwrap_or_default();
+        state.write(self.name(), EvaluatedNodes { usage, n_nodes: nodes.len() });
     }
 }
 
 impl NodeVolumeLimits {
+    /// Returns those of `nodes` that the plugin may reject, or `None` if that could be any of them.
+    ///
+    /// A node has at most the volumes of its pods and its attachments. If neither takes more than half of what the
+    /// incoming pod leaves of the cluster's lowest limit, the node passes.
+    fn nodes_near_limit(
+        &self,
+        handle: &Handle<'_>,
+        incoming: &IncomingVolumes,
+        nodes: &NodeSet,
+    ) -> Option<NodeSet> {
+        let Handle { snapshot, objects, .. } = handle;
+        let mut drivers = Vec::new();
+        let mut n_new = 0;
+        for migration in [Migration::All, Migration::WithoutPortworx, Migration::None] {
+            let volumes = incoming.on(migration).as_ref().ok()?;
+            drivers.extend(volumes.values());
+            n_new = volumes.len().max(n_new);
+        }
+        if self.needs_driver && drivers.iter().any(|driver| !self.is_driver_available(driver, None, objects))
+        {
+            return None;
+        }
+
+        let find = |cache: &UsageCache| {
+            // Without a limit, a node still fails if the volumes of its pods cannot be resolved.
+            let lowest = drivers.iter().filter_map(|driver| cache.limits.lowest(driver)).min();
+            let room = usize::try_from(lowest.unwrap_or(i32::MAX.into())).ok()?.checked_sub(n_new)?;
+            let half = i64::try_from(room / 2).ok()?;
+
+            let mut near = nodes.clone();
+            near.subtract(&snapshot.columns().below(NodeColumn::MaxVolumes, half + 1, nodes));
+            for position in cache.attachments.nodes_above(room / 2).filter_map(|name| snapshot.position(name))
+            {
+                near.insert(position);
+            }
+            Some(near)
+        };
+        handle.state(find).flatten()
+    }
+
     /// Whether the driver is installed on the node or not required to be. A driver without a `CSIDriver` object
     /// is not required.
     fn is_driver_available(&self, driver: &Str, csi_node: Option<&CSINode>, objects: &ObjectStore) -> bool {

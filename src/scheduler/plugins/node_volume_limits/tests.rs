@@ -1,9 +1,11 @@
 //! Tests of NodeVolumeLimits.
 
+use std::collections::BTreeSet;
+
 use super::*;
 use crate::framework::{Code, QueueingHint};
 use crate::plugins::fixtures::{filter_in, hint, manifest, object, pod, pod_object};
-use schedscope_api::Kind;
+use schedscope_api::{Kind, Rng};
 
 const DRIVER: &str = "csi.example.com";
 const FITS: Status = Status::SUCCESS;
@@ -355,4 +357,73 @@ fn cached_usage_is_invalidated_by_every_relevant_change() {
     assert_eq!(names(&run(&fixture, &node)).0, list(&["<claim>-shop/late", "h-other"]));
     fixture.remove(Kind::CSINode, &NamespacedName::cluster("n1"));
     assert_eq!(names(&run(&fixture, &node)).0, list(&[]), "volumes are not counted without limits");
+}
+
+/// Returns up to `max` volume sources, of which a few are inline, ephemeral or invalid.
+fn random_volumes(rng: &mut Rng, max: usize) -> Vec<String> {
+    let source = |rng: &mut Rng| match rng.below(24) {
+        0 => format!("gcePersistentDisk: {{pdName: disk-{}}}", rng.below(3)),
+        1 => "ephemeral: {volumeClaimTemplate: {spec: {}}}".to_owned(),
+        2 => "persistentVolumeClaim: {}".to_owned(),
+        3 => "emptyDir: {}".to_owned(),
+        4 => claim_source("unbound"),
+        _ => claim_source(&format!("data-{}", rng.below(8))),
+    };
+    (0..rng.below(max + 1)).map(|_| source(rng)).collect()
+}
+
+/// Returns a node with a pod, some attachments and, mostly, limits of at least `lowest`.
+fn random_node(rng: &mut Rng, number: usize, lowest: usize) -> Vec<String> {
+    let mut count = || format!(", allocatable: {{count: {}}}", lowest + rng.below(2));
+    let mut objects = node_with(&[(DRIVER, &count()), ("pd.csi.storage.gke.io", &count())]);
+    if rng.below(8) == 0 {
+        objects.pop();
+    }
+
+    let volumes = random_volumes(rng, 4);
+    objects.push(on_node(&format!("old-{number}"), &Vec::from_iter(volumes.iter().map(String::as_str))));
+    for index in 0..rng.below(4) {
+        let source = format!("persistentVolumeName: data-{}", rng.below(8));
+        objects.push(attachment(&format!("a-{number}-{index}"), DRIVER, &source));
+    }
+    objects.iter().map(|object| object.replace("n1", &format!("node-{number}"))).collect()
+}
+
+#[test]
+fn a_batch_skips_only_nodes_that_pass() {
+    let mut codes = BTreeSet::new();
+    for seed in 0..60 {
+        let rng = &mut Rng::new(seed);
+        let lowest = rng.below(7);
+        let mut objects = Vec::from_iter((0..8).flat_map(|n| bound(&format!("data-{n}"))));
+        objects.extend(unbound("unbound", "other.example.com"));
+        objects.extend((0..6).flat_map(|number| random_node(rng, number, lowest)));
+
+        let volumes = random_volumes(rng, 3);
+        let pod = new_pod(&Vec::from_iter(volumes.iter().map(String::as_str)));
+        // `filter_in` compares the batch with Filter on each node.
+        let statuses = filter_in(&NodeVolumeLimits::default(), &objects.join("\n---\n"), &pod);
+        codes.extend(statuses.unwrap_or_default().iter().map(Status::code));
+    }
+    assert!(
+        [Code::Success, Code::Unschedulable, Code::Error].iter().all(|it| codes.contains(it)),
+        "{codes:?}"
+    );
+}
+
+#[test]
+fn the_lowest_limit_follows_the_csi_nodes() {
+    let [three, five] = [3, 5].map(|count| object(&limited(DRIVER, count)[1]));
+    let mut counts = limits::LimitCounts::default();
+    let mut lowest_after = |old, new| {
+        counts.changed(old, new);
+        assert_eq!(counts.lowest(&"a.example.com".into()), None);
+        counts.lowest(&DRIVER.into())
+    };
+
+    assert_eq!(lowest_after(None, Some(&three)), Some(3));
+    assert_eq!(lowest_after(None, Some(&three)), Some(3));
+    assert_eq!(lowest_after(Some(&three), Some(&five)), Some(3));
+    assert_eq!(lowest_after(Some(&three), None), Some(5));
+    assert_eq!(lowest_after(Some(&five), None), None);
 }

@@ -253,7 +253,7 @@ impl FilterPlugin for PodTopologySpread {
         let Some(PreFilterState { constraints, .. }) = state.read() else { return PodDependence::All };
         let needed: Vec<LabelBits> =
             constraints.iter().map(|it| LabelBits::needed_by_parsed(&it.selector)).collect();
-        PodDependence::Matching(Box::new(move |other, _| {
+        PodDependence::Counted(Box::new(move |other, _| {
             needed.iter().any(|labels| other.label_bits.may_have(*labels))
         }))
     }

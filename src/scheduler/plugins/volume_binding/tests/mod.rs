@@ -98,14 +98,12 @@ impl Cluster {
         if status.is_success() || status.is_skip() { Ok(state) } else { Err(status) }
     }
 
-    /// Runs PreFilter, then Filter on each node.
+    /// Runs PreFilter, then Filter on each node, and checks that a batch agrees.
     fn filter(&self, pod: &PodInfo) -> FilterResults {
         let state = self.pre_filter(pod)?;
-        let result = |node: &Arc<NodeInfo>| {
-            let status = self.plugin.filter(&self.fixture.handle(), &state, pod, node);
-            (node.name().to_string(), status.message())
-        };
-        Ok(self.fixture.snapshot.list().iter().map(result).collect())
+        let statuses = crate::plugins::fixtures::filter_nodes(&self.plugin, &self.fixture, &state, pod);
+        let names = self.fixture.snapshot.list().iter().map(|node| node.name().to_string());
+        Ok(names.zip(statuses.iter().map(Status::message)).collect())
     }
 
     /// Runs PreFilter and Reserve, which must succeed, and returns the cycle state.
