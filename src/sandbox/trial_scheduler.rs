@@ -7,7 +7,6 @@ use schedscope_api::{Object, Str};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::full_evaluation::Rejection;
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::trace::CycleOutcome;
 
 /// A clone of a scheduler, whose effects are discarded.
 #[derive(Clone, Debug)]
@@ -57,9 +56,7 @@ impl TrialScheduler {
         if !self.scheduler.is_in_cycle() {
             self.scheduler.update_snapshot();
         }
-        let trace = self.scheduler.evaluate(pod)?;
-        let CycleOutcome::Tried { node } = trace.outcome else { return None };
-        Some(node)
+        self.scheduler.evaluated_node(pod)
     }
 
     /// Like [`Self::select_node`], and assigns the pod to the node in the clone.

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use crate::framework::{Framework, NominatingInfo, PodInfo, QueuedPodInfo, Status};
+use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 
 use super::Scheduler;
-use super::cycle::{Next, framework_of};
+use super::cycle::{Cycle, Next, framework_of};
 
 use super::trace::{AfterFailure, CycleOutcome, CycleTrace, Phase, PhaseResult, PoppedFrom, PriorBinding};
 
@@ -19,6 +20,18 @@ impl Scheduler {
     /// Costs one clone of the scheduler, which shares all objects, and one cycle.
     pub fn evaluate(&self, pod: &Arc<Pod>) -> Option<CycleTrace> {
         self.clone().dry_run_in_place(pod, false)
+    }
+
+    /// Returns the node that [`Self::evaluate`] selects, without the cost of a trace.
+    pub fn evaluated_node(&self, pod: &Arc<Pod>) -> Option<Str> {
+        let framework = framework_of(&self.shared.profiles, pod)?;
+        let mut scheduler = self.clone();
+        scheduler.options.is_tracing = false;
+
+        let (_, outcome) = scheduler.run_dry(framework, pod, false);
+        self.shared.states.keep_caches_of(&scheduler.shared.states);
+        let CycleOutcome::Tried { node } = outcome else { return None };
+        Some(node)
     }
 
     /// Like `evaluate`, but also runs PostFilter if no node is feasible, to find the preemption victims.
@@ -83,6 +96,20 @@ impl Scheduler {
         has_post_filter: bool,
     ) -> Option<CycleTrace> {
         self.options.is_tracing = true;
+        let (mut cycle, outcome) = self.run_dry(framework, pod, has_post_filter);
+        cycle.update_trace(|trace| {
+            trace.outcome = outcome;
+            trace.phases.finish();
+        });
+        cycle.trace.map(Arc::unwrap_or_clone)
+    }
+
+    fn run_dry(
+        &mut self,
+        framework: &Framework,
+        pod: &Arc<Pod>,
+        has_post_filter: bool,
+    ) -> (Cycle, CycleOutcome) {
         self.options.is_batching = false;
         self.evaluate_all_nodes();
         self.remove_extenders();
@@ -128,12 +155,7 @@ impl Scheduler {
                 Next::Bind | Next::Tried(_) => cycle.next = Phase::Bind,
             }
         };
-
-        cycle.update_trace(|trace| {
-            trace.outcome = outcome;
-            trace.phases.finish();
-        });
-        cycle.trace.map(Arc::unwrap_or_clone)
+        (cycle, outcome)
     }
 }
 
