@@ -43,12 +43,17 @@
     reason = "measures execution time, which only affects the spacing of checkpoints"
 )]
 
+mod shared_parts;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use schedscope_sandbox::job::JobHandle;
+
+pub use shared_parts::SharedPart;
+use shared_parts::SharedParts;
 
 /// A deterministic state machine that changes only through operations.
 pub trait Machine: Clone {
@@ -67,6 +72,11 @@ pub trait Machine: Clone {
 
     /// Returns the approximate number of bytes that a clone retains exclusively once the machine has changed.
     fn estimated_bytes(&self) -> usize;
+
+    /// Returns the large values that [`Self::estimated_bytes`] omits, because clones from different times share them.
+    fn shared_parts(&self) -> Vec<SharedPart> {
+        Vec::new()
+    }
 
     /// If `op` contains a snapshot, returns the number of operations that take as long as restoring it.
     fn restore_cost(_op: &Self::Op) -> Option<usize> {
@@ -148,6 +158,7 @@ impl<M: Machine> Branch<M> {
 struct Checkpoint<M> {
     machine: M,
     bytes: usize,
+    shared_parts: Vec<SharedPart>,
     /// The execution time from the previous checkpoint to this one.
     cost: Duration,
     /// Whether the checkpoint is exempt from the limits.
@@ -228,6 +239,7 @@ pub struct History<M: Machine> {
     position: usize,
     checkpoints: BTreeMap<(BranchId, usize), Checkpoint<M>>,
     checkpoint_bytes: usize,
+    shared_parts: SharedParts,
     /// Execution time since the last checkpoint.
     cost: Duration,
     copy_cost: Duration,
@@ -248,6 +260,7 @@ impl<M: Machine> History<M> {
             position: 0,
             checkpoints: BTreeMap::new(),
             checkpoint_bytes: 0,
+            shared_parts: SharedParts::default(),
             cost: Duration::ZERO,
             copy_cost: Duration::ZERO,
             limits,
@@ -362,7 +375,7 @@ impl<M: Machine> History<M> {
 
     /// Returns the estimated size of all checkpoints, in bytes.
     pub fn checkpoint_bytes(&self) -> usize {
-        self.checkpoint_bytes
+        self.checkpoint_bytes + self.shared_parts.bytes()
     }
 
     /// Returns the entry that leads from `position` to the next position on the current branch.
@@ -609,7 +622,8 @@ impl<M: Machine> History<M> {
     /// Stores a checkpoint that stays until its position is trimmed. The caller accounts for its memory.
     pub(crate) fn pin_checkpoint(&mut self, branch: BranchId, position: usize, machine: M) {
         self.drop_checkpoint((branch, position));
-        let checkpoint = Checkpoint { machine, bytes: 0, cost: Duration::ZERO, is_pinned: true };
+        let checkpoint =
+            Checkpoint { machine, bytes: 0, shared_parts: Vec::new(), cost: Duration::ZERO, is_pinned: true };
         self.checkpoints.insert((branch, position), checkpoint);
     }
 
@@ -778,12 +792,16 @@ impl<M: Machine> History<M> {
     /// Stores a checkpoint and drops others if a limit is exceeded.
     fn store_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Duration) {
         let bytes = machine.estimated_bytes();
+        let shared_parts = machine.shared_parts();
         self.drop_checkpoint((branch, position));
         self.checkpoint_bytes += bytes;
-        self.checkpoints.insert((branch, position), Checkpoint { machine, bytes, cost, is_pinned: false });
+        self.shared_parts.hold(&shared_parts);
+        let checkpoint = Checkpoint { machine, bytes, shared_parts, cost, is_pinned: false };
+        self.checkpoints.insert((branch, position), checkpoint);
+
         while self.checkpoints.len() > 2
             && (self.checkpoints.len() > self.limits.checkpoints_max
-                || self.checkpoint_bytes > self.limits.checkpoint_bytes_max)
+                || self.checkpoint_bytes() > self.limits.checkpoint_bytes_max)
         {
             if !self.evict_checkpoint() {
                 break;
@@ -795,6 +813,7 @@ impl<M: Machine> History<M> {
     fn drop_checkpoint(&mut self, key: (BranchId, usize)) {
         let Some(dropped) = self.checkpoints.remove(&key) else { return };
         self.checkpoint_bytes -= dropped.bytes;
+        self.shared_parts.release(&dropped.shared_parts);
         let mut later = self.checkpoints.range_mut((key.0, key.1 + 1)..=(key.0, usize::MAX));
         if let Some((_, next)) = later.next() {
             next.cost += dropped.cost;

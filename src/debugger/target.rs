@@ -11,7 +11,7 @@ use schedscope_sandbox::store::object_limit::ObjectLimit;
 use schedscope_sandbox::{Sandbox, Supplement, without_predictions};
 use schedscope_scheduler::Scheduler;
 
-use crate::history::{Applied, Machine, StoredOperation};
+use crate::history::{Applied, Machine, SharedPart, StoredOperation};
 use crate::operation::{ExternalInput, LogLengths, Operation, OperationResult, OperationSummary};
 use crate::replay::Replay;
 
@@ -279,5 +279,10 @@ impl Machine for Target {
         // A sandbox has its own object table in addition to the scheduler's.
         self.scheduler().estimated_bytes()
             + self.sandbox().map_or(0, |sandbox| sandbox.api().objects().len() * 64)
+    }
+
+    fn shared_parts(&self) -> Vec<SharedPart> {
+        let traces = self.scheduler().binding_traces();
+        traces.map(|it| SharedPart { address: Arc::as_ptr(it).addr(), bytes: it.estimated_bytes() }).collect()
     }
 }

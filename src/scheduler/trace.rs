@@ -444,6 +444,19 @@ impl CycleTrace {
         plugin.map(|it| it.filter_evidence(&self.filter_context(node))).unwrap_or_default()
     }
 
+    /// Estimates the bytes that the trace retains once the cluster has changed.
+    pub fn estimated_bytes(&self) -> usize {
+        /// The cycle states, and the parts of the snapshot that one binding replaces.
+        const BASE: usize = 30_000;
+        /// The verdict of a node, and its places in the snapshot and in the plugins' states.
+        const NODE: usize = 32;
+        /// A raw and a normalized score, or a name.
+        const CELL: usize = 16;
+
+        let n_cells = self.score.as_ref().map_or(0, |it| it.nodes.len() * (it.scores.plugins.len() + 2));
+        BASE + self.snapshot.num_nodes() * NODE + n_cells * CELL
+    }
+
     /// Returns the rules behind the scores of a plugin or an extender. Call it only for one that has scored.
     pub fn score_terms(&self, plugin: &str) -> Vec<ScoreTerm> {
         let mut scored = self.score.iter().flat_map(|score| &score.nodes).chain(self.selected_node());

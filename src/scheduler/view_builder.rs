@@ -143,6 +143,11 @@ impl Scheduler {
         self.log.estimated_bytes() + self.objects().len() * ENTRY + self.n_pending() * QUEUED + n_nodes * NODE
     }
 
+    /// Returns the traces of the running binding cycles, which [`Self::estimated_bytes`] omits. Clones share them.
+    pub fn binding_traces(&self) -> impl Iterator<Item = &Arc<CycleTrace>> {
+        self.binding_cycles.iter().filter_map(|binding| binding.cycle.trace.as_ref())
+    }
+
     /// Returns the pods in flight, in the order in which they were popped.
     pub fn in_flight_pods(&self) -> Vec<Arc<Pod>> {
         let pending = self.queue.pending_pods(self.shared.now);

@@ -50,6 +50,58 @@ fn apply_with_checkpoint(history: &mut History<Sum>, op: u64) {
     history.apply(op);
 }
 
+/// A machine whose operations each add the part with that address, or remove it if it is there.
+#[derive(Clone, Debug, Default)]
+struct Parts(Vec<usize>);
+
+impl Machine for Parts {
+    type Op = usize;
+    type External = ();
+    type Summary = ();
+    type Output = ();
+
+    fn apply(&mut self, op: &usize, _: Option<&()>) -> Applied<Self> {
+        match self.0.iter().position(|address| address == op) {
+            Some(at) => _ = self.0.remove(at),
+            None => self.0.push(*op),
+        }
+        Applied { external: (), summary: (), output: () }
+    }
+
+    fn estimated_bytes(&self) -> usize {
+        1
+    }
+
+    fn shared_parts(&self) -> Vec<SharedPart> {
+        self.0.iter().map(|&address| SharedPart { address, bytes: 100 }).collect()
+    }
+}
+
+fn history_of_parts(checkpoint_bytes_max: usize, ops: impl IntoIterator<Item = usize>) -> History<Parts> {
+    let mut history =
+        History::new(Parts::default(), HistoryLimits { checkpoint_bytes_max, ..HistoryLimits::default() });
+    for op in ops {
+        history.cost = CHECKPOINT_COST_MIN;
+        history.copy_cost = Duration::ZERO;
+        history.apply(op);
+    }
+    history
+}
+
+#[test]
+fn a_part_that_several_checkpoints_share_counts_once() {
+    let history = history_of_parts(1_000, 1..=5);
+    assert_eq!((history.n_checkpoints(), history.checkpoint_bytes()), (6, 506));
+}
+
+#[test]
+fn parts_that_only_old_checkpoints_hold_stay_within_the_limit() {
+    let history = history_of_parts(350, (1..=20).flat_map(|address| [address, address]));
+    let held = history.checkpoints.values().flat_map(|checkpoint| &checkpoint.machine.0).count();
+    assert!(held <= 3, "{held}");
+    assert_eq!(history.checkpoint_bytes(), history.n_checkpoints() + 100 * held);
+}
+
 #[test]
 fn repeating_the_stored_operation_stays_on_the_branch() {
     let mut history = history_of(&[1, 2, 3]);
