@@ -133,7 +133,7 @@ fn hash(mut template: Value) -> u64 {
     Digest::new().str(&rest.to_string()).finish()
 }
 
-fn default_pull_policy(image: &str) -> &'static str {
+pub(crate) fn default_pull_policy(image: &str) -> &'static str {
     let name = image.split('@').next().unwrap_or_default();
     let tag = name.rsplit('/').next().and_then(|name| name.split_once(':')).map(|(_, tag)| tag);
     if tag == Some("latest") || (tag.is_none() && !image.contains('@')) { "Always" } else { "IfNotPresent" }

@@ -238,7 +238,8 @@ fn any_pod(rng: &mut Rng) -> Pod {
                 requests: [(text(rng).into(), quantity(rng))].into(),
                 limits: [(text(rng).into(), quantity(rng))].into(),
                 claims: Vec::new(),
-            },
+            }
+            .into(),
             ports: vec![port],
             ..Container::default()
         };

@@ -71,7 +71,7 @@ fn has_introduced(cause: &Cause, old: &PodSpec, new: &PodSpec) -> bool {
         spec.init_containers.iter().chain(&spec.containers)
     }
     let request = |spec: &PodSpec, resource: &Str| {
-        let amounts = containers(spec).map(|it| &it.resources).chain(spec.resources.as_ref());
+        let amounts = containers(spec).map(|it| &*it.resources).chain(spec.resources.as_ref());
         amounts
             .filter_map(|it| it.requests.get(resource).or(it.limits.get(resource)).copied())
             .collect::<Vec<_>>()

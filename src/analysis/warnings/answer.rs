@@ -935,7 +935,7 @@ fn is_equivalent_revision(a: &Pod, b: &Pod) -> bool {
         Some(name.rsplit_once('-')?.0)
     }
     fn resources(pod: &Pod) -> impl Iterator<Item = &ResourceRequirements> {
-        pod.spec.init_containers.iter().chain(pod.spec.containers.iter()).map(|it| &it.resources)
+        pod.spec.init_containers.iter().chain(pod.spec.containers.iter()).map(|it| &*it.resources)
     }
     deployment(a).is_some_and(|name| deployment(b) == Some(name))
         && resources(a).eq(resources(b))

@@ -7,22 +7,20 @@
 use std::hash::Hash;
 use std::sync::{Arc, LazyLock};
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashSet;
 use serde::de::{DeserializeOwned, Error as _, Visitor, value};
 use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 
 use super::decode::{DecodeError, Decoder};
+use super::memo::{Memo, encode};
+use super::template_facts::TemplateFacts;
 use super::tree::{Node, Value, entries, get, get_all, get_path, items, text};
 use crate::objects::{
     Affinity, Container, ContainerStatus, LabelSelector, Labels, ObjectMeta, OwnerReference, Pod, PodStatus,
-    ResourceList, SecurityContext, Toleration, TopologySpreadConstraint, Volume,
+    ResourceList, ResourceRequirements, SecurityContext, Toleration, TopologySpreadConstraint, Volume,
 };
 use crate::workloads::PodTemplate;
 use crate::{Kind, Object, Shared, Str};
-
-/// The total size of the keys at which a [`Memo`] is emptied, in bytes. The pods of a template are adjacent in a
-/// dump, so little sharing is lost.
-const MAX_KEY_BYTES: usize = 1 << 20;
 
 /// The fields of containers and their statuses that are decoded. The others, such as volume mounts and container
 /// IDs, differ between the pods of a template.
@@ -43,10 +41,12 @@ pub(super) struct Interner {
     tolerations: Memo<Shared<Vec<Toleration>>>,
     constraints: Memo<Shared<Vec<TopologySpreadConstraint>>>,
     containers: Memo<Shared<Vec<Container>>>,
+    resources: Memo<Shared<ResourceRequirements>>,
     security_contexts: Memo<Shared<SecurityContext>>,
     volume_fields: Memo<Arc<serde_json::Value>>,
     statuses: Memo<Shared<PodStatus>>,
     container_statuses: Memo<Shared<Vec<ContainerStatus>>>,
+    pub template_facts: Memo<TemplateFacts>,
 }
 
 impl Interner {
@@ -120,14 +120,11 @@ impl Interner {
         }
     }
 
-    /// Makes a template that was decoded from the value at `root` share its fields with its pods.
-    pub(super) fn share_template(&mut self, nodes: &[Node<'_>], root: usize, template: &mut PodTemplate) {
-        if let Some(Pod { metadata, spec, .. }) =
-            self.pod(nodes, root).filter(|pod| pod.spec == template.spec)
-            && metadata == template.metadata
-        {
-            *template = PodTemplate { metadata, spec };
-        }
+    /// Decodes the template at `root` so that it shares its fields with its pods. Returns `None` if it is invalid or has
+    /// an unusual form.
+    pub(super) fn template(&mut self, nodes: &[Node<'_>], root: usize) -> Option<PodTemplate> {
+        let Pod { metadata, spec, .. } = self.pod(nodes, root)?;
+        Some(PodTemplate { metadata, spec })
     }
 
     /// Returns `None` if the pod is invalid or has an unusual form.
@@ -184,8 +181,8 @@ impl Interner {
         spec.affinity = self.affinities.decode(nodes, affinity, &[])?;
         spec.tolerations = self.tolerations.decode(nodes, tolerations, &[])?;
         spec.topology_spread_constraints = self.constraints.decode(nodes, constraints, &[])?;
-        spec.containers = self.containers.decode(nodes, containers, &CONTAINER_FIELDS)?;
-        spec.init_containers = self.containers.decode(nodes, init, &CONTAINER_FIELDS)?;
+        spec.containers = self.containers(nodes, containers)?;
+        spec.init_containers = self.containers(nodes, init)?;
         spec.preemption_policy = self.preemption_policies.decode(nodes, policy, &[])?;
         spec.security_context = self.security_contexts.decode(nodes, security, &[])?;
 
@@ -194,6 +191,29 @@ impl Interner {
         }
         pod.status = self.status(nodes, status)?;
         Some(pod)
+    }
+
+    /// The revisions of a workload differ in their images, but mostly have the same resources.
+    fn containers(&mut self, nodes: &[Node<'_>], list: Option<usize>) -> Option<Shared<Vec<Container>>> {
+        let Some(list) = list else { return Some(Shared::new()) };
+        if nodes.get(list)?.value != Value::Seq {
+            return Shared::deserialize(Decoder::new(nodes, list)).ok();
+        }
+
+        let decode = || {
+            let mut containers = Vec::with_capacity(items(nodes, list).count());
+            for item in items(nodes, list) {
+                let resources = get(nodes, item, "resources");
+                let container =
+                    Container::deserialize(Decoder::new(nodes, item).skipping(&[resources])).ok()?;
+                containers.push(Container {
+                    resources: self.resources.decode(nodes, resources, &[])?,
+                    ..container
+                });
+            }
+            Some(containers.into())
+        };
+        self.containers.get(|key| encode(nodes, list, &CONTAINER_FIELDS, &[], key), decode)
     }
 
     fn volumes(&mut self, nodes: &[Node<'_>], list: usize) -> Option<Vec<Volume>> {
@@ -248,87 +268,6 @@ impl Strings {
 
     fn labels(&mut self, labels: &Labels) -> Labels {
         labels.iter().map(|(key, value)| (self.get(key), self.get(value))).collect()
-    }
-}
-
-/// Decoded values of one type, by an encoding of their source.
-#[derive(Default)]
-struct Memo<T> {
-    values: FxHashMap<Box<[u8]>, T>,
-    key_bytes: usize,
-    /// The buffer for the current key.
-    key: Vec<u8>,
-}
-
-impl<T: Clone + Default + DeserializeOwned> Memo<T> {
-    /// Returns the value at `index`, the default if there is none, or `None` if it is invalid. Unless
-    /// `item_fields` is empty, the value is a list, and only these fields of its items affect the result.
-    fn decode(&mut self, nodes: &[Node<'_>], index: Option<usize>, item_fields: &[&str]) -> Option<T> {
-        self.decode_with(nodes, index, item_fields, |value| value)
-    }
-
-    /// Like [`Self::decode`], but a new value passes through `finish`.
-    fn decode_with(
-        &mut self,
-        nodes: &[Node<'_>],
-        index: Option<usize>,
-        item_fields: &[&str],
-        finish: impl FnOnce(T) -> T,
-    ) -> Option<T> {
-        let Some(index) = index else { return Some(T::default()) };
-
-        self.key.clear();
-        encode(nodes, index, item_fields, &mut self.key);
-        if let Some(value) = self.values.get(self.key.as_slice()) {
-            return Some(value.clone());
-        }
-
-        let value = finish(T::deserialize(Decoder::new(nodes, index)).ok()?);
-        self.key_bytes += self.key.len();
-        if self.key_bytes > MAX_KEY_BYTES {
-            self.values.clear();
-            self.key_bytes = self.key.len();
-        }
-        self.values.insert(self.key.as_slice().into(), value.clone());
-        Some(value)
-    }
-}
-
-/// The marks that structure an encoded value. None of these bytes occurs in UTF-8.
-const PLAIN: u8 = 0xf8;
-const TEXT: u8 = 0xf9;
-const MAP: u8 = 0xfa;
-const LIST: u8 = 0xfb;
-const END: u8 = 0xfc;
-
-/// Appends an unambiguous encoding of the value at `index`. Unless `fields` is empty, the outermost mappings are
-/// reduced to these fields.
-fn encode(nodes: &[Node<'_>], index: usize, fields: &[&str], into: &mut Vec<u8>) {
-    let Some(node) = nodes.get(index) else { return };
-    match &node.value {
-        Value::Plain(text) => {
-            into.push(PLAIN);
-            into.extend_from_slice(text.as_bytes());
-        }
-        Value::Text(text) => {
-            into.push(TEXT);
-            into.extend_from_slice(text.as_bytes());
-        }
-        Value::Seq => {
-            into.push(LIST);
-            items(nodes, index).for_each(|item| encode(nodes, item, fields, into));
-            into.push(END);
-        }
-        Value::Map => {
-            into.push(MAP);
-            for (key, value) in entries(nodes, index) {
-                if fields.is_empty() || text(nodes, key).is_none_or(|name| fields.contains(&name)) {
-                    encode(nodes, key, &[], into);
-                    encode(nodes, value, &[], into);
-                }
-            }
-            into.push(END);
-        }
     }
 }
 

@@ -5,6 +5,7 @@ use serde::Deserialize as _;
 use super::decode::{DecodeError, Decoder, describe};
 use super::error::Segment;
 use super::item::{DecodedObject, Document, DocumentProblem, Item, ReadOptions, Rules, Scrutiny, TypeMeta};
+use super::template_facts::TemplateSource;
 use super::tree::{
     ITEM_MEMORY, Keep, Node, Problem, ProblemKind, Value, append_json, copy_unique, entries, get, get_path,
     is_null, items, text, text_at,
@@ -12,13 +13,13 @@ use super::tree::{
 use super::{autoscalers, facts, observations, validation};
 use crate::conversion::{Conversion, ConversionError, api_group};
 use crate::custom_workloads::{Classified, classify};
-use crate::dump::removed_facts::{NO_READINESS_PROBE, lacks_readiness_probe};
+use crate::dump::removed_facts::NO_READINESS_PROBE;
 use crate::dump::{
     DUMP_API_VERSION, DUMP_END_FIELD, DUMP_FIELD, DUMP_KIND, DumpMetadata, PLACEHOLDER_ANNOTATION,
 };
 use crate::names::default_prefix;
 use crate::objects::ObjectMeta;
-use crate::template_digest::{RECORDED_FIELD, TemplateDigest};
+use crate::template_digest::RECORDED_FIELD;
 use crate::workloads::{ControllerObject, ControllerObjectKind, Workload, WorkloadKind, WorkloadSpec};
 use crate::{Kind, NamespacedName, Object, Str};
 
@@ -622,7 +623,19 @@ impl<'t> ObjectReader<'t, '_> {
         root: usize,
         kind: ControllerObjectKind,
     ) -> Result<ControllerObject, DecodeError> {
-        let mut object = ControllerObject::deserialize_kind(kind, Decoder::new(self.nodes, root))?;
+        let interner = &mut *self.options.interner.borrow_mut();
+        let template_at = get_path(self.nodes, root, &["spec", "template"]);
+
+        // An invalid template is decoded again with the rest, which finds its first error and the path to it.
+        let has_template = matches!(kind, ControllerObjectKind::Workload(it) if it != WorkloadKind::CronJob);
+        let template = template_at.filter(|_| has_template).and_then(|at| interner.template(self.nodes, at));
+        let skipped = [template_at.filter(|_| template.is_some())];
+
+        let mut object =
+            ControllerObject::deserialize_kind(kind, Decoder::new(self.nodes, root).skipping(&skipped))?;
+        if let (ControllerObject::Workload(workload), Some(template)) = (&mut object, template) {
+            *workload.template_mut() = template;
+        }
         self.default_metadata(root, object.metadata_mut(), kind.is_namespaced())?;
 
         object.check().map_err(|problem| {
@@ -640,25 +653,22 @@ impl<'t> ObjectReader<'t, '_> {
             DecodeError { reason: problem.reason, path, offset: Some(self.offset(location)) }
         })?;
 
-        if let ControllerObject::Workload(workload) = &mut object
-            && let Some(at) = get_path(self.nodes, root, &["spec", "template"])
-            && let Ok(template) = serde_json::Value::deserialize(Decoder::new(self.nodes, at))
-        {
-            self.options.interner.borrow_mut().share_template(self.nodes, at, workload.template_mut());
+        if let (ControllerObject::Workload(workload), Some(at)) = (&mut object, template_at) {
             if let Workload { metadata, spec: WorkloadSpec::ReplicaSet(spec), .. } = &mut **workload {
-                self.options.interner.borrow_mut().share_replica_set(
-                    self.nodes,
-                    root,
-                    metadata,
-                    spec.selector.as_mut(),
-                );
+                interner.share_replica_set(self.nodes, root, metadata, spec.selector.as_mut());
             }
 
-            let is_stored = !workload.metadata.resource_version.is_empty();
-            workload.template_digest =
-                TemplateDigest::read(&template, is_stored, self.text(root, &[RECORDED_FIELD]));
-            workload.lacks_readiness_probe = lacks_readiness_probe(&template, is_stored)
-                || workload.metadata.annotations.contains_key(NO_READINESS_PROBE);
+            let source = TemplateSource {
+                nodes: self.nodes,
+                root: at,
+                is_stored: !workload.metadata.resource_version.is_empty(),
+                recorded: self.text(root, &[RECORDED_FIELD]),
+            };
+            if let Some(facts) = source.facts(&mut interner.template_facts) {
+                workload.template_digest = facts.digest;
+                workload.lacks_readiness_probe = facts.lacks_readiness_probe
+                    || workload.metadata.annotations.contains_key(NO_READINESS_PROBE);
+            }
         }
         Ok(object)
     }

@@ -5,7 +5,10 @@ use serde_json::{Value, json};
 
 use super::document::CHUNK_SIZE;
 use super::{FileOptions, Loader, Source, load};
+use crate::dump::removed_facts::lacks_readiness_probe;
 use crate::objects::Pod;
+use crate::template_digest::TemplateDigest;
+use crate::workloads::{ControllerObject, PodTemplate, Workload};
 use crate::{Object, Shared};
 
 /// Returns a pod as a cluster has it, with names, IDs and timestamps of its own.
@@ -67,6 +70,77 @@ fn each_pod_is_decoded_as_if_it_were_alone() {
     let items = [pod(0, "1Gi"), pod(1, "1073741824"), pod(2, "1Gi"), pod(3, "2Gi")];
     for (item, pod) in items.iter().zip(load_pods(&items)) {
         assert_eq!(json!(pod), json!(Pod::deserialize(item).unwrap()));
+    }
+}
+
+/// Returns a ReplicaSet whose template has one container with these fields.
+fn replica_set(number: usize, container: &Value, is_stored: bool) -> Value {
+    let labels = json!({"revision": number.to_string()});
+    json!({
+        "apiVersion": "apps/v1",
+        "kind": "ReplicaSet",
+        "metadata": {"name": format!("web-{number}"), "resourceVersion": if is_stored { "1" } else { "" }},
+        "spec": {
+            "selector": {"matchLabels": labels},
+            "template": {"metadata": {"labels": labels}, "spec": {"containers": [container]}},
+        },
+    })
+}
+
+fn load_workloads(items: &[Value]) -> Vec<Workload> {
+    let source = Source { name: "sets.json".to_owned(), text: list(items).to_string() };
+    let workloads =
+        load(&[source]).unwrap().controller_objects.into_iter().filter_map(|object| match object {
+            ControllerObject::Workload(workload) => Some(*workload),
+            ControllerObject::NodeGroup(_) => None,
+        });
+    workloads.collect()
+}
+
+#[test]
+fn revisions_that_differ_in_their_image_share_their_resources() {
+    let container = |image| json!({"name": "main", "image": image, "resources": {"requests": {"cpu": "1"}}});
+    let sets = load_workloads(&[
+        replica_set(0, &container("web:1"), true),
+        replica_set(1, &container("web:2"), true),
+    ]);
+    let [a, b] = [0, 1].map(|at| &sets[at].template().spec.containers[0]);
+    assert!(a.image != b.image && Shared::ptr_eq(&a.resources, &b.resources));
+}
+
+#[test]
+fn each_workload_is_decoded_as_if_it_were_alone() {
+    let fields = [
+        ("tty", json!(false)),
+        ("imagePullPolicy", json!("Always")),
+        ("imagePullPolicy", json!("IfNotPresent")),
+        ("env", json!([{"name": "image", "value": "a"}])),
+        ("env", json!([{"name": "image", "value": "b"}])),
+        ("readinessProbe", json!({"tcpSocket": {"port": 80}})),
+        ("resources", json!({"requests": {"memory": "1Gi"}})),
+        ("resources", json!({"requests": {"memory": "1073741824"}})),
+    ];
+    let mut items = Vec::new();
+    for (field, value) in &fields {
+        for (image, is_stored) in
+            ["web:1", "web:2", "web:latest"].into_iter().flat_map(|it| [(it, true), (it, false)])
+        {
+            items.push(replica_set(
+                items.len(),
+                &json!({"name": "main", "image": image, *field: value}),
+                is_stored,
+            ));
+        }
+    }
+
+    let workloads = load_workloads(&items);
+    assert_eq!(workloads.len(), items.len());
+    for (item, workload) in items.iter().zip(workloads) {
+        let template = &item["spec"]["template"];
+        let is_stored = item["metadata"]["resourceVersion"] == "1";
+        assert_eq!(json!(workload.template()), json!(PodTemplate::deserialize(template).unwrap()));
+        assert_eq!(workload.template_digest, TemplateDigest::read(template, is_stored, None), "{item}");
+        assert_eq!(workload.lacks_readiness_probe, lacks_readiness_probe(template, is_stored), "{item}");
     }
 }
 

@@ -345,7 +345,7 @@ api_types! {
         #[serde(skip_serializing_if = "is_default")]
         pub image_pull_policy: PullPolicy,
         #[serde(skip_serializing_if = "ResourceRequirements::is_empty")]
-        pub resources: ResourceRequirements,
+        pub resources: Shared<ResourceRequirements>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub ports: Vec<ContainerPort>,
         /// `Always` on an init container makes it a sidecar (KEP-753).
@@ -397,6 +397,12 @@ pub enum PullPolicy {
 impl From<String> for PullPolicy {
     fn from(text: String) -> Self {
         if text == "Never" { Self::Never } else { Self::IfNotPresent }
+    }
+}
+
+impl Shareable for ResourceRequirements {
+    fn empty() -> &'static Self {
+        const { &Self { requests: BTreeMap::new(), limits: BTreeMap::new(), claims: Vec::new() } }
     }
 }
 

@@ -522,7 +522,7 @@ mod tests {
     }
 
     fn container(name: &str, requests: &[(&str, &str)]) -> Container {
-        Container { name: Str::from(name), resources: requirements(requests), ..Container::default() }
+        Container { name: Str::from(name), resources: requirements(requests).into(), ..Container::default() }
     }
 
     fn sidecar(name: &str, requests: &[(&str, &str)]) -> Container {

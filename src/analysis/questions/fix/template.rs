@@ -50,7 +50,7 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
         TemplateEdit::SetRequest { container, resource, to, .. } => {
             let mut containers = spec.containers.iter_mut().chain(&mut spec.init_containers);
             let resources = match container {
-                Some(name) => containers.find(|it| it.name == *name).map(|it| &mut it.resources),
+                Some(name) => containers.find(|it| it.name == *name).map(|it| &mut *it.resources),
                 None => spec.resources.as_mut(),
             };
             if let Some(resources) = resources {
@@ -59,7 +59,7 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
         }
         TemplateEdit::RenameResource { from, to } => {
             let containers = spec.containers.iter_mut().chain(&mut spec.init_containers);
-            for resources in containers.map(|it| &mut it.resources).chain(spec.resources.as_mut()) {
+            for resources in containers.map(|it| &mut *it.resources).chain(spec.resources.as_mut()) {
                 for list in [&mut resources.requests, &mut resources.limits] {
                     if let Some(amount) = list.remove(from) {
                         list.insert(to.clone(), amount);

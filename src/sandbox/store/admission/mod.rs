@@ -275,7 +275,7 @@ fn default_pod_with(pod: &mut Pod, pod_level: PodLevelDefaulting) {
 
 /// Whether [`default_container`] would change a container.
 fn lacks_defaults(container: &Container, is_host_network: bool) -> bool {
-    let ResourceRequirements { requests, limits, .. } = &container.resources;
+    let ResourceRequirements { requests, limits, .. } = &*container.resources;
     limits.keys().any(|name| !requests.contains_key(name))
         || container
             .ports
@@ -284,7 +284,8 @@ fn lacks_defaults(container: &Container, is_host_network: bool) -> bool {
 }
 
 fn default_container(container: &mut Container, is_host_network: bool) {
-    fill(&mut container.resources.requests, &container.resources.limits);
+    let ResourceRequirements { requests, limits, .. } = &mut *container.resources;
+    fill(requests, limits);
     for port in &mut container.ports {
         if is_host_network && port.host_port == 0 {
             port.host_port = port.container_port;

@@ -151,7 +151,7 @@ fn container<'a>(cx: &'a Context<'_>, requester: &Requester) -> Option<&'a Conta
 }
 
 fn limit_equals_request(cx: &Context<'_>, requester: &Requester, resource: &Str) -> bool {
-    let resources = container(cx, requester).map(|it| &it.resources).or(cx.pod.spec.resources.as_ref());
+    let resources = container(cx, requester).map(|it| &*it.resources).or(cx.pod.spec.resources.as_ref());
     resources.is_some_and(|it| {
         it.limits.get(resource).is_some_and(|limit| it.requests.get(resource) == Some(limit))
     })
