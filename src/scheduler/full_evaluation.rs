@@ -18,6 +18,7 @@ use schedscope_api::objects::Pod;
 
 use super::Scheduler;
 use super::cycle::framework_of;
+use super::rejection_lists::RejectionLists;
 use super::trace::{CycleTrace, EvaluatedState, NominatedPass, PriorBinding};
 
 /// The results of all plugins of a profile for a pod on the current cluster state.
@@ -47,7 +48,14 @@ pub struct NodeEvaluation {
     /// The node.
     pub node: Str,
     /// All rejections, in the profile's plugin order. Empty if the pod fits.
-    pub rejections: Vec<Rejection>,
+    pub rejections: Arc<[Rejection]>,
+}
+
+impl NodeEvaluation {
+    /// Returns a number that only nodes with equal rejections share within one evaluation, and most of them do.
+    pub fn likeness(&self) -> usize {
+        Arc::as_ptr(&self.rejections).addr()
+    }
 }
 
 /// A plugin's rejection of a node.
@@ -111,7 +119,7 @@ impl Scheduler {
         let pod = Arc::new(PodInfo::with_options(Arc::clone(pod), self.shared.request_options));
         let mut evaluator = Evaluator::new(framework, self.shared.handle(framework), pod);
         evaluator.pre_filter();
-        Some(evaluator.nodes(at..at + 1, &mut |_, _| true)?.pop()?.rejections)
+        Some(evaluator.nodes(at..at + 1, &mut |_, _| true)?.pop()?.rejections.to_vec())
     }
 
     fn run_full_evaluation(
@@ -234,9 +242,7 @@ impl<'a> Evaluator<'a> {
         on_progress: &mut dyn FnMut(usize, usize) -> bool,
     ) -> Option<Vec<NodeEvaluation>> {
         let nodes = &self.handle.snapshot.list()[range.clone()];
-        let empty =
-            |node: &Arc<NodeInfo>| NodeEvaluation { node: node.name().clone(), rejections: Vec::new() };
-        let mut evaluations: Vec<NodeEvaluation> = nodes.iter().map(empty).collect();
+        let mut lists = RejectionLists::new(nodes.len());
 
         let mut with_nominated = Vec::new();
         for (at, node) in nodes.iter().enumerate() {
@@ -260,69 +266,60 @@ impl<'a> Evaluator<'a> {
                 continue;
             }
 
-            for (position, status) in self.rejected_nodes(filter, range.clone()) {
-                evaluations[position - range.start].rejections.push(Rejection {
-                    plugin,
-                    status,
-                    is_for_nominated: false,
-                });
-            }
-
+            self.filter(filter, range.clone(), &mut lists);
             for (at, (state, node)) in &with_nominated {
-                let rejections = &mut evaluations[*at].rejections;
-                if rejections.last().is_some_and(|rejection| rejection.plugin == plugin) {
+                if lists.of(*at).last().is_some_and(|rejection| rejection.plugin == plugin) {
                     continue;
                 }
                 let status = filter.filter(&self.handle, state, &self.pod, node).with_plugin(plugin);
                 if !status.is_success() {
-                    rejections.push(Rejection { plugin, status, is_for_nominated: true });
+                    lists.push(*at, plugin, &status, true);
                 }
             }
         }
+        self.add_pre_filter_rejections(nodes, &mut lists);
 
-        self.add_pre_filter_rejections(&mut evaluations);
-        Some(evaluations)
+        let evaluation = |(at, node): (usize, &Arc<NodeInfo>)| NodeEvaluation {
+            node: node.name().clone(),
+            rejections: Arc::clone(lists.of(at)),
+        };
+        Some(nodes.iter().enumerate().map(evaluation).collect())
     }
 
-    /// Returns the position and the status of each node that a plugin rejects.
-    fn rejected_nodes(&self, filter: &dyn FilterPlugin, range: Range<usize>) -> Vec<(usize, Status)> {
+    /// Adds the rejections of one plugin to `lists`, which has the nodes of `range`.
+    fn filter(&self, filter: &dyn FilterPlugin, range: Range<usize>, lists: &mut RejectionLists) {
         let Self { handle, state, pod, .. } = self;
+        let plugin = filter.name();
         let nodes = self.handle.snapshot.list();
-        let mut remaining = NodeSet::range(nodes.len(), range);
+        let mut remaining = NodeSet::range(nodes.len(), range.clone());
         let mut rejections = Rejections::default();
         filter.filter_nodes(
             handle,
             state,
             pod,
-            &mut FilterBatch::new(filter.name(), nodes, &mut remaining, &mut rejections),
+            &mut FilterBatch::new(plugin, nodes, &mut remaining, &mut rejections),
         );
 
-        // The framework rewords an error for the cycle's message. This is the plugin's own.
-        let own_error =
-            |position: usize| filter.filter(handle, state, pod, &nodes[position]).with_plugin(filter.name());
-        let status =
-            |position, status: &Status| if status.is_error() { own_error(position) } else { status.clone() };
-        rejections.iter().map(|(position, rejection)| (position, status(position, rejection))).collect()
+        for (position, status) in rejections.iter() {
+            // The framework rewords an error for the cycle's message. This is the plugin's own.
+            let own_error = status
+                .is_error()
+                .then(|| filter.filter(handle, state, pod, &nodes[position]).with_plugin(plugin));
+            lists.push(position - range.start, plugin, own_error.as_ref().unwrap_or(status), false);
+        }
     }
 
     /// Adds the PreFilter plugins that reject the pod or exclude nodes.
-    fn add_pre_filter_rejections(&self, evaluations: &mut [NodeEvaluation]) {
-        for PluginVerdict { plugin, node_names, .. } in &self.pre_filter {
-            let rejection = |status: Status| Rejection {
-                plugin,
-                status: status.with_plugin(*plugin),
-                is_for_nominated: false,
-            };
-
-            if let Some(rejection) = self.pre_filter_rejection(plugin).cloned().map(rejection) {
-                for node in evaluations.iter_mut() {
-                    node.rejections.push(rejection.clone());
-                }
+    fn add_pre_filter_rejections(&self, nodes: &[Arc<NodeInfo>], lists: &mut RejectionLists) {
+        for &PluginVerdict { plugin, ref node_names, .. } in &self.pre_filter {
+            if let Some(status) = self.pre_filter_rejection(plugin) {
+                let status = status.clone().with_plugin(plugin);
+                (0..nodes.len()).for_each(|at| lists.push(at, plugin, &status, false));
             } else if let Some(names) = node_names {
-                let rejection = rejection(Status::unresolvable(Reason::excluded_by(&[*plugin])));
-                for node in evaluations.iter_mut().filter(|node| !names.contains(&node.node)) {
-                    if node.rejections.iter().all(|other| other.plugin != *plugin) {
-                        node.rejections.push(rejection.clone());
+                let status = Status::unresolvable(Reason::excluded_by(&[plugin])).with_plugin(plugin);
+                for (at, _) in nodes.iter().enumerate().filter(|(_, node)| !names.contains(node.name())) {
+                    if lists.of(at).iter().all(|other| other.plugin != plugin) {
+                        lists.push(at, plugin, &status, false);
                     }
                 }
             }

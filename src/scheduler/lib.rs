@@ -124,6 +124,7 @@ mod prior_binding;
 pub mod protection;
 mod recent_attempts;
 mod reconfigure;
+mod rejection_lists;
 pub mod sampling;
 mod schedule_one;
 mod scheduler;

@@ -247,7 +247,8 @@ fn wrong_evidence(scheduler: &Scheduler, key: &NamespacedName, golden: &Decision
     for among_all in evaluation.nodes.iter().rev().take(3) {
         let alone =
             scheduler.clone().into_rejections(&scheduler.objects().pods[key], &among_all.node).unwrap();
-        wrong.extend((alone != among_all.rejections).then(|| format!("{among_all:?}, but alone {alone:?}")));
+        wrong
+            .extend((*alone != *among_all.rejections).then(|| format!("{among_all:?}, but alone {alone:?}")));
     }
     for (node, results) in nodes {
         for plugin in PLUGINS.into_iter().filter(|plugin| evaluation.plugins.contains(plugin)) {

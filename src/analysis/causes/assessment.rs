@@ -24,6 +24,7 @@
 use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use schedscope_api::objects::{Node, Pod, Taint, Toleration};
@@ -39,6 +40,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use super::cause::NodeSet;
 use super::labels::nearest;
 use super::obstacle::{Classifier, Obstacle, daemon_node};
+use super::shared_obstacles::SharedObstacles;
 use super::taints::{TaintClass, is_virtual_node};
 use crate::cluster::ClusterState;
 
@@ -46,11 +48,13 @@ use crate::cluster::ClusterState;
 #[derive(Debug)]
 pub(super) struct Candidate<'a> {
     trace: &'a CycleTrace,
+    /// The index in [`Assessment::nodes`].
+    pub index: usize,
     pub info: &'a NodeInfo,
     pub node: &'a Node,
     pub rejections: &'a [Rejection],
     /// Most fundamental first, except that the state of the node is last unless the pod would fit without it.
-    pub obstacles: Vec<Obstacle>,
+    pub obstacles: Rc<[Obstacle]>,
 }
 
 impl<'a> Candidate<'a> {
@@ -100,6 +104,8 @@ pub(super) struct Assessment<'a> {
     pub pod: &'a Pod,
     /// All nodes, sorted by name.
     pub nodes: Vec<Candidate<'a>>,
+    /// Each obstacle that any node has.
+    obstacles: Vec<Obstacle>,
 }
 
 impl<'a> Assessment<'a> {
@@ -112,24 +118,41 @@ impl<'a> Assessment<'a> {
         let info = &*trace.pod_info;
         let snapshot = &trace.snapshot;
         let own_node = daemon_node(&info.pod).filter(|name| snapshot.get(name).is_some());
-        let classifier = Classifier { trace, own_node, has_unusable_claim };
+        let has_compared_requests = evaluation
+            .pre_filter
+            .iter()
+            .any(|it| it.plugin == names::NODE_RESOURCES_FIT && it.status.is_success());
+        let mut shared =
+            SharedObstacles::new(Classifier { trace, own_node, has_unusable_claim, has_compared_requests });
 
-        let candidates = evaluation.nodes.iter().enumerate().filter_map(|(at, result)| {
+        let mut results = Vec::with_capacity(evaluation.nodes.len());
+        for (at, result) in evaluation.nodes.iter().enumerate() {
             // An evaluation of all nodes is in the order of the snapshot.
-            let in_order = snapshot.list().get(at).filter(|info| *info.name() == result.node);
-            let info = &**in_order.or_else(|| snapshot.get(&result.node))?;
-            let obstacles = classifier.obstacles(info, &result.rejections);
-            let mut node =
-                Candidate { trace, info, node: info.node()?, rejections: &result.rejections, obstacles };
-            if node.is_unusable_and_unfit() {
-                node.obstacles.sort_by_key(Obstacle::is_node_state);
-            }
-            Some(node)
-        });
+            let is_in_order =
+                snapshot.list().get(at).is_some_and(|info| Arc::ptr_eq(info.name(), &result.node));
+            let position = if is_in_order { Some(at) } else { snapshot.position(&result.node) };
+            results.extend(position.map(|it| (snapshot.name_ranks()[it], &*snapshot.list()[it], result)));
+        }
+        results.sort_unstable_by_key(|(rank, ..)| *rank);
 
-        let mut nodes: Vec<Candidate<'a>> = candidates.collect();
-        nodes.sort_by_cached_key(|node| -> &'a str { node.info.name() });
-        Self { cluster, evaluation, info, pod: &info.pod, nodes }
+        let mut nodes = Vec::with_capacity(results.len());
+        for (_, info, result) in results {
+            let Some(node) = info.node() else { continue };
+            let obstacles = shared.of(info, result);
+            let mut candidate = Candidate {
+                trace,
+                index: nodes.len(),
+                info,
+                node,
+                rejections: &result.rejections,
+                obstacles,
+            };
+            if candidate.is_unusable_and_unfit() {
+                Rc::make_mut(&mut candidate.obstacles).sort_by_key(Obstacle::is_node_state);
+            }
+            nodes.push(candidate);
+        }
+        Self { cluster, evaluation, info, pod: &info.pod, nodes, obstacles: shared.distinct() }
     }
 
     /// Sets aside, step by step, the nodes that the pod is not meant for. A step that would leave no node is
@@ -141,38 +164,49 @@ impl<'a> Assessment<'a> {
         };
 
         let mut intent = Intent { nodes, set_aside: Vec::new() };
-        let mut set_aside = |is_foreign: &dyn Fn(&Candidate<'_>, &Obstacle) -> bool| {
-            let reason = |node: &'s Candidate<'s>| node.obstacles.iter().find(|it| is_foreign(node, it));
-            if intent.nodes.iter().any(|node| reason(node).is_none()) {
-                intent.set_aside.extend(intent.nodes.iter().filter_map(|node| Some((*node, reason(node)?))));
-                intent.nodes.retain(|node| reason(node).is_none());
-            }
-        };
+        let mut set_aside =
+            |is_of_kind: &dyn Fn(&Obstacle) -> bool,
+             is_foreign: &dyn Fn(&Candidate<'_>, &Obstacle) -> bool| {
+                let reason = |node: &'s Candidate<'s>| {
+                    node.obstacles.iter().find(|it| is_of_kind(it) && is_foreign(node, it))
+                };
+                if !self.obstacles.iter().any(is_of_kind)
+                    || intent.nodes.iter().all(|node| reason(node).is_some())
+                {
+                    return;
+                }
+                intent.nodes.retain(|node| {
+                    let reason = reason(node);
+                    intent.set_aside.extend(reason.map(|it| (*node, it)));
+                    reason.is_none()
+                });
+            };
 
         // Each step applies only if it leaves a node, so the order decides which nodes count as intended.
-        set_aside(&|_, it| matches!(it, OtherNode));
-        set_aside(&|_, it| matches!(it, Selector));
-        set_aside(&|_, it| matches!(it, Lacks(_)));
-        set_aside(&|_, it| matches!(it, VolumeTopology));
-        set_aside(&|_, it| matches!(it, NoVolume | Devices));
+        set_aside(&|it| matches!(it, OtherNode), &|_, _| true);
+        set_aside(&|it| matches!(it, Selector), &|_, _| true);
+        set_aside(&|it| matches!(it, Lacks(_)), &|_, _| true);
+        set_aside(&|it| matches!(it, VolumeTopology), &|_, _| true);
+        set_aside(&|it| matches!(it, NoVolume | Devices), &|_, _| true);
         for class in
             [TaintClass::Virtual, TaintClass::Platform, TaintClass::ControlPlane, TaintClass::Reserved]
         {
-            set_aside(&|node, it| {
-                matches!(it, Dedicated(Some(of), _) if *of == class) && !is_attempted(node, it)
+            set_aside(&|it| matches!(it, Dedicated(Some(of), _) if *of == class), &|node, it| {
+                !is_attempted(node, it)
             });
         }
-        set_aside(&|node, it| matches!(it, Dedicated(..)) && !is_attempted(node, it));
+        let is_dedicated = |it: &Obstacle| matches!(it, Dedicated(..));
+        set_aside(&is_dedicated, &|node, it| !is_attempted(node, it));
 
         // If only dedicated nodes are left, the workload's other revisions show which of them it is meant for.
         let siblings = LazyCell::new(|| self.cluster.pods_of(&self.cluster.replica_owner(self.pod)));
         let is_usual =
             |taint: &Taint| siblings.iter().any(|it| any_tolerates(&it.spec.tolerations, taint, true));
-        set_aside(&|node, it| {
-            matches!(it, Dedicated(..)) && !is_attempted(node, it) && !node.taint(it).is_some_and(is_usual)
+        set_aside(&is_dedicated, &|node, it| {
+            !is_attempted(node, it) && !node.taint(it).is_some_and(is_usual)
         });
 
-        set_aside(&|node, it| it.is_node_state() && node.is_unusable_and_unfit());
+        set_aside(&Obstacle::is_node_state, &|node, _| node.is_unusable_and_unfit());
         intent
     }
 
@@ -201,7 +235,7 @@ impl<'a> Assessment<'a> {
                 .iter()
                 .copied()
                 .filter(|node| node.obstacles.len() == 1)
-                .flat_map(|node| &node.obstacles);
+                .flat_map(|node| node.obstacles.iter());
             sole.find(|it| matches!(it, Obstacle::Skew | Obstacle::Affinity))
         };
 

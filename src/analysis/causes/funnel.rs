@@ -44,13 +44,15 @@ pub struct FunnelRow {
 impl Funnel {
     /// Counts each node once: for the reason why it is set aside, or else for `root` or its first obstacle.
     pub(super) fn new(assessment: &Assessment<'_>, intent: &Intent<'_>, root: Option<&Obstacle>) -> Self {
-        let set_aside: BTreeMap<&Str, &Obstacle> =
-            intent.set_aside.iter().map(|(node, reason)| (node.info.name(), *reason)).collect();
+        let mut set_aside = vec![None; assessment.nodes.len()];
+        for (node, reason) in &intent.set_aside {
+            set_aside[node.index] = Some(*reason);
+        }
 
         let mut rows: BTreeMap<&Obstacle, FunnelRow> = BTreeMap::new();
         let mut is_regrouped = false;
         for node in &assessment.nodes {
-            let aside_for = set_aside.get(node.info.name()).copied();
+            let aside_for = set_aside[node.index];
             let root = root.filter(|root| node.has(root));
             // These two are the root cause only if every node has them, and then all nodes are equal.
             let common = root.filter(|root| matches!(root, Obstacle::Claim | Obstacle::Selector));

@@ -179,6 +179,8 @@ pub(super) struct Classifier<'a> {
     pub own_node: Option<&'a str>,
     /// Whether a claim is missing or unbound. Four plugins then reject the pod, each with its own message.
     pub has_unusable_claim: bool,
+    /// Whether NodeResourcesFit has passed PreFilter, so that it rejects a node only for its shortages.
+    pub has_compared_requests: bool,
 }
 
 impl Classifier<'_> {
@@ -215,6 +217,28 @@ impl Classifier<'_> {
         obstacles
     }
 
+    /// Returns whether two nodes with the same `rejections` have the same obstacles. It compares all that
+    /// [`Self::obstacles`] reads of a node.
+    pub(super) fn treats_alike(&self, a: &NodeInfo, b: &NodeInfo, rejections: &[Rejection]) -> bool {
+        let is_alike_for = |rejection: &Rejection| match rejection.plugin {
+            names::TAINT_TOLERATION => {
+                a.node().map(|it| &it.spec.taints) == b.node().map(|it| &it.spec.taints)
+            }
+            // Only a list of shortages shows which resources are short.
+            names::NODE_RESOURCES_FIT => {
+                self.has_compared_requests
+                    && a.allocatable() == b.allocatable()
+                    && a.daemon_requests() == b.daemon_requests()
+            }
+            _ => true,
+        };
+        self.is_other_node(a) == self.is_other_node(b) && rejections.iter().all(is_alike_for)
+    }
+
+    fn is_other_node(&self, node: &NodeInfo) -> bool {
+        self.own_node.is_some_and(|own| own != &**node.name())
+    }
+
     fn obstacle(&self, node: &NodeInfo, plugin: &str, reason: &Reason) -> Option<Obstacle> {
         const VOLUME_PLUGINS: [&str; 4] = [
             names::VOLUME_BINDING,
@@ -223,9 +247,8 @@ impl Classifier<'_> {
             names::NODE_VOLUME_LIMITS,
         ];
 
-        let is_other_node = self.own_node.is_some_and(|own| own != &**node.name());
         match Obstacle::of_code(reason.code(plugin)) {
-            Some(Obstacle::Selector) if is_other_node => Some(Obstacle::OtherNode),
+            Some(Obstacle::Selector) if self.is_other_node(node) => Some(Obstacle::OtherNode),
             None if plugin == names::DYNAMIC_RESOURCES => Some(Obstacle::Devices),
             None if self.has_unusable_claim && VOLUME_PLUGINS.contains(&plugin) => Some(Obstacle::Claim),
             obstacle => obstacle,
@@ -239,9 +262,7 @@ impl Classifier<'_> {
             Obstacle::PodLimit
         } else if allocatable == 0 && pod.resources.requests.scalar_resources.contains_key(&resource) {
             Obstacle::Lacks(resource)
-        } else if requested > allocatable
-            || daemon_overhead_exceeds(&pod.pod, node, &resource, allocatable.saturating_sub(requested))
-        {
+        } else if requested > allocatable.saturating_sub(daemon_overhead(&pod.pod, node, &resource)) {
             Obstacle::TooSmall(resource)
         } else {
             Obstacle::Insufficient(resource)
@@ -255,21 +276,7 @@ pub(super) fn daemon_overhead(pod: &Pod, node: &NodeInfo, resource: &str) -> i64
     if controller_of(pod).0 == "DaemonSet" {
         return 0;
     }
-    let amounts = node.pods().iter().map(|other| (other, amount_of(&other.resources.requests, resource)));
-    amounts
-        .filter(|(other, amount)| *amount > 0 && other.is_daemon)
-        .fold(0, |sum, it| sum.saturating_add(it.1))
-}
-
-/// Returns whether the [`daemon_overhead`] is more than `limit`.
-fn daemon_overhead_exceeds(pod: &Pod, node: &NodeInfo, resource: &str, limit: i64) -> bool {
-    // DaemonSet pods start with their node, so a few of the last pods usually show that the rest is within the limit.
-    let mut rest = amount_of(node.requested(), resource);
-    let is_within_limit = node.pods().iter().rev().filter(|other| !other.is_daemon).any(|other| {
-        rest = rest.saturating_sub(amount_of(&other.resources.requests, resource));
-        rest <= limit
-    });
-    !is_within_limit && daemon_overhead(pod, node, resource) > limit
+    amount_of(node.daemon_requests(), resource).max(0)
 }
 
 /// Returns the node that the DaemonSet controller has created a pod for.

@@ -118,14 +118,16 @@ pub(super) fn shortage(
     let free = |demand: &Demand| demand.free().max(0);
     let mut by_free: Vec<_> =
         nodes.iter().filter_map(|node| Some((node, node.shortage(resource)?))).collect();
-    by_free.sort_by_key(|(_, demand)| Reverse(free(demand)));
 
     // Nearly every pod requests cpu and memory, so their holders on many nodes would say nothing.
     let names_holders = resource.contains('/') || set.names.len() == 1;
+    if names_holders {
+        by_free.sort_by_key(|(_, demand)| Reverse(free(demand)));
+    }
     let pods = by_free.iter().filter(|_| names_holders).flat_map(|(node, _)| node.info.pods());
     let held = pods.map(|it| (&*it.pod, amount_of(&it.resources.requests, resource))).filter(|(_, n)| *n > 0);
 
-    let (best, demand) = by_free.first()?;
+    let (best, demand) = by_free.iter().min_by_key(|(_, demand)| Reverse(free(demand)))?;
     let shortage = Shortage {
         nodes: set,
         resource: resource.clone(),

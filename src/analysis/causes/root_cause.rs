@@ -17,6 +17,7 @@ use super::cause::Cause;
 use super::describe::Describer;
 use super::funnel::Funnel;
 use super::obstacle::Obstacle;
+use super::outside::OutsideCause;
 use super::sentence::keys;
 use super::taints::is_virtual_node;
 use super::unknown::unknown_cause;
@@ -26,6 +27,15 @@ use crate::wording::counted;
 
 /// Maximum number of causes in each of [`Causes::further`] and [`Causes::elsewhere`].
 const MAX_OTHER_CAUSES: usize = 3;
+/// In a cluster of up to this many nodes, a debug build compares an outcome with that of all causes.
+const MAX_REDIAGNOSED: usize = 8;
+
+/// Which fields of [`Causes`] are needed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    Outcome,
+    All,
+}
 
 /// Why a pod is Pending, or that it is not.
 #[derive(Clone, Debug, PartialEq)]
@@ -185,6 +195,21 @@ pub(crate) fn find_causes(cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Causes {
     causes_from(cluster, pod, evaluate(cluster, pod).as_ref())
 }
 
+/// Returns the outcome of [`find_causes`], without the work for the rest.
+pub(crate) fn find_outcome(cluster: ClusterState<'_>, pod: &Arc<Pod>) -> DiagnosisOutcome {
+    if let Some(cause) = outside::find(cluster, pod) {
+        return DiagnosisOutcome::Blocked(Cause::Outside(cause));
+    }
+
+    let outcome = causes_to(Depth::Outcome, cluster, pod, evaluate(cluster, pod).as_ref(), None).outcome;
+    debug_assert!(
+        cluster.objects().nodes.len() > MAX_REDIAGNOSED || outcome == find_causes(cluster, pod).outcome,
+        "the outcome of {} depends on the depth",
+        pod.key()
+    );
+    outcome
+}
+
 /// Evaluates a pod on all nodes. Returns `None` if it needs no node, or if no profile is responsible for it.
 pub(crate) fn evaluate(cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Option<PodEvaluation> {
     let needs_node = !pod.is_assigned() && !pod.is_terminal();
@@ -197,14 +222,25 @@ pub(crate) fn causes_from(
     pod: &Arc<Pod>,
     evaluation: Option<&PodEvaluation>,
 ) -> Causes {
+    causes_to(Depth::All, cluster, pod, evaluation, outside::find(cluster, pod))
+}
+
+/// `outside_cause` is the result of [`outside::find`].
+fn causes_to(
+    depth: Depth,
+    cluster: ClusterState<'_>,
+    pod: &Pod,
+    evaluation: Option<&PodEvaluation>,
+    outside_cause: Option<OutsideCause>,
+) -> Causes {
     if pod.is_terminal() {
-        let cause = outside::find(cluster, pod).map(Cause::Outside);
+        let cause = outside_cause.map(Cause::Outside);
         return Causes::of(cause.map_or(DiagnosisOutcome::Finished, DiagnosisOutcome::Blocked));
     }
 
     let mut causes = match evaluation {
         _ if pod.is_assigned() => Causes::of(DiagnosisOutcome::Bound { node: pod.spec.node_name.clone() }),
-        Some(evaluation) => by_scheduler(cluster, pod, evaluation),
+        Some(evaluation) => by_scheduler(depth, cluster, pod, evaluation),
         None => {
             let message = format!("no profile has the name {}", pod.spec.scheduler_name);
             Causes::of(DiagnosisOutcome::Blocked(Cause::Plugin { plugin: "".into(), message }))
@@ -214,7 +250,7 @@ pub(crate) fn causes_from(
 
     let fits = matches!(causes.outcome, DiagnosisOutcome::Fits { .. });
     let protected_victim = || outside::protected_victim(cluster, pod, &evaluation?.trace);
-    if let Some(cause) = outside::find(cluster, pod).or_else(protected_victim) {
+    if let Some(cause) = outside_cause.or_else(protected_victim) {
         let previous = causes.replace_root(Cause::Outside(cause));
         if evaluation.is_some() {
             causes.further.splice(..0, previous);
@@ -231,14 +267,15 @@ pub(crate) fn causes_from(
 
 /// Diagnoses a pod from its filter results, then accounts for what else can block it: its gang, a plugin that holds it,
 /// or a preemption that is under way.
-fn by_scheduler(cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation) -> Causes {
-    let mut causes = by_filters(cluster, evaluation);
+fn by_scheduler(depth: Depth, cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation) -> Causes {
+    let mut causes = by_filters(depth, cluster, evaluation);
     let fits = matches!(causes.outcome, DiagnosisOutcome::Fits { .. });
 
     if let Some(block) = gang::find(cluster, pod, fits) {
         let next = block.unplaced.and_then(|(scheduler, member)| {
             let evaluation = scheduler.evaluate_fully(&member, None)?;
-            by_filters(ClusterState { scheduler: &scheduler, ..cluster }, &evaluation).cause().cloned()
+            let cluster = ClusterState { scheduler: &scheduler, ..cluster };
+            by_filters(Depth::Outcome, cluster, &evaluation).cause().cloned()
         });
         let previous = causes.replace_root(block.cause);
         causes.further.splice(..0, previous.or(next));
@@ -294,7 +331,7 @@ fn mark_unknown(cluster: ClusterState<'_>, pod: &Pod, causes: &mut Causes) {
     causes.all_mut().filter(|cause| cause.is_absence()).for_each(|cause| *cause = unknown.clone());
 }
 
-fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Causes {
+fn by_filters(depth: Depth, cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Causes {
     let trace = &evaluation.trace;
     let assessment = Assessment::new(
         cluster,
@@ -321,7 +358,7 @@ fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Causes {
             let victims = candidate.victims.pods.iter().map(|victim| victim.pod.key()).collect();
             Causes::of(DiagnosisOutcome::Preempts { node: candidate.node_name.clone(), victims })
         }
-        (_, None, Some((obstacle, nodes))) => blocked(&assessment, &intent, obstacle, nodes),
+        (_, None, Some((obstacle, nodes))) => blocked(depth, &assessment, &intent, obstacle, nodes),
         _ if assessment.nodes.is_empty() => Causes::of(DiagnosisOutcome::Blocked(Cause::NoNodes)),
         _ => {
             let message = message.clone().unwrap_or_default();
@@ -329,8 +366,10 @@ fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Causes {
         }
     };
 
-    causes.funnel = Funnel::new(&assessment, &intent, root.map(|(obstacle, _)| obstacle));
-    causes.intended_nodes = names_of(&intent.nodes);
+    if depth == Depth::All {
+        causes.funnel = Funnel::new(&assessment, &intent, root.map(|(obstacle, _)| obstacle));
+        causes.intended_nodes = names_of(&intent.nodes);
+    }
     causes.message = message;
     causes
 }
@@ -348,6 +387,7 @@ fn intent_of<'s>(assessment: &'s Assessment<'s>) -> Intent<'s> {
 
 /// Diagnoses a pod that `root` keeps off `nodes`, and that fits on no other node either.
 fn blocked<'s>(
+    depth: Depth,
     assessment: &'s Assessment<'s>,
     intent: &Intent<'s>,
     root: &Obstacle,
@@ -364,38 +404,12 @@ fn blocked<'s>(
     };
     let cause = by_volume.unwrap_or_else(|| describer.cause(root, nodes, n_eligible));
 
-    // Each further cause is about the nodes that the ones before it leave.
-    let is_too_small = |it: &Obstacle| matches!(it, Obstacle::TooSmall(_));
-    let closest =
-        nodes.iter().min_by_key(|node| (node.obstacles.iter().any(is_too_small), node.obstacles.len()));
-    let further = closest.into_iter().flat_map(|node| &node.obstacles).filter(|obstacle| *obstacle != root);
-    let mut left = nodes.to_vec();
-    let further = further.take(MAX_OTHER_CAUSES).map(|it| {
-        left = having(&left, it);
-        describer.cause(it, &left, n_eligible)
-    });
-
-    let mut others: BTreeMap<&Obstacle, Vec<&Candidate<'_>>> = BTreeMap::new();
-    // The cause of a skew or an affinity already includes what blocks the pod on the other nodes.
-    let has_others = !matches!(root, Obstacle::Skew | Obstacle::Affinity);
-    for node in intent.nodes.iter().copied().filter(|node| has_others && !node.has(root)) {
-        let is_relevant = is_too_small(root) || !node.obstacles.iter().any(is_too_small);
-        if is_relevant && let Some(first) = node.obstacles.first() {
-            others.entry(first).or_default().push(node);
-        }
+    let mut causes = Causes::of(DiagnosisOutcome::Blocked(cause));
+    if depth == Depth::All {
+        (causes.further, causes.elsewhere) = other_causes(describer, intent, root, nodes);
+        causes.nodes = names_of(nodes);
+        causes.preemption = no_preemption(assessment, root, nodes);
     }
-    let mut others: Vec<_> = others.into_iter().collect();
-    others.sort_by_key(|(_, nodes)| Reverse(nodes.len()));
-    let elsewhere =
-        others.iter().take(MAX_OTHER_CAUSES).map(|(it, nodes)| describer.cause(it, nodes, n_eligible));
-
-    let mut causes = Causes {
-        further: further.collect(),
-        elsewhere: elsewhere.collect(),
-        nodes: names_of(nodes),
-        preemption: no_preemption(assessment, root, nodes),
-        ..Causes::of(DiagnosisOutcome::Blocked(cause))
-    };
     count_too_small(&mut causes, &intent.nodes);
 
     if let Some(cause) = terminating::find(assessment) {
@@ -416,6 +430,44 @@ fn blocked<'s>(
         None => {}
     }
     causes
+}
+
+/// Returns [`Causes::further`] and [`Causes::elsewhere`].
+fn other_causes<'s>(
+    describer: Describer<'s>,
+    intent: &Intent<'s>,
+    root: &Obstacle,
+    nodes: &Nodes<'s>,
+) -> (Vec<Cause>, Vec<Cause>) {
+    let n_eligible = intent.nodes.len();
+
+    // Each further cause is about the nodes that the ones before it leave.
+    let is_too_small = |it: &Obstacle| matches!(it, Obstacle::TooSmall(_));
+    let closest =
+        nodes.iter().min_by_key(|node| (node.obstacles.iter().any(is_too_small), node.obstacles.len()));
+    let further =
+        closest.into_iter().flat_map(|node| node.obstacles.iter()).filter(|obstacle| *obstacle != root);
+    let mut left = nodes.to_vec();
+    let further = further.take(MAX_OTHER_CAUSES).map(|it| {
+        left = having(&left, it);
+        describer.cause(it, &left, n_eligible)
+    });
+
+    let mut others: BTreeMap<&Obstacle, Vec<&Candidate<'_>>> = BTreeMap::new();
+    // The cause of a skew or an affinity already includes what blocks the pod on the other nodes.
+    let has_others = !matches!(root, Obstacle::Skew | Obstacle::Affinity);
+    for node in intent.nodes.iter().copied().filter(|node| has_others && !node.has(root)) {
+        let is_relevant = is_too_small(root) || !node.obstacles.iter().any(is_too_small);
+        if is_relevant && let Some(first) = node.obstacles.first() {
+            others.entry(first).or_default().push(node);
+        }
+    }
+    let mut others: Vec<_> = others.into_iter().collect();
+    others.sort_by_key(|(_, nodes)| Reverse(nodes.len()));
+    let elsewhere =
+        others.iter().take(MAX_OTHER_CAUSES).map(|(it, nodes)| describer.cause(it, nodes, n_eligible));
+
+    (further.collect(), elsewhere.collect())
 }
 
 /// Adds to each shortage the eligible nodes that it omits, although the scheduler reports the same reason for them.

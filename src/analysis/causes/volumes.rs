@@ -111,9 +111,12 @@ fn mismatch(
     if_matching: Option<&VolumeMismatch>,
 ) -> Option<VolumeMismatch> {
     let is_in_class = volume.class() == class;
+    if !is_in_class && volume.spec.claim_ref.is_some() {
+        return None;
+    }
 
     Some(match requirements.check(volume) {
-        Err(Mismatch::OtherClaim(_)) if is_in_class => {
+        Err(Mismatch::OtherClaim(_)) => {
             let other = volume.spec.claim_ref.as_ref()?.key();
             if volume.status.phase == "Released" {
                 VolumeMismatch::Released(other)

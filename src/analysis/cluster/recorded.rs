@@ -185,12 +185,17 @@ impl RecordedVerdict {
 
         let mut ours: BTreeSet<&str> = BTreeSet::from([EXCLUDED]);
         let mut is_confirmed = !evaluation.nodes.is_empty();
+        let restrictions =
+            Vec::from_iter(evaluation.pre_filter.iter().filter_map(|it| it.node_names.as_ref()));
+        let mut seen = BTreeSet::new();
         for node in &evaluation.nodes {
-            let mut found: Vec<&str> = node.rejections.iter().flat_map(meanings).collect();
-            let mut restrictions = evaluation.pre_filter.iter().filter_map(|it| it.node_names.as_ref());
-            if restrictions.any(|names| !names.contains(&node.node)) {
-                found.push(EXCLUDED);
+            let is_excluded = restrictions.iter().any(|names| !names.contains(&node.node));
+            if !seen.insert((node.likeness(), is_excluded)) {
+                continue;
             }
+
+            let mut found: Vec<&str> = node.rejections.iter().flat_map(meanings).collect();
+            found.extend(is_excluded.then_some(EXCLUDED));
             is_confirmed &=
                 found.iter().any(|it| *it == EXCLUDED || theirs.is_empty() || theirs.contains(it));
             ours.extend(found);

@@ -14,6 +14,8 @@ use schedscope_scheduler::Scheduler;
 
 /// The name of a pod starts with at least this many characters of its workload's name.
 const KEPT_PREFIX: usize = 40;
+/// In a cluster of up to this many pods, a debug build compares the pods of a workload with the result of a scan.
+const MAX_SCANNED: usize = 32;
 
 /// A read-only view of a cluster.
 #[derive(Clone, Copy, Debug)]
@@ -108,8 +110,20 @@ impl<'a> ClusterState<'a> {
 
     /// Returns the pods whose top controller or replica owner is `workload`, sorted by name, except terminating ones.
     pub fn pods_of(self, workload: &WorkloadName) -> Vec<Arc<Pod>> {
+        let owned = self.owned_among(workload, self.possible_pods_of(workload));
+
+        let all = &self.objects().pods;
+        debug_assert!(
+            all.len() > MAX_SCANNED
+                || owned == self.owned_among(workload, all.in_namespace(&workload.key.namespace).collect()),
+            "the indexes lack a pod of {workload}"
+        );
+        owned
+    }
+
+    fn owned_among(self, workload: &WorkloadName, pods: Vec<&Arc<Pod>>) -> Vec<Arc<Pod>> {
         let mut is_owned: BTreeMap<(&str, &str), bool> = BTreeMap::new();
-        let pods = self.possible_pods_of(workload).into_iter().filter(|pod| !pod.is_terminating());
+        let pods = pods.into_iter().filter(|pod| !pod.is_terminating());
         let mut owned = Vec::new();
         for pod in pods {
             let belongs = || self.workload_of(pod) == *workload || self.replica_owner(pod) == *workload;

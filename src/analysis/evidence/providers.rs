@@ -24,7 +24,7 @@ use crate::causes::outside::provisioner::{csi_driver, is_csi_driver};
 use crate::causes::outside::{CreateFailure, missing_pods, top_controller};
 use crate::causes::{
     AffinityTargets, Cause, ClaimCause, DiagnosisOutcome, OutsideCause, TaintClass, WorkloadName,
-    daemon_node, find_causes, known_taint,
+    daemon_node, find_outcome, known_taint,
 };
 use crate::cluster::ClusterState;
 use crate::cluster::dependencies::claim_keys;
@@ -356,7 +356,7 @@ impl<'a> Search<'a> {
         if is_ready(pod) {
             return Provider::Ready(pod.key());
         }
-        match find_causes(self.cluster, pod).outcome {
+        match find_outcome(self.cluster, pod) {
             DiagnosisOutcome::Blocked(cause) if pod.status.phase != "Running" => {
                 Provider::Pending(pod.key(), Box::new(cause))
             }

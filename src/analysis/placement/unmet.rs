@@ -1,6 +1,6 @@
 //! Lists the workloads whose pods are not where their own rules ask. It schedules nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -39,10 +39,25 @@ pub struct UnmetRule {
 impl UnmetRule {
     /// Examines the selected workloads. Those that miss a required rule come first.
     pub fn all(cluster: ClusterState<'_>, is_selected: impl Fn(&WorkloadName) -> bool) -> Vec<Self> {
+        Self::among(cluster, cluster.objects().pods.values(), is_selected)
+    }
+
+    /// Like [`Self::all`], but reads only the pods of these workloads.
+    pub(crate) fn of(cluster: ClusterState<'_>, workloads: &BTreeSet<&WorkloadName>) -> Vec<Self> {
+        let pods = workloads.iter().flat_map(|workload| cluster.pods_of(workload));
+        let pods = BTreeMap::from_iter(pods.map(|pod| (pod.key(), pod)));
+        Self::among(cluster, pods.values(), |workload| workloads.contains(workload))
+    }
+
+    fn among<'p>(
+        cluster: ClusterState<'_>,
+        pods: impl Iterator<Item = &'p Arc<Pod>>,
+        is_selected: impl Fn(&WorkloadName) -> bool,
+    ) -> Vec<Self> {
         let mut resolver = None;
         let mut rules = Vec::new();
 
-        for (workload, pods) in pods_by_workload(cluster) {
+        for (workload, pods) in pods_by_workload(cluster, pods) {
             if is_selected(&workload)
                 && pods.iter().any(|pod| has_rules(pod))
                 && let Some(replicas) = Replicas::new(workload, pods.into_iter().cloned().collect())
@@ -106,10 +121,13 @@ fn has_rules(pod: &Pod) -> bool {
         || !spec.node_selector.is_empty()
 }
 
-fn pods_by_workload(cluster: ClusterState<'_>) -> BTreeMap<WorkloadName, Vec<&Arc<Pod>>> {
+fn pods_by_workload<'p>(
+    cluster: ClusterState<'_>,
+    pods: impl Iterator<Item = &'p Arc<Pod>>,
+) -> BTreeMap<WorkloadName, Vec<&'p Arc<Pod>>> {
     // Finding the workload is the expensive part, so it is done once for each direct controller.
     let mut by_controller: BTreeMap<_, Vec<&Arc<Pod>>> = BTreeMap::new();
-    for pod in cluster.objects().pods.values().filter(|pod| !pod.is_terminating()) {
+    for pod in pods.filter(|pod| !pod.is_terminating()) {
         by_controller.entry((&pod.metadata.namespace, controller_of(pod))).or_default().push(pod);
     }
 

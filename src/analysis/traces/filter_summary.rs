@@ -235,7 +235,7 @@ pub(super) fn sole_rejection<'r>(
     evaluation: &PodEvaluation,
     node: &'r NodeEvaluation,
 ) -> Option<&'r Rejection> {
-    match node.rejections.as_slice() {
+    match &*node.rejections {
         [only] => Some(only),
         [cordon, taint]
             if [cordon.plugin, taint.plugin] == [names::NODE_UNSCHEDULABLE, names::TAINT_TOLERATION] =>

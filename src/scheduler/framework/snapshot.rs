@@ -104,6 +104,11 @@ impl Snapshot {
         self.names.nth_name(positions, n)
     }
 
+    /// Returns for each node of [`Snapshot::list`] the index of its name in sorted order.
+    pub fn name_ranks(&self) -> &[usize] {
+        self.names.ranks()
+    }
+
     pub(super) const fn names(&self) -> &Arc<NodeNames> {
         &self.names
     }

@@ -246,7 +246,7 @@ fn add_node_results(
         report.reasons = limiting_reasons(evaluation);
         for node in &evaluation.nodes {
             let mut stopped_by = Vec::new();
-            for Rejection { plugin, status, .. } in &node.rejections {
+            for Rejection { plugin, status, .. } in node.rejections.iter() {
                 stopped_by
                     .extend(status.reasons().iter().map(|reason| ((*plugin).to_owned(), reason.clone())));
             }
@@ -262,7 +262,7 @@ fn add_node_results(
 
 /// Returns the reasons for which nodes are rejected, most limiting first.
 fn limiting_reasons(evaluation: &PodEvaluation) -> Vec<CapacityReason> {
-    let has_one_reason = |position: usize| match evaluation.nodes[position].rejections.as_slice() {
+    let has_one_reason = |position: usize| match &*evaluation.nodes[position].rejections {
         [only] => only.status.reasons().len() == 1,
         _ => false,
     };

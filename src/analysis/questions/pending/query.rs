@@ -17,7 +17,7 @@ use super::together::JointRun;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::autoscaling::{self, Estimator};
 use crate::causes::{
-    Cause, DiagnosisOutcome, MissingPods, OutsideCause, WorkloadName, find_causes, missing_pods, outside,
+    Cause, DiagnosisOutcome, MissingPods, OutsideCause, WorkloadName, find_outcome, missing_pods, outside,
 };
 use crate::cluster::ClusterState;
 use crate::cluster::control_plane::last_attempts;
@@ -93,6 +93,36 @@ impl PendingQuery {
         let inventory = session.inventory();
         let is_from_dump = !inventory.has_session_clock && !inventory.pending_pods.is_empty();
         Self { now: (!is_from_dump).then(|| session.now()), ..self }
+    }
+
+    /// Returns a quick part of the report, to show until the whole is done: the groups of the `n_workloads` workloads
+    /// that have waited longest for a node, as far as other Pending pods cannot change their causes.
+    ///
+    /// # Errors
+    /// Returns an error if the job is canceled.
+    pub fn first_groups(
+        &self,
+        base: &Sandbox,
+        n_workloads: usize,
+        job: &JobHandle,
+    ) -> Result<Vec<PendingGroup>, Canceled> {
+        let cluster = ClusterState::of(base);
+        let mut waiting =
+            Vec::from_iter(cluster.objects().pods.unassigned().values().filter(|pod| self.selects(pod)));
+        waiting.sort_by_cached_key(|pod| Reverse(age(base, pod, self.now)));
+
+        let mut first = BTreeSet::new();
+        for pod in waiting {
+            if first.len() < n_workloads {
+                first.insert(cluster.workload_of(pod));
+            }
+        }
+
+        let is_first =
+            |pod: &Pod| !pod.is_assigned() && self.selects(pod) && first.contains(&cluster.workload_of(pod));
+        let mut entries = self.diagnose(base, is_first, &mut Identities::new(cluster.objects()), job)?;
+        entries.retain(|entry| !entry.reason.expects_node());
+        Ok(group(base, entries, Vec::new(), self.now))
     }
 
     fn selects(&self, pod: &Pod) -> bool {
@@ -227,13 +257,8 @@ fn find_fitting(
 
 /// Returns the reason for one pod, or `None` if the simulation has bound it.
 fn reason_for(base: &Sandbox, cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Option<PendingReason> {
-    // `find_causes` would also evaluate the pod, to find the further causes.
-    if let Some(cause) = outside::find(cluster, pod) {
-        return Some(PendingReason::Blocked(Cause::Outside(cause)));
-    }
-
     let verdict = RecordedVerdict::of(pod, base.inventory());
-    Some(match find_causes(cluster, pod).outcome {
+    Some(match find_outcome(cluster, pod) {
         DiagnosisOutcome::Blocked(Cause::NodesUnknown { .. }) => {
             PendingReason::WithoutNodes(verdict.map(|it| it.message).filter(|it| !it.is_empty()))
         }

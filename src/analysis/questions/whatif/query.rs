@@ -343,11 +343,7 @@ impl Experiment<'_> {
 fn count_unmet_rules(counts: &mut Vec<(UnmetRule, usize)>, rollouts: &[Rollout], end: &Sandbox) {
     let finished: BTreeSet<_> =
         rollouts.iter().filter(|it| it.is_finished()).map(|it| &it.workload).collect();
-    if finished.is_empty() {
-        return;
-    }
-
-    for rule in UnmetRule::all(ClusterState::of(end), |workload| finished.contains(workload)) {
+    for rule in UnmetRule::of(ClusterState::of(end), &finished) {
         match counts.iter_mut().find(|(known, _)| known.workload == rule.workload) {
             Some((_, n_runs)) => *n_runs += 1,
             None => counts.push((rule, 1)),

@@ -41,9 +41,23 @@ impl NodeNames {
         self.positions.get(name).copied()
     }
 
+    /// Returns for each position the index of its name in sorted order.
+    pub fn ranks(&self) -> &[usize] {
+        &self.order().ranks_by_position
+    }
+
     /// Returns the `n`th name, in sorted order, of the nodes at distinct `positions`.
     pub fn nth_name(&self, positions: impl Iterator<Item = usize>, n: usize) -> Option<&Str> {
-        let order = self.order.get_or_init(|| {
+        let order = self.order();
+        let mut ranks = NodeSet::empty(self.names.len());
+        positions
+            .filter_map(|position| order.ranks_by_position.get(position))
+            .for_each(|rank| ranks.insert(*rank));
+        self.name(*order.positions_by_rank.get(ranks.nth(n)?)?)
+    }
+
+    fn order(&self) -> &NameOrder {
+        self.order.get_or_init(|| {
             let mut positions_by_rank: Vec<usize> = (0..self.names.len()).collect();
             positions_by_rank.sort_by_key(|position| &self.names[*position]);
             let mut ranks_by_position = vec![0; self.names.len()];
@@ -52,11 +66,6 @@ impl NodeNames {
                 .enumerate()
                 .for_each(|(rank, position)| ranks_by_position[*position] = rank);
             NameOrder { positions_by_rank, ranks_by_position }
-        });
-        let mut ranks = NodeSet::empty(self.names.len());
-        positions
-            .filter_map(|position| order.ranks_by_position.get(position))
-            .for_each(|rank| ranks.insert(*rank));
-        self.name(*order.positions_by_rank.get(ranks.nth(n)?)?)
+        })
     }
 }

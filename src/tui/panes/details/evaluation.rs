@@ -175,7 +175,7 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
         && let Some(nearest) = traces::nearest_node(evaluation)
     {
         page.heading(format!("closest match: {}", nearest.node));
-        for rejection in &nearest.rejections {
+        for rejection in nearest.rejections.iter() {
             page.item(
                 rejection.plugin,
                 traces::explain_rejection(evaluation, &nearest.node, rejection.plugin).unwrap_or_default(),

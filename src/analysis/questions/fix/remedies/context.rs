@@ -40,7 +40,7 @@ pub(super) struct Context<'a> {
     /// `None` if the pod is bound or no profile is responsible for it.
     evaluation: Option<PodEvaluation>,
     /// The rejections of each node.
-    rejections: BTreeMap<Str, Vec<Rejection>>,
+    rejections: BTreeMap<Str, Arc<[Rejection]>>,
 }
 
 impl<'a> Context<'a> {
@@ -91,7 +91,7 @@ impl<'a> Context<'a> {
 
     /// Counts the plugins that reject the node, other than `ignored`.
     pub(crate) fn n_rejections(&self, node: &str, ignored: &[&str]) -> usize {
-        let rejections = self.rejections.get(node).into_iter().flatten();
+        let rejections = self.rejections.get(node).into_iter().flat_map(|it| it.iter());
         rejections.filter(|it| !ignored.contains(&it.plugin)).count()
     }
 
