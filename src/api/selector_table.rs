@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use imbl::ordmap::DiffItem;
+
 use super::label_token::LabelToken;
 use super::objects::{Labels, PodDisruptionBudget, Service};
 use super::{NamespacedName, Selector, SharedHashMap, SharedMap, Str};
@@ -112,6 +114,17 @@ impl<T: SelectsPods> SelectorTable<T> {
         keys.dedup();
 
         keys.into_iter().filter_map(|key| self.all.get(key)).collect()
+    }
+}
+
+impl<T: PartialEq> SelectorTable<T> {
+    /// Returns the keys of the objects that `earlier` lacks or has in another version. If both tables derive from one
+    /// clone, this takes time in proportion to the changes.
+    pub fn written_since<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a NamespacedName> {
+        earlier.all.diff(&self.all).filter_map(|item| match item {
+            DiffItem::Add(key, _) | DiffItem::Update { new: (key, _), .. } => Some(key),
+            DiffItem::Remove(..) => None,
+        })
     }
 }
 

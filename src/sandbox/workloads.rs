@@ -160,4 +160,10 @@ impl<'a> Workloads<'a> {
         let managed = self.store.get(&(workload.kind(), workload.key()));
         managed.map(|managed| self.store.all_pods_of(self.api, managed)).unwrap_or_default()
     }
+
+    /// Returns whether [`Self::pods`] has any pod.
+    pub fn has_pods(self, workload: &Workload) -> bool {
+        let managed = self.store.get(&(workload.kind(), workload.key()));
+        managed.is_some_and(|managed| self.store.has_pods(self.api, managed))
+    }
 }

@@ -165,7 +165,7 @@ pub(crate) fn workload_notes(sandbox: &Sandbox) -> Vec<String> {
             continue;
         }
 
-        let has_pods = !workloads.pods(workload).is_empty();
+        let has_pods = workloads.has_pods(workload);
         let is_batch = matches!(workload.spec, WorkloadSpec::Job(_) | WorkloadSpec::CronJob(_));
         let list = match origin {
             WorkloadOrigin::Manifest if has_pods && is_simulated => &mut created,

@@ -13,7 +13,8 @@ use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, Str, Uid};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use super::manager::disruption::{self, BudgetEstimator};
+use super::manager::budget_estimator::BudgetEstimator;
+use super::manager::disruption;
 use super::pod_replacement::{EvictionOutcome, eviction_outcome};
 use super::timers::Timer;
 use crate::edit::cluster::pods_on;
@@ -92,7 +93,7 @@ impl Controller for Drainer {
         let drains = self.drains.iter().filter(|(_, drain)| is_untimed(drain));
         let nodes: Vec<Str> = drains.clone().map(|(node, _)| node.clone()).collect();
         let pods: Vec<Arc<Pod>> = drains.flat_map(|(node, drain)| drain.remaining(cx, node)).collect();
-        self.budgets.update(cx, &pods);
+        self.budgets.refresh(cx, &pods);
         nodes.iter().for_each(|node| self.advance(cx, node));
         if !self.drains.values().any(is_untimed) {
             // The status that remains must reflect the last evictions.
@@ -272,6 +273,8 @@ impl Drain {
         if self.retry == Retry::Timer {
             cx.timers.set(Timer::Drain(node.clone()), cx.now + RETRY_INTERVAL);
         }
-        self.retry == Retry::Timer || !self.remaining(cx, node).is_empty()
+        // An eviction removes a pod at once if it has no grace period.
+        let exists = |pod: &Arc<Pod>| cx.pod(&pod.key()).is_some_and(|it| it.uid() == pod.uid());
+        self.retry == Retry::Timer || pods.iter().any(exists)
     }
 }

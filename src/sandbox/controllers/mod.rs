@@ -79,7 +79,9 @@ use volumes::VolumeController;
 #[derive(Clone, Debug, Default)]
 pub struct ClusterInput {
     settled: SettledObjects,
-    workloads: Vec<Workload>,
+    /// Boxed, so that none of the tables through which they pass has to hold them all at once.
+    #[expect(clippy::vec_box)]
+    workloads: Vec<Box<Workload>>,
     node_groups: Vec<NodeGroup>,
     new_budgets: Vec<NamespacedName>,
     is_snapshot: bool,
@@ -94,7 +96,7 @@ impl ClusterInput {
         let mut input = Self { settled: SettledObjects::new(objects), is_snapshot, ..Self::default() };
         for object in controller_objects {
             match object {
-                ControllerObject::Workload(workload) => input.workloads.push(*workload),
+                ControllerObject::Workload(workload) => input.workloads.push(workload),
                 ControllerObject::NodeGroup(group) => input.node_groups.push(*group),
             }
         }
@@ -238,7 +240,8 @@ impl Controllers {
 
     /// Returns the order of the input's handwritten workloads. It is empty once the controllers have started.
     pub(crate) fn input_order(&self) -> FileOrder {
-        FileOrder::new(self.input.iter().flat_map(|input| &input.workloads).filter(|it| it.is_handwritten()))
+        let workloads = self.input.iter().flat_map(|input| &input.workloads).map(Box::as_ref);
+        FileOrder::new(workloads.filter(|it| it.is_handwritten()))
     }
 
     /// Returns the budgets whose status the resource controllers compute.

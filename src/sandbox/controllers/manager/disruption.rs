@@ -7,12 +7,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schedscope_api::inventory::is_bound_by_sandbox;
-use schedscope_api::objects::{
-    IntOrString, Pod, PodDisruptionBudget, PodDisruptionBudgetSpec, PodDisruptionBudgetStatus,
-};
+use schedscope_api::objects::{IntOrString, Pod, PodDisruptionBudget, PodDisruptionBudgetStatus};
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{NamespacedName, Object, ObjectStore, PodTable, Str, Uid};
+use schedscope_api::{NamespacedName, Object, Str, Uid};
 
 use super::pods::changed_pod;
 use super::settings::ControllerKind;
@@ -21,7 +18,6 @@ use crate::controllers::event_log::EventMessage;
 use crate::controllers::pod_replacement::is_controlled_by;
 use crate::store::SandboxApi;
 use crate::store::eviction::{budgets_of, counts_as_ready, covered_pods};
-use crate::store::node_state::has_lost_node;
 
 const NAME: &str = "disruption-controller";
 
@@ -176,11 +172,11 @@ fn covering_item(pod: &Pod) -> Item {
 }
 
 /// Returns the number of healthy pods that a budget covers.
-fn healthy_pods(api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
+pub(super) fn healthy_pods(api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
     i32::try_from(covered(api, budget).filter(|pod| is_healthy(api, pod)).count()).unwrap_or(i32::MAX)
 }
 
-fn is_healthy(api: &SandboxApi, pod: &Pod) -> bool {
+pub(super) fn is_healthy(api: &SandboxApi, pod: &Pod) -> bool {
     !pod.is_terminating() && counts_as_ready(api, pod)
 }
 
@@ -212,7 +208,10 @@ pub fn effective_budget_status(api: &SandboxApi, budget: &PodDisruptionBudget) -
 }
 
 /// Returns the pods that a budget covers.
-fn covered<'a>(api: &'a SandboxApi, budget: &PodDisruptionBudget) -> std::vec::IntoIter<&'a Arc<Pod>> {
+pub(super) fn covered<'a>(
+    api: &'a SandboxApi,
+    budget: &PodDisruptionBudget,
+) -> std::vec::IntoIter<&'a Arc<Pod>> {
     covered_pods(api.objects(), budget).into_iter()
 }
 
@@ -290,7 +289,8 @@ fn expected(
 /// Returns the total scale of the pods' controllers. Pods without a controller are ignored.
 fn expected_scale(cx: &ControllerContext<'_>, pods: &[Arc<Pod>]) -> Result<i32, ExpectedPodsError> {
     let mut scales: BTreeMap<Uid, i32> = BTreeMap::new();
-    for pod in pods.iter().filter(|pod| pod.metadata.controller().is_some()) {
+    let siblings = pods.chunk_by(|a, b| a.metadata.owner_references == b.metadata.owner_references);
+    for pod in siblings.filter_map(<[_]>::first).filter(|pod| pod.metadata.controller().is_some()) {
         let scale = cx.workloads.scale_of(pod);
         let (uid, scale) = scale.ok_or_else(|| ExpectedPodsError::NoController(pod.metadata.name.clone()))?;
         scales.insert(uid, scale);
@@ -298,153 +298,11 @@ fn expected_scale(cx: &ControllerContext<'_>, pods: &[Arc<Pod>]) -> Result<i32, 
     Ok(scales.values().sum())
 }
 
-/// Stands in for the disruption controller during a drain or a prediction in a sandbox without the optional controllers.
-///
-/// A budget starts from the status that it was loaded with, and its allowed disruptions follow the number of healthy pods.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct BudgetEstimator {
-    /// The objects that the reported statuses describe.
-    loaded: ObjectStore,
-    baselines: BTreeMap<NamespacedName, Baseline>,
-    /// The pods at the last update.
-    counted: PodTable,
-    /// The pods that have become healthy or unhealthy since the last update.
-    changed: Vec<Arc<Pod>>,
-}
-
-/// The state of a budget when it was loaded or last computed.
-#[derive(Clone, Debug)]
-struct Baseline {
-    spec: PodDisruptionBudgetSpec,
-    status: PodDisruptionBudgetStatus,
-    /// The change in the number of healthy pods since `status` was computed.
-    change: i32,
-}
-
-impl BudgetEstimator {
-    pub(crate) fn new(loaded: &ObjectStore) -> Self {
-        Self { loaded: loaded.clone(), ..Self::default() }
-    }
-
-    /// Makes the next update compute the budgets again whose expected pods an edit may have changed.
-    pub(crate) fn forget_edited(&mut self, cx: &ControllerContext<'_>) {
-        let budgets = &cx.api.objects().pod_disruption_budgets;
-        self.baselines.retain(|key, _| budgets.get(key).is_some_and(|budget| !is_edited(cx, budget)));
-    }
-
-    /// Returns whether a watch event calls for an update. Preemption reads the budgets too, so they follow every pod.
-    pub(crate) fn observe(&mut self, cx: &ControllerContext<'_>, event: &WatchEvent) -> bool {
-        if let WatchEvent::Deleted(Object::PodDisruptionBudget(budget)) = event {
-            self.baselines.remove(&budget.metadata.key());
-        }
-
-        let Object::Pod(pod) = event.object() else { return false };
-        if cx.has_manager || cx.api.prediction.is_none() || cx.api.objects().pod_disruption_budgets.is_empty()
-        {
-            return false;
-        }
-
-        let is_changed = match event {
-            WatchEvent::Modified { old: Object::Pod(old), .. } => {
-                is_healthy(cx.api, old) != is_healthy(cx.api, pod)
-            }
-            _ => is_healthy(cx.api, pod),
-        };
-        self.changed.extend(is_changed.then(|| Arc::clone(pod)));
-        is_changed
-    }
-
-    /// Recomputes the status of the budgets that cover any of `pods`, or a pod whose health has changed.
-    pub(crate) fn update(&mut self, cx: &mut ControllerContext<'_>, pods: &[Arc<Pod>]) {
-        let api: &SandboxApi = cx.api;
-        let changed = std::mem::take(&mut self.changed);
-        if api.objects().pod_disruption_budgets.is_empty() {
-            return self.baselines.clear();
-        }
-
-        let budgets: BTreeMap<NamespacedName, Arc<PodDisruptionBudget>> = pods
-            .iter()
-            .chain(&changed)
-            .flat_map(|pod| budgets_of(api, pod))
-            .map(|budget| (budget.metadata.key(), Arc::clone(budget)))
-            .collect();
-        self.count_changes(api);
-
-        for budget in budgets.into_values() {
-            let baseline = self.baselines.get(&budget.metadata.key()).filter(|it| it.spec == budget.spec);
-            let status = match baseline {
-                Some(baseline) => baseline.current_status(),
-                None => {
-                    let baseline = self.first_baseline(cx, &budget);
-                    let status = if baseline.change == 0 {
-                        baseline.status.clone()
-                    } else {
-                        baseline.current_status()
-                    };
-                    self.baselines.insert(budget.metadata.key(), baseline);
-                    status
-                }
-            };
-            if status != budget.status {
-                cx.api.write(PodDisruptionBudget { status, ..Arc::unwrap_or_clone(budget) }.into());
-            }
-        }
-    }
-
-    fn first_baseline(&self, cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> Baseline {
-        let spec = budget.spec.clone();
-        if budget.status == PodDisruptionBudgetStatus::default() || is_edited(cx, budget) {
-            return Baseline { spec, status: estimated_status(cx, budget), change: 0 };
-        }
-
-        match self.loaded.pod_disruption_budgets.get(&budget.metadata.key()) {
-            Some(loaded) if loaded.spec == spec && loaded.status != PodDisruptionBudgetStatus::default() => {
-                let change = healthy_pods(cx.api, budget) - self.n_reported_healthy(cx.api, loaded);
-                Baseline { spec, status: loaded.status.clone(), change }
-            }
-            _ => Baseline { spec, status: budget.status.clone(), change: 0 },
-        }
-    }
-
-    /// Returns how many of the loaded pods the status of a loaded budget counts as healthy.
-    fn n_reported_healthy(&self, api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
-        let mut n_healthy = 0;
-        let mut n_from_cluster = 0;
-        for pod in covered_pods(&self.loaded, budget) {
-            if is_healthy(api, pod) {
-                n_healthy += 1;
-                n_from_cluster += i32::from(!is_bound_by_sandbox(pod));
-            }
-        }
-
-        // A recorded sandbox may have bound pods without updating the status.
-        budget.status.current_healthy.clamp(n_from_cluster, n_healthy)
-    }
-
-    fn count_changes(&mut self, api: &SandboxApi) {
-        let earlier = std::mem::replace(&mut self.counted, api.objects().pods.clone());
-        if self.baselines.is_empty() {
-            return;
-        }
-        for (pod, sign) in self.counted.changes_since(&earlier).flat_map(|it| [(it.old, -1), (it.new, 1)]) {
-            let Some(pod) = pod.filter(|pod| is_healthy(api, pod)) else { continue };
-            for budget in budgets_of(api, pod) {
-                self.baselines.entry(budget.metadata.key()).and_modify(|baseline| baseline.change += sign);
-            }
-        }
-    }
-}
-
-/// Whether an edit has outdated the status that the cluster reported.
-fn is_edited(cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> bool {
-    covered(cx.api, budget).any(|pod| {
-        has_lost_node(pod)
-            || cx.workloads.controller_of(&pod.metadata).is_some_and(|owner| owner.is_simulated)
-    })
-}
-
 /// Computes a budget's status, also if the input lacks the scale of a controller.
-fn estimated_status(cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> PodDisruptionBudgetStatus {
+pub(super) fn estimated_status(
+    cx: &ControllerContext<'_>,
+    budget: &PodDisruptionBudget,
+) -> PodDisruptionBudgetStatus {
     computed_status(cx, budget).unwrap_or_else(|_| {
         // Any other controller may have a scale subresource that the input does not show.
         let has_no_scale =
@@ -455,30 +313,4 @@ fn estimated_status(cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) ->
             effective_budget_status(cx.api, budget)
         }
     })
-}
-
-impl Baseline {
-    fn current_status(&self) -> PodDisruptionBudgetStatus {
-        let change = self.change;
-        let allowed = match self.status.disruptions_allowed {
-            // The controller could not compute the expected pods, and more healthy pods do not change that.
-            0 if self.status.expected_pods == 0 && self.status.desired_healthy == 0 => -change,
-            // It allows nothing after it has failed to sync, and keeps the earlier counts.
-            0 if self.status.current_healthy > self.status.desired_healthy
-                && self.status.disrupted_pods.is_empty() =>
-            {
-                -change
-            }
-            // The budget may already be below its desired number of healthy pods.
-            0 => (self.status.current_healthy - self.status.desired_healthy).min(0),
-            allowed => allowed,
-        };
-
-        PodDisruptionBudgetStatus {
-            disruptions_allowed: (allowed + change).max(0),
-            current_healthy: self.status.current_healthy + change,
-            disrupted_pods: BTreeMap::new(),
-            ..self.status.clone()
-        }
-    }
 }

@@ -11,6 +11,7 @@
 //! A disabled controller still observes watch events, so that its caches are current when it is enabled.
 
 mod autoscaler;
+pub(crate) mod budget_estimator;
 pub mod disruption;
 pub(super) mod images;
 pub(super) mod kubelets;

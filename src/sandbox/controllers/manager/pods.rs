@@ -14,7 +14,8 @@ const PREFIX: &str = "sandbox.schedscope.dev/";
 
 /// Returns the value of a sandbox annotation.
 pub(super) fn annotation<'a>(pod: &'a Pod, name: &str) -> Option<&'a str> {
-    pod.metadata.annotations.get(format!("{PREFIX}{name}").as_str()).map(AsRef::as_ref)
+    let mut annotations = pod.metadata.annotations.iter();
+    annotations.find(|(key, _)| key.strip_prefix(PREFIX) == Some(name)).map(|(_, value)| &**value)
 }
 
 /// Whether the pod is neither terminal nor terminating.

@@ -19,7 +19,7 @@ use crate::controllers::context::ControllerContext;
 use crate::controllers::manager::pods::is_active;
 
 /// The workloads that are being loaded.
-type Loading = BTreeMap<WorkloadKey, (Workload, WorkloadOrigin)>;
+type Loading = BTreeMap<WorkloadKey, (Box<Workload>, WorkloadOrigin)>;
 
 /// Stores `workloads` and the missing owners of the cluster's pods. Returns the handwritten workloads that have
 /// no pods yet.
@@ -27,7 +27,7 @@ type Loading = BTreeMap<WorkloadKey, (Workload, WorkloadOrigin)>;
 /// If the input `is_snapshot`, the missing owners exist in its cluster, so the scheduler also receives them.
 pub(crate) fn load(
     cx: &mut ControllerContext<'_>,
-    workloads: Vec<Workload>,
+    workloads: impl IntoIterator<Item = Box<Workload>>,
     is_snapshot: bool,
 ) -> Vec<WorkloadKey> {
     let objects = cx.api.objects();
@@ -51,7 +51,7 @@ pub(crate) fn load(
         if !all.contains_key(key)
             && let Some(workload) = inference::from_pods(objects, key, pods)
         {
-            all.insert(key.clone(), (workload, WorkloadOrigin::Inferred));
+            all.insert(key.clone(), (Box::new(workload), WorkloadOrigin::Inferred));
         }
     }
 
@@ -66,7 +66,7 @@ pub(crate) fn load(
     for (workload, origin) in all.into_values() {
         let revision = (workload.kind() == WorkloadKind::ReplicaSet)
             .then(|| template_hash(&workload).unwrap_or(&workload.metadata.name).clone());
-        operations::store(cx, workload, revision, origin);
+        operations::store(cx, *workload, revision, origin);
     }
 
     keys.iter().for_each(|key| adopt(cx, key, is_snapshot));
@@ -141,7 +141,10 @@ fn infer_deployments(
     let inferred =
         missing.iter().filter_map(|(key, sets)| inference::from_replica_sets(key, sets, is_waiting));
     for deployment in inferred.collect::<Vec<_>>() {
-        all.insert((WorkloadKind::Deployment, deployment.key()), (deployment, WorkloadOrigin::Inferred));
+        all.insert(
+            (WorkloadKind::Deployment, deployment.key()),
+            (Box::new(deployment), WorkloadOrigin::Inferred),
+        );
     }
 
     inferred_parents
@@ -219,7 +222,7 @@ fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
     }
 
     managed.injected = find_injected(cx, &managed);
-    cx.workloads.insert(managed);
+    cx.workloads.edit(key, |stored| *stored = managed);
 }
 
 /// Returns what was injected into the pods of a workload, or else into those of an earlier revision.

@@ -35,7 +35,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Rep
         }
     } else if n_active > desired {
         let mut active = cx.workloads.active_pods_of(cx.api, managed.uid());
-        let related = related_pods(cx, managed);
+        let related = related_pods(cx, managed, &active);
         sort_for_deletion(cx, &mut active, &related);
         let surplus = active.len().saturating_sub(desired);
         for pod in active.iter().take(surplus.min(BURST)) {
@@ -44,13 +44,16 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Rep
     }
 }
 
-/// Returns the active pods of all ReplicaSets of the same Deployment, or only this one's if it has no owner.
-fn related_pods(cx: &ControllerContext<'_>, managed: &Managed) -> Vec<Arc<Pod>> {
-    let Some(owner) = cx.workloads.parent(managed) else {
-        return cx.workloads.active_pods_of(cx.api, managed.uid());
-    };
+/// Returns the active pods of all ReplicaSets of the same Deployment, in any order. `own` are those of this one.
+fn related_pods(cx: &ControllerContext<'_>, managed: &Managed, own: &[Arc<Pod>]) -> Vec<Arc<Pod>> {
+    let mut pods = own.to_vec();
+    let Some(owner) = cx.workloads.parent(managed) else { return pods };
+
     let sets = cx.workloads.owned_by(WorkloadKind::ReplicaSet, owner);
-    sets.iter().flat_map(|set| cx.workloads.active_pods_of(cx.api, set.uid())).collect()
+    for set in sets.iter().filter(|set| set.uid() != managed.uid()) {
+        pods.append(&mut cx.workloads.active_pods_of(cx.api, set.uid()));
+    }
+    pods
 }
 
 /// Sorts pods into deletion order.

@@ -281,8 +281,19 @@ impl WorkloadStore {
 
     /// Returns the pods of the controller with this UID, sorted by name.
     pub fn pods_of(&self, api: &SandboxApi, uid: &Uid) -> Vec<Arc<Pod>> {
+        self.owned_pods(api, uid).cloned().collect()
+    }
+
+    fn owned_pods<'a>(&'a self, api: &'a SandboxApi, uid: &'a Uid) -> impl Iterator<Item = &'a Arc<Pod>> {
         let is_owned = |pod: &&Arc<Pod>| controller_uid(&pod.metadata).is_some_and(|owner| *owner == **uid);
-        self.pods.pods(api, uid).filter(is_owned).cloned().collect()
+        self.pods.pods(api, uid).filter(is_owned)
+    }
+
+    /// Returns whether [`Self::all_pods_of`] has any pod.
+    pub(crate) fn has_pods(&self, api: &SandboxApi, managed: &Managed) -> bool {
+        let has_own = |it: &Managed| self.owned_pods(api, it.uid()).next().is_some();
+        let has_children = managed.has_replica_sets() || managed.kind() == WorkloadKind::CronJob;
+        has_own(managed) || has_children && self.children(managed).iter().any(|child| has_own(child))
     }
 
     /// Returns the pods of a workload and of its ReplicaSets or Jobs, sorted by name.
@@ -296,7 +307,7 @@ impl WorkloadStore {
     }
 
     pub(crate) fn active_pods_of(&self, api: &SandboxApi, uid: &Uid) -> Vec<Arc<Pod>> {
-        self.pods_of(api, uid).into_iter().filter(|pod| is_active(pod)).collect()
+        self.owned_pods(api, uid).filter(|pod| is_active(pod)).cloned().collect()
     }
 
     /// Counts the pods of the controller with this UID. After the first call, it takes time in proportion to the changes.
