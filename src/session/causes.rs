@@ -30,6 +30,8 @@ const AGE_INTERVAL: Duration = Duration::from_secs(10);
 const PAUSE_RATIO: u32 = 4;
 /// Number of diagnoses that are cached for one copy.
 const CACHE_SIZE: usize = 16;
+/// Number of workloads that are diagnosed ahead of the others. They fill a screen.
+const FIRST_WORKLOADS: usize = 20;
 
 /// Limits the share of a CPU that a session's diagnoses take from its scheduler and its console.
 #[derive(Debug, Default)]
@@ -155,6 +157,20 @@ impl Diagnoser {
         let report = Arc::new(report);
         *lock(&self.pending) = Some(Arc::clone(&report));
         Ok(report)
+    }
+
+    /// Returns the groups of a few workloads, to show until [`Self::pending`] is done.
+    ///
+    /// # Errors
+    /// Returns the error of the analysis.
+    pub fn first_pending(&self) -> Result<PendingReport, AnalysisError> {
+        let mut sandbox = self.cluster();
+        sandbox.scheduler_mut().disable_metrics();
+
+        let query = PendingQuery::default().at_time_of(&sandbox);
+        let groups =
+            self.budget.spend(|| query.first_groups(&sandbox, FIRST_WORKLOADS, &JobHandle::default()))?;
+        Ok(PendingReport { groups, ..PendingReport::default() })
     }
 
     /// Returns a copy of the cluster without predictions.

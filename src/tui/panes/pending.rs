@@ -28,6 +28,7 @@ use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::action::{Action, Context};
 use crate::prepared::{Freshness, JobRequest, Prepared, ViewStamp};
 use crate::theme::Role;
+use crate::widgets::cursor::Cursor;
 use crate::widgets::grid::{GridColumn, Row, cell, duration};
 use crate::widgets::table::{self, Item, Query, Rows, Table};
 use crate::widgets::{frame, text};
@@ -48,11 +49,17 @@ type Key = Option<(WorkloadName, usize)>;
 /// The ordinal of the row for an unmet rule. Those from 0 belong to the report, which can be of an earlier view.
 const UNMET_ROW: usize = usize::MAX;
 
+/// From this many pairs of a Pending pod and a node, the first rows are shown before the report is done.
+const MIN_PAIRS_FOR_FIRST_ROWS: usize = 500_000;
+const DIAGNOSING: &str = "Diagnosing the Pending pods...";
+
 /// The pending pane.
 #[derive(Debug, Default)]
 pub struct PendingPane {
     /// The report, by branch.
     listing: Prepared<usize, Result<Listing, AnalysisError>>,
+    /// A part of it, until it is there.
+    first_rows: Prepared<usize, Result<Listing, AnalysisError>>,
     /// The workloads with an unmet placement rule, by branch. The report does not wait for them.
     unmet: Prepared<usize, Vec<Arc<Group>>>,
     /// The groups before the filter. They can be too many to collect in every frame.
@@ -81,6 +88,8 @@ struct Listing {
     n_fitting_alone: usize,
     n_uncreated: usize,
     warning: Option<String>,
+    /// Whether it has only the first workloads.
+    is_partial: bool,
     /// The time of the view for which the report was requested.
     at: Time,
 }
@@ -136,6 +145,7 @@ impl Listing {
             n_fitting_alone: count(|it| *it.reason == PendingReason::FitsAlone),
             n_uncreated: count(|it| it.pods.is_empty()),
             warning: report.warnings.headline(),
+            is_partial: false,
             groups,
             folded,
             at,
@@ -144,6 +154,10 @@ impl Listing {
 
     /// Returns the lines above the table: the answer, and why it may be wrong.
     fn preamble(&self, n_unmet: usize, view: &SessionView) -> Vec<(String, Role)> {
+        if self.is_partial {
+            return vec![(format!("{DIAGNOSING} These have waited longest:"), Role::Muted)];
+        }
+
         let place = match view.fork_view {
             Some(ForkView::Fork) => " in this fork",
             Some(ForkView::Past { .. }) => " at this position",
@@ -276,11 +290,12 @@ impl Item for Arc<Group> {
 impl PendingPane {
     /// Requests the report for the latest view without waiting for it, and applies the filter.
     fn sync(&mut self, cx: &Cx<'_>) {
-        let before = self.listing.get().cloned();
+        let before = self.result().cloned();
+        let was_partial = self.listing().is_some_and(|it| it.is_partial);
         let unmet_before = self.unmet.get().cloned();
         let branch = cx.view.position.branch;
         // The pods of a fork must not be shown as those of the cluster while its report is computed.
-        if self.listing.query().is_some_and(|shown| *shown != branch) {
+        if self.listing.query().or(self.first_rows.query()).is_some_and(|shown| *shown != branch) {
             self.forget_reports();
         }
 
@@ -295,6 +310,17 @@ impl PendingPane {
                     let at = cx.view.now;
                     move || diagnoser.pending().map(|report| Listing::new(&report, at))
                 });
+                let view = &cx.view.scheduler;
+                let n_pending = view.active_q.len() + view.backoff_q.len() + view.unschedulable_pods.len();
+                if self.listing.get().is_none() && n_pending * view.nodes.len() >= MIN_PAIRS_FOR_FIRST_ROWS {
+                    self.first_rows.update(&branch, request(), |_| {
+                        let diagnoser = Arc::clone(diagnoser);
+                        let at = cx.view.now;
+                        move || {
+                            Ok(Listing { is_partial: true, ..Listing::new(&diagnoser.first_pending()?, at) })
+                        }
+                    });
+                }
                 self.unmet.update(&branch, request(), |_| {
                     let diagnoser = Arc::clone(diagnoser);
                     let at = cx.view.now;
@@ -307,10 +333,15 @@ impl PendingPane {
         }
 
         if self.is_current()
-            && before.as_ref().map(Arc::as_ptr) == self.listing.get().map(Arc::as_ptr)
+            && before.as_ref().map(Arc::as_ptr) == self.result().map(Arc::as_ptr)
             && unmet_before.as_ref().map(Arc::as_ptr) == self.unmet.get().map(Arc::as_ptr)
         {
             return;
+        }
+
+        // The top row was not selected by the user, and the report may have more important ones.
+        if was_partial && self.table.cursor.index() == Some(0) {
+            self.table.cursor = Cursor::default();
         }
 
         let groups = self.collect_groups();
@@ -328,6 +359,7 @@ impl PendingPane {
 
     fn forget_reports(&mut self) {
         self.listing = Prepared::default();
+        self.first_rows = Prepared::default();
         self.unmet = Prepared::default();
     }
 
@@ -350,8 +382,15 @@ impl PendingPane {
         self.unmet.get().map_or(&[], |groups| groups)
     }
 
+    /// Returns the report, or else its first rows if there are any.
+    fn result(&self) -> Option<&Arc<Result<Listing, AnalysisError>>> {
+        let first =
+            self.first_rows.get().filter(|it| it.as_ref().as_ref().is_ok_and(|it| !it.groups.is_empty()));
+        self.listing.get().or(first)
+    }
+
     fn listing(&self) -> Option<&Listing> {
-        self.listing.get().and_then(|listing| listing.as_ref().as_ref().ok())
+        self.result().and_then(|listing| listing.as_ref().as_ref().ok())
     }
 
     /// Returns the lines of the preamble and of all rows, which take priority over the footnote.
@@ -492,8 +531,8 @@ impl Pane for PendingPane {
         self.sync(cx);
         self.table.clear();
 
-        let Some(result) = self.listing.get().cloned() else {
-            let why = why_unknown(cx.view).unwrap_or_else(|| "Diagnosing the Pending pods...".to_owned());
+        let Some(result) = self.result().cloned() else {
+            let why = why_unknown(cx.view).unwrap_or_else(|| DIAGNOSING.to_owned());
             return frame::empty(area, buf, &why, cx);
         };
         let listing = match &*result {

@@ -276,6 +276,28 @@ fn many_pending_pods_are_diagnosed_outside_the_frame() {
 }
 
 #[test]
+fn the_first_rows_of_a_large_cluster_appear_before_its_report() {
+    let nodes: String = (0..700).map(|n| node(&format!("node-{n}"), "1")).collect();
+    let pods: String = (0..720).map(|n| pod(&format!("pod-{n:03}"), "2", "", "")).collect();
+    let mut shell = dark_shell(SandboxBackend::new(sandbox(&(nodes + &pods))).view(0));
+    shell.enable_background_jobs();
+    press(&mut shell, "1");
+    screen(&mut shell, SMALL);
+
+    // The first job of the pane is the whole report.
+    let mut jobs = shell.take_jobs().into_iter();
+    let report = jobs.next().unwrap();
+    jobs.for_each(|job| _ = job.run());
+    let early = words(&mut shell, SMALL);
+    assert!(early.contains("These have waited longest") && early.contains("pod-000"), "{early}");
+    assert!(!early.contains("pods are Pending"), "{early}");
+
+    report.run();
+    let whole = words(&mut shell, SMALL);
+    assert!(whole.contains("720 pods are Pending.") && whole.contains("rows 1-"), "{whole}");
+}
+
+#[test]
 fn the_load_summary_does_not_displace_the_keys() {
     let mut backend = three_pods();
     let summary =
