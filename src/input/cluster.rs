@@ -19,7 +19,7 @@ use super::error::{InputError, SkipReason};
 use super::layout::{Layout, Role, kind_of_manifest};
 use super::log_likeness::LogLikeness;
 use super::pasted;
-use super::progress::StartProgress;
+use super::progress::{StartProgress, Task};
 use super::quoted_null;
 use super::released::ReleasedSources;
 use super::report::{FileReport, InputWarning, SkippedFile};
@@ -82,7 +82,7 @@ impl LoadedInput {
         paths: &[PathBuf],
         options: LoadOptions,
         keeps_text: bool,
-        start_progress: StartProgress,
+        start_progress: StartProgress<'_>,
     ) -> Result<Self, LoadError> {
         Self::read_from(
             paths,
@@ -100,7 +100,7 @@ impl LoadedInput {
         keeps_text: bool,
         stdin: &mut dyn Read,
         budget: &InputBudget,
-        start_progress: StartProgress,
+        start_progress: StartProgress<'_>,
     ) -> Result<Self, LoadError> {
         let Files { mut texts, skipped } = walk(paths, stdin, budget, start_progress)?;
         // Naming a possible log is how the user vouches for it, so it must not count as skipped too.
@@ -110,11 +110,12 @@ impl LoadedInput {
         quoted_null::repair(&mut texts);
 
         let size = texts.iter().map(|file| file.source.text.len() as u64).sum();
-        let progress = start_progress("Decoding manifests", size);
+        let progress = start_progress(Task::Decoding, size);
         let mut decoding = Decoding {
             loader: Loader::new(options).with_join(join).with_selector_check(selector_error),
             layout: Layout::new(&texts),
             sources: Vec::new(),
+            released: if keeps_text { None } else { ReleasedSources::new(paths) },
             report: FileReport { files: texts.len() + skipped.len(), skipped, warnings: Vec::new() },
         };
         for file in texts {
@@ -123,9 +124,7 @@ impl LoadedInput {
             progress.set_position(end);
         }
 
-        // Memory use peaks here, so the text is freed before the loader allocates its result.
-        let released = if keeps_text { None } else { ReleasedSources::release(&mut decoding.sources, paths) };
-        Ok(Self { released, ..decoding.finish(paths, options.is_strict)? })
+        decoding.finish(paths, options.is_strict)
     }
 }
 
@@ -134,6 +133,8 @@ struct Decoding {
     loader: Loader,
     layout: Layout,
     sources: Vec<Source>,
+    /// If set, the text of each file is freed before the next one is decoded, and `sources` stays empty.
+    released: Option<ReleasedSources>,
     report: FileReport,
 }
 
@@ -163,7 +164,10 @@ impl Decoding {
         }
 
         match (outcome, findings.errors.first()) {
-            (Ok(_), _) => self.sources.push(source),
+            (Ok(_), _) => match &mut self.released {
+                Some(released) => released.release(source),
+                None => self.sources.push(source),
+            },
             (Err(SkipReason::NotManifest), Some(error)) if is_named => {
                 let reason = SkipReason::KubectlError(error.clone());
                 return Err(InputError::Unusable { name, reason });
@@ -222,7 +226,7 @@ impl Decoding {
     }
 
     fn finish(self, paths: &[PathBuf], is_strict: bool) -> Result<LoadedInput, LoadError> {
-        let Self { loader, layout, sources, mut report } = self;
+        let Self { loader, layout, sources, released, mut report } = self;
         report.skipped.sort_by(|a, b| a.name.cmp(&b.name));
         let mut damaged = report.skipped.iter().filter(|file| file.reason.is_damage()).peekable();
         if is_strict && let Some(SkippedFile { name, reason }) = damaged.peek() {
@@ -262,7 +266,7 @@ impl Decoding {
 
         layout.apply_to(&mut loaded, &report.skipped);
         name_lost_kinds(&mut loaded.inventory.skipped_objects);
-        Ok(LoadedInput { loaded, sources, released: None, files: Some(report) })
+        Ok(LoadedInput { loaded, sources, released, files: Some(report) })
     }
 }
 

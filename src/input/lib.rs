@@ -47,7 +47,7 @@ use schedscope_files::{BaseDirectory, InputBudget};
 
 pub use cluster::{LoadError, LoadedInput};
 pub use error::InputError;
-pub use progress::{Progress, StartProgress, TrackedFile};
+pub use progress::{Progress, StartProgress, Task, TrackedFile};
 pub use released::ReleasedSources;
 pub use report::FileReport;
 

@@ -38,7 +38,9 @@ pub(super) fn repair(files: &mut [TextFile]) {
 
 fn shows_collector(file: &TextFile) -> bool {
     // Most files are not parsed for this.
-    if !quoted_nulls(&file.source.text).any(|(_, key)| key.contains("Time")) {
+    let text = &file.source.text;
+    let has_quoted_null = text.contains("\"null\"") || text.contains("'null'");
+    if !has_quoted_null || !quoted_nulls(text).any(|(_, key)| key.contains("Time")) {
         return false;
     }
 

@@ -22,21 +22,22 @@ pub struct ReleasedSources {
 }
 
 impl ReleasedSources {
-    /// Empties `sources`, which were read from `paths`. Returns `None` and keeps them if a path is a stream.
-    pub fn release(sources: &mut Vec<Source>, paths: &[PathBuf]) -> Option<Self> {
+    /// Starts without sources. Returns `None` if a path is a stream, which cannot be read again.
+    pub(super) fn new(paths: &[PathBuf]) -> Option<Self> {
         // A path in `/dev` may name an open descriptor, which stays at the end of its file.
         let is_stream = |path: &PathBuf| {
             is_stdin(path) || path.starts_with("/dev") && !path.is_dir() || !(path.is_file() || path.is_dir())
         };
-        if paths.iter().any(is_stream) {
-            return None;
-        }
-        let sizes = std::mem::take(sources).into_iter().map(|source| (source.name, source.text.len()));
-        Some(Self { paths: paths.to_vec(), sizes: sizes.collect() })
+        (!paths.iter().any(is_stream)).then(|| Self { paths: paths.to_vec(), sizes: BTreeSet::new() })
+    }
+
+    /// Frees the text of a source that was read from the paths.
+    pub(super) fn release(&mut self, source: Source) {
+        self.sizes.insert((source.name, source.text.len()));
     }
 
     /// Reads the sources again. A file that is gone or has another size is left out, so its errors have no line.
-    pub fn read(&self, start_progress: StartProgress) -> Vec<Source> {
+    pub fn read(&self, start_progress: StartProgress<'_>) -> Vec<Source> {
         match walk(&self.paths, &mut io::empty(), &InputBudget::default(), start_progress) {
             Ok(files) => {
                 let sources = files.texts.into_iter().map(|file| file.source);

@@ -28,7 +28,7 @@ impl Progress for NoProgress {
     }
 }
 
-fn no_progress(_: &str, _: u64) -> Box<dyn Progress> {
+fn no_progress(_: crate::Task<'_>, _: u64) -> Box<dyn Progress> {
     Box::new(NoProgress)
 }
 
@@ -91,7 +91,7 @@ fn tree(files: &[(&str, impl AsRef<[u8]>)]) -> tempfile::TempDir {
 /// Loads a path with a budget of 1 MiB.
 fn load(path: PathBuf, mut stdin: &[u8], is_strict: bool) -> Result<LoadedInput, String> {
     let options = LoadOptions { is_strict, seed: 1 };
-    LoadedInput::read_from(&[path], options, true, &mut stdin, &InputBudget::from_mib(1), no_progress)
+    LoadedInput::read_from(&[path], options, true, &mut stdin, &InputBudget::from_mib(1), &no_progress)
         .map_err(|error| error.to_string())
 }
 

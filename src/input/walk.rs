@@ -20,7 +20,7 @@ use super::error::{InputError, SkipReason};
 use super::layout::kind_of_manifest;
 use super::log_likeness::LogLikeness;
 use super::pasted;
-use super::progress::{Progress, StartProgress};
+use super::progress::{Progress, StartProgress, Task};
 use super::report::SkippedFile;
 use super::streams::{ExpansionBudget, Gunzip, LimitExceeded, QuotaReader, ReadQuota, TarStream};
 
@@ -168,7 +168,7 @@ pub(super) fn walk(
     paths: &[PathBuf],
     stdin: &mut dyn Read,
     budget: &InputBudget,
-    start_progress: StartProgress,
+    start_progress: StartProgress<'_>,
 ) -> Result<Files, InputError> {
     check_stdin_once(paths)?;
 
@@ -186,7 +186,7 @@ pub(super) fn walk(
                 walker.directory(&at, path)
             } else {
                 let file = File::open(path)?;
-                let progress = start_progress(&format!("Reading {}", at.name), file.metadata()?.len());
+                let progress = start_progress(Task::Reading(&at.name), file.metadata()?.len());
                 walker.file(&at, file, &*progress)
             }
         })?;
@@ -200,7 +200,7 @@ pub(super) fn walk(
 struct Walker<'a> {
     budget: &'a InputBudget,
     expansion: &'a ExpansionBudget,
-    start_progress: StartProgress,
+    start_progress: StartProgress<'a>,
     /// The number of files and directories found.
     entries: usize,
     files: Files,
@@ -275,7 +275,7 @@ impl Walker<'_> {
         }
 
         files.sort_by(|(a, _), (b, _)| a.path.cmp(&b.path));
-        let progress = (self.start_progress)(&format!("Reading {}", at.name), size);
+        let progress = (self.start_progress)(Task::Reading(&at.name), size);
         for (at, path) in &files {
             self.visit(at, |walker| {
                 walker.file(at, File::open(path).map_err(|error| at.unreadable(error))?, &*progress)

@@ -34,6 +34,7 @@ pub(crate) mod files;
 pub(crate) mod frame_limiter;
 pub(crate) mod input;
 mod lesson_session;
+pub mod loading;
 #[cfg(any(windows, test))]
 mod paste;
 mod screenshot;

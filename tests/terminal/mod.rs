@@ -9,6 +9,7 @@ mod exit;
 pub mod hostile;
 mod idle;
 mod input;
+mod loading;
 mod panics;
 mod plain;
 mod recovery;

@@ -1,5 +1,6 @@
 //! Console setup: appearance, logging, key bindings and terminal errors.
 
+pub(crate) mod loading;
 pub(crate) mod progress_file;
 mod settings;
 #[cfg(unix)]

@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use schedscope_input::{Progress, TrackedFile};
+use schedscope_input::{Progress, Task, TrackedFile};
 use schedscope_sandbox::job::JobHandle;
 
 use crate::cli::output::visible;
@@ -20,8 +20,14 @@ const BYTES: &str = "{msg} [{wide_bar}] {bytes}/{total_bytes} {elapsed}";
 const PERCENT: &str = "{msg} [{wide_bar}] {percent}% {elapsed}";
 
 /// Starts the bar of a task of `total` bytes.
-pub(crate) fn start(task: &str, total: u64) -> Box<dyn Progress> {
-    Box::new(Bar::start(task, total, BYTES))
+pub(crate) fn start(task: Task<'_>, total: u64) -> Box<dyn Progress> {
+    Box::new(Bar::start(&task.to_string(), total, BYTES))
+}
+
+/// Starts a task that the caller shows. The bar follows it, and is finished when the task ends.
+pub(crate) fn start_hidden(total: u64) -> (Box<dyn Progress>, ProgressBar) {
+    let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::hidden());
+    (Box::new(Bar { bar: bar.clone(), drawing: None }), bar)
 }
 
 /// Runs a job that reports its total, with a bar.

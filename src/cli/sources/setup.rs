@@ -14,7 +14,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::workloads::ControllerObject;
 use schedscope_api::{Duration, Kind, Str, Time};
 use schedscope_cluster::extender::HttpTransport;
-use schedscope_input::{FileReport, LoadedInput};
+use schedscope_input::{FileReport, LoadedInput, StartProgress};
 use schedscope_recording::recorder::{InputLog, Recorder, RecorderOptions};
 use schedscope_recording::{Compression, Header, HeaderError, Masking};
 use schedscope_sandbox::controllers::Controllers;
@@ -124,29 +124,48 @@ pub(crate) fn build(
     mode: RunMode,
     program: &Program,
 ) -> anyhow::Result<Setup> {
+    build_with_progress(args, record, mode, program, &progress::start)
+}
+
+/// Like `build`, but `progress` shows the progress of loading the files.
+pub(crate) fn build_with_progress(
+    args: &InputArgs,
+    record: &RecordArgs,
+    mode: RunMode,
+    program: &Program,
+    progress: StartProgress<'_>,
+) -> anyhow::Result<Setup> {
     // DIVERGES: In the console, each pod of a group in the sample cluster has its own scheduling cycle. Within a
     // pod group cycle, no step would end with the gang waiting at Permit.
     let is_stepped_sample = mode == RunMode::Console && args.is_static_sample();
     let has_own_cycles = is_stepped_sample
         && sample::feature_gates(&args.gates.list, args.gates.select(None).into()) != args.gates.list;
 
-    let setup = build_prepared(args, record, mode, program, START, !has_own_cycles, None)?;
+    let preparation = Preparation { start: START, is_grouping: !has_own_cycles, prepare: None, progress };
+    let setup = build_prepared(args, record, mode, program, preparation)?;
     let cycle_time = if is_stepped_sample { sample::CYCLE_TIME } else { Duration::ZERO };
     Ok(Setup { sandbox: setup.sandbox.with_cycle_time(cycle_time), ..setup })
 }
 
-/// Like `build`, but starts at `start` and first calls `prepare` on the configuration and the cluster.
+/// How [`build_prepared`] builds a sandbox. The first three fields are those of [`SandboxInputs`].
+pub(crate) struct Preparation<'a> {
+    pub start: Time,
+    pub is_grouping: bool,
+    pub prepare: Option<Box<Prepare<'a>>>,
+    pub progress: StartProgress<'a>,
+}
+
+/// Like `build`, but as `preparation` describes.
 pub(crate) fn build_prepared(
     args: &InputArgs,
     record: &RecordArgs,
     mode: RunMode,
     program: &Program,
-    start: Time,
-    is_grouping: bool,
-    prepare: Option<Box<Prepare<'_>>>,
+    preparation: Preparation<'_>,
 ) -> anyhow::Result<Setup> {
+    let Preparation { start, is_grouping, prepare, progress } = preparation;
     let configuration = read_configuration(args, args.is_static_sample(), program)?;
-    let (input, source) = read_input(args, prepare.is_some())?;
+    let (input, source) = read_input(args, prepare.is_some(), progress)?;
 
     let inputs = SandboxInputs {
         input,
@@ -160,7 +179,11 @@ pub(crate) fn build_prepared(
 }
 
 /// Reads the sample, the files, or the sample with the files.
-fn read_input(args: &InputArgs, keeps_text: bool) -> anyhow::Result<(LoadedInput, ClusterSource)> {
+fn read_input(
+    args: &InputArgs,
+    keeps_text: bool,
+    progress: StartProgress<'_>,
+) -> anyhow::Result<(LoadedInput, ClusterSource)> {
     let sample = || LoadedInput::from_sources(vec![args.controllers.source()]);
     if args.filenames.is_empty() {
         let mut sample = sample()?;
@@ -170,7 +193,7 @@ fn read_input(args: &InputArgs, keeps_text: bool) -> anyhow::Result<(LoadedInput
     }
 
     let options = LoadOptions { is_strict: args.strict, seed: args.seed };
-    let mut input = LoadedInput::read(&args.filenames, options, keeps_text, progress::start)?;
+    let mut input = LoadedInput::read(&args.filenames, options, keeps_text, progress)?;
     let mut name = source_name(&args.filenames).to_string();
 
     // Files without objects stay an error.
@@ -251,7 +274,7 @@ pub(crate) fn assemble(
 
     let mut api = match released {
         Some(released) => {
-            SandboxApi::from_loaded_with(&mut loaded, || released.read(progress::start), start)?
+            SandboxApi::from_loaded_with(&mut loaded, || released.read(&progress::start), start)?
         }
         None => SandboxApi::from_loaded(&mut loaded, &sources, start)?,
     };
@@ -330,8 +353,11 @@ pub(crate) fn assemble(
 
     let options = SchedulerOptions { is_grouping, ..options(&configuration, args.seed, mode) };
     inventory.set_extenders_omitted(configuration.extender_urls(), !request.profiles.allow_extenders);
+    // The coverage copies what the Events report, which takes long in a large cluster.
+    let may_record = mode == RunMode::Console || record.file.is_some();
     let header = Header::new(&configuration, &options, start, &name)
-        .map(|it| it.with_version(inventory.version).with_coverage(&inventory));
+        .map(|it| it.with_version(inventory.version))
+        .map(|it| if may_record { it.with_coverage(&inventory) } else { it });
     let (recorder, input_log) = start_recording(record, &header, mode, program)?.unzip();
     let (input_log, recording_control) = match (mode, header) {
         (RunMode::Console, Ok(header)) => {

@@ -8,9 +8,11 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
+use schedscope_input::Task;
 use schedscope_session::spawn_sandbox;
 use schedscope_tui::TuiOptions;
 
+use crate::cli::console::loading::Loading;
 use crate::cli::flags::{ConsoleArgs, InputArgs, RecordArgs, ScenarioArgs, file_only};
 use crate::cli::program::Program;
 use crate::cli::sources::scenario;
@@ -75,7 +77,7 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     let file = scenario::load(name, input)?;
     check_before_recording(record, &options)?;
     let setup = scenario::build(&file, input, record, RunMode::Console, program)?;
-    open(setup, options, console)
+    open(setup, Loading::new(&options), options, console)
 }
 
 /// Opens the console on files and returns the exit code.
@@ -89,8 +91,11 @@ pub(super) fn open_manifests(
     let has_welcome = input.is_static_sample() && input.filenames.is_empty();
     let options = TuiOptions { has_welcome, ..console::options(console, program)? };
     check_before_recording(record, &options)?;
-    let setup = setup::build(input, record, RunMode::Console, program)?;
-    open(setup, options, console)
+
+    let loading = Loading::new(&options);
+    let progress = &|task: Task<'_>, total| loading.start(task, total);
+    let setup = setup::build_with_progress(input, record, RunMode::Console, program, progress)?;
+    open(setup, loading, options, console)
 }
 
 /// Fails if a recording is requested and the console cannot open, so that no file is left. Otherwise an error in the input
@@ -102,8 +107,10 @@ fn check_before_recording(record: &RecordArgs, options: &TuiOptions) -> anyhow::
     schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))
 }
 
-fn open(setup: Setup, options: TuiOptions, console: &ConsoleArgs) -> anyhow::Result<u8> {
-    schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
+fn open(setup: Setup, loading: Loading, options: TuiOptions, console: &ConsoleArgs) -> anyhow::Result<u8> {
+    if !loading.is_shown() {
+        schedscope_tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
+    }
     console::start_log(console, &options.log)?;
     for line in &setup.notes {
         tracing::info!(target: "load", "{line}");
@@ -112,6 +119,8 @@ fn open(setup: Setup, options: TuiOptions, console: &ConsoleArgs) -> anyhow::Res
     let source = setup.provenance.source.short_name().into();
     let session = spawn_sandbox(setup.sandbox, source, loaded, setup.recording_control)
         .context("starting the session")?;
+
+    drop(loading);
     let reason = schedscope_tui::run(session, options).map_err(|error| console::with_hint(&error));
     // The session ended with the console, so the recorder receives no more input.
     setup.recorder.map(Recording::finish).transpose()?;

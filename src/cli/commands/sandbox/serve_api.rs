@@ -22,6 +22,7 @@ use serde_json::Value;
 
 use super::kubeconfig::{KubeconfigFile, select_path};
 use crate::cli::commands::sandbox::SandboxArgs;
+use crate::cli::output::progress;
 use crate::cli::output::{print, print_input_warnings, print_notice, print_summary};
 use crate::cli::program::Program;
 use crate::cli::signals::StopSignals;
@@ -119,7 +120,13 @@ fn build(args: &SandboxArgs, now: Time, program: &Program) -> anyhow::Result<Set
     let Some(name) = &args.scenario.scenario else {
         // Clients create their own pod groups, even in the sample cluster.
         let is_grouping = true;
-        return setup::build_prepared(input, record, mode, program, now, is_grouping, Some(prepare));
+        let preparation = setup::Preparation {
+            start: now,
+            is_grouping,
+            prepare: Some(prepare),
+            progress: &progress::start,
+        };
+        return setup::build_prepared(input, record, mode, program, preparation);
     };
 
     let loaded = scenario::load(name, input)?;
