@@ -32,7 +32,7 @@ COMMANDS = {
     "record": "run --record run.rec -f cluster",
     "replay": "replay --check run.rec",
 }
-# Yes, no and not certain. Any other code is an error.
+# Yes, no and not certain. Any other code is an error, and so is a replay that differs.
 ANSWERS = (0, 1, 3)
 
 
@@ -51,7 +51,7 @@ def measure(program, name, directory):
         output = child.stdout.read()
         _, status, usage = os.wait4(child.pid, 0)
         child.returncode = os.waitstatus_to_exitcode(status)
-    if child.returncode not in ANSWERS:
+    if child.returncode not in ((0,) if name == "replay" else ANSWERS):
         sys.exit(f"{program} {COMMANDS[name]}: exit code {child.returncode}\n{log.read_text()}")
 
     peak_bytes = usage.ru_maxrss * (1 if sys.platform == "darwin" else 1024)
