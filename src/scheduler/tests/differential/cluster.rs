@@ -12,6 +12,7 @@ use schedscope_api::{Kind, Object, Rng, Str};
 
 /// Beyond this number, pending pods are deleted, so that the queue does not fill with unschedulable ones.
 const N_PENDING_MAX: usize = 12;
+const DRIVER: &str = "csi.example.com";
 
 /// The objects of a cluster. Names are unique across kinds and namespaces, and double as UIDs.
 #[derive(Clone)]
@@ -37,6 +38,7 @@ impl Cluster {
         for number in 0..n_nodes {
             let name = format!("node-{number}");
             cluster.put_node(&name);
+            cluster.add_volume_limit(&name, if number % 4 == 3 { 2 } else { 1 });
             if !cluster.random.one_in(5) {
                 cluster.add_running_pod(Generator::common_pod(), &name);
             }
@@ -169,15 +171,27 @@ impl Cluster {
         self.put(Kind::Node, name, node);
     }
 
+    /// A CSINode has the name of its node, so it is not among `objects`, and never changes.
+    fn add_volume_limit(&mut self, node: &str, count: usize) {
+        let driver = json!({"name": DRIVER, "nodeID": node, "allocatable": {"count": count}});
+        let object = json!({"metadata": {"name": node}, "spec": {"drivers": [driver]}});
+        self.inputs.push(Input::Added(Object::deserialize_kind(Kind::CSINode, object).unwrap()));
+    }
+
     fn put_namespace(&mut self, name: &str) {
         let labels = self.random.namespace_labels();
         self.put(Kind::Namespace, name, json!({"metadata": {"labels": labels}}));
     }
 
     fn put_bound_claim(&mut self, name: &str) {
-        let (volume, modes) = (format!("volume-{name}"), json!(["ReadWriteOncePod"]));
+        let mode = if name.starts_with("shared") { "ReadWriteMany" } else { "ReadWriteOncePod" };
+        let (volume, modes) = (format!("volume-{name}"), json!([mode]));
         let term = json!({"matchExpressions": [{"key": "disk", "operator": "NotIn", "values": ["hdd"]}]});
-        let spec = json!({"accessModes": modes, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}});
+        let spec = json!({
+            "accessModes": modes,
+            "csi": {"driver": DRIVER, "volumeHandle": volume},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
+        });
         self.put(Kind::PersistentVolume, &volume, json!({"spec": spec}));
         let claim = json!({
             "metadata": {"namespace": NAMESPACES[0], "annotations": {"pv.kubernetes.io/bind-completed": "yes"}},

@@ -11,6 +11,7 @@ const REQUIRED: &[&str] = &[
     "rejected by NodePorts",
     "rejected by NodeResourcesFit",
     "rejected by VolumeRestrictions",
+    "rejected by NodeVolumeLimits",
     "rejected by VolumeBinding",
     "rejected by PodTopologySpread",
     "rejected by InterPodAffinity",

@@ -6,7 +6,7 @@ use schedscope_api::Rng;
 
 pub const NAMESPACES: [&str; 6] = ["ns-0", "ns-1", "ns-2", "ns-3", "ns-4", "ns-5"];
 pub const APPS: [&str; 4] = ["web", "db", "cache", "batch"];
-pub const CLAIMS: [&str; 3] = ["claim-0", "claim-1", "claim-2"];
+pub const CLAIMS: [&str; 6] = ["claim-0", "claim-1", "claim-2", "shared-0", "shared-1", "shared-2"];
 const HOSTNAME: &str = "kubernetes.io/hostname";
 const ZONE: &str = "topology.kubernetes.io/zone";
 /// Every node has a hostname and a region. The other keys can be missing or empty.
