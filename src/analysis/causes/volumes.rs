@@ -116,8 +116,7 @@ fn mismatch(
     }
 
     Some(match requirements.check(volume) {
-        Err(Mismatch::OtherClaim(_)) => {
-            let other = volume.spec.claim_ref.as_ref()?.key();
+        Err(Mismatch::OtherClaim(other)) => {
             if volume.status.phase == "Released" {
                 VolumeMismatch::Released(other)
             } else {

@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use schedscope_api::objects::{Labels, PersistentVolume, PersistentVolumeClaim};
-use schedscope_api::{Quantity, Selector, Str};
+use schedscope_api::{NamespacedName, Quantity, Selector, Str};
 
 use super::assume_cache::Assumed;
 use super::by_label::ByLabel;
@@ -25,7 +25,7 @@ pub struct ClaimRequirements<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Mismatch {
     /// The volume is bound to or reserved for another claim.
-    OtherClaim(String),
+    OtherClaim(NamespacedName),
     /// The volume is smaller than the request.
     TooSmall {
         /// The volume's capacity.
@@ -142,7 +142,7 @@ impl<'a> ClaimRequirements<'a> {
     pub fn check(&self, volume: &PersistentVolume) -> Result<Match, Mismatch> {
         let (kind, mismatch) = match &volume.spec.claim_ref {
             Some(_) if is_bound_to(volume, self.claim) => (Match::Reserved, self.unusable(volume)),
-            Some(other) => return Err(Mismatch::OtherClaim(other.key().to_string())),
+            Some(other) => return Err(Mismatch::OtherClaim(other.key())),
             None => (Match::Available, self.unusable(volume).or_else(|| self.not_selected(volume))),
         };
         mismatch.map_or(Ok(kind), Err)

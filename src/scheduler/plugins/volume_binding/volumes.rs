@@ -4,7 +4,7 @@
 //! `component-helpers/storage/volume` and `tryTranslatePVToCSI` of `binder.go`. The index is derived from
 //! watch events only; assumed objects are stored separately.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -83,7 +83,7 @@ pub struct ParsedCapacity {
 #[derive(Clone, Default)]
 pub struct VolumeIndex {
     volumes: BTreeMap<Str, Arc<ParsedVolume>>,
-    names_by_class: BTreeMap<Str, BTreeSet<Str>>,
+    volumes_by_class: BTreeMap<Str, BTreeMap<Str, Arc<ParsedVolume>>>,
     capacities_by_class: BTreeMap<Str, BTreeMap<NamespacedName, Arc<ParsedCapacity>>>,
     pub migrated: MigratedPlugins,
 }
@@ -128,16 +128,18 @@ impl VolumeIndex {
     pub(crate) fn put_volume(&mut self, old: Option<&PersistentVolume>, new: Option<&Arc<PersistentVolume>>) {
         if let Some(old) = old {
             self.volumes.remove(old.name());
-            if let Some(names) = self.names_by_class.get_mut(old.class()) {
-                names.remove(old.name());
-                if names.is_empty() {
-                    self.names_by_class.remove(old.class());
+            if let Some(volumes) = self.volumes_by_class.get_mut(old.class()) {
+                volumes.remove(old.name());
+                if volumes.is_empty() {
+                    self.volumes_by_class.remove(old.class());
                 }
             }
         }
         if let Some(new) = new {
-            self.names_by_class.entry(new.class().clone()).or_default().insert(new.name().clone());
-            self.volumes.insert(new.name().clone(), Arc::new(ParsedVolume::new(new)));
+            let parsed = Arc::new(ParsedVolume::new(new));
+            let of_class = self.volumes_by_class.entry(new.class().clone()).or_default();
+            of_class.insert(new.name().clone(), Arc::clone(&parsed));
+            self.volumes.insert(new.name().clone(), parsed);
         }
     }
 
@@ -184,8 +186,7 @@ impl VolumeIndex {
 
     /// Returns the volumes of a class, sorted by name. Upstream lists them in Go map order.
     pub fn of_class(&self, class: &str) -> impl Iterator<Item = &Arc<ParsedVolume>> {
-        let names = self.names_by_class.get(class).into_iter().flatten();
-        names.filter_map(|name| self.volumes.get(name))
+        self.volumes_by_class.get(class).into_iter().flat_map(BTreeMap::values)
     }
 
     /// Returns the capacities of a class, sorted by namespace and name. Upstream lists them in Go map order.
