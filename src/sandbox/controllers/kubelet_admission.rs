@@ -13,7 +13,8 @@ use schedscope_api::objects::{Node, Pod, PodReadiness, PullPolicy, TaintEffect};
 use schedscope_api::url::mask_urls;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{NamespacedName, Object, ObjectStore, Quantity, Str};
-use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_requests};
+use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_request, pod_requests};
+use schedscope_scheduler::framework::resource::names;
 use schedscope_scheduler::framework::{HostPortInfo, host_ports};
 use schedscope_scheduler::plugins::helper::taints::{tolerates, untolerated};
 
@@ -186,23 +187,28 @@ fn pressure(node: &Node, pod: &Pod) -> Option<KubeletRejection> {
 /// Returns the first resource of which the node has too little left for `pod`. Like the kubelet, ignores an extended
 /// resource that the node does not advertise, or that a ResourceClaim provides (KEP-5004).
 pub(crate) fn exhausted_resource(node: &Node, others: &[&Pod], pod: &Pod) -> Option<Str> {
-    let requests = |pod: &Pod| {
-        let mut list = pod_requests(pod, RequestOptions::default(), None);
-        list.insert("pods".into(), Quantity::from_value(1));
-        for mapping in pod.status.extended_resource_claim_status.iter().flat_map(|it| &it.request_mappings) {
-            list.remove(&*mapping.resource_name);
-        }
-        list
-    };
+    let mut own = pod_requests(pod, RequestOptions::default(), None);
+    own.insert(names::PODS.into(), Quantity::from_value(1));
+    own.retain(|resource, amount| !amount.is_zero() && !is_from_claim(pod, resource));
 
-    let mut free = BTreeMap::clone(&node.status.allocatable);
-    for (resource, amount) in others.iter().copied().flat_map(requests) {
-        free.entry(resource).and_modify(|rest| *rest -= amount);
+    let allocatable = &node.status.allocatable;
+    let mut free = Vec::from_iter(own.keys().filter_map(|it| Some((it, *allocatable.get(it)?))));
+    for other in others {
+        let request = pod_request(other, RequestOptions::default());
+        for (resource, rest) in free.iter_mut().filter(|(resource, _)| !is_from_claim(other, resource)) {
+            let amount =
+                if &***resource == names::PODS { Some(Quantity::from_value(1)) } else { request(resource) };
+            *rest -= amount.unwrap_or(Quantity::ZERO);
+        }
     }
 
-    let mut own = requests(pod).into_iter().filter(|(_, amount)| !amount.is_zero());
-    own.find(|(resource, amount)| free.get(resource).is_some_and(|rest| rest < amount))
-        .map(|(resource, _)| resource)
+    let exhausted = free.into_iter().find(|(resource, rest)| own.get(*resource).is_some_and(|it| rest < it));
+    exhausted.map(|(resource, _)| resource.clone())
+}
+
+fn is_from_claim(pod: &Pod, resource: &str) -> bool {
+    let mut mappings = pod.status.extended_resource_claim_status.iter().flat_map(|it| &it.request_mappings);
+    mappings.any(|it| &*it.resource_name == resource)
 }
 
 fn absent_image(objects: &ObjectStore, node: &Node, pod: &Pod) -> Option<Str> {
@@ -241,5 +247,70 @@ impl Display for StartFailure {
             }
             Self::NodeMissing => f.write_str("its nodeName is that of no node"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use schedscope_api::Rng;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    const GPU: &str = "example.com/gpu";
+
+    fn amounts(rng: &mut Rng, resources: &[&str], bound: usize) -> Value {
+        let mut list = json!({});
+        for resource in resources {
+            if rng.below(3) > 0 {
+                list[resource] = rng.below(bound).to_string().into();
+            }
+        }
+        list
+    }
+
+    fn random_pod(rng: &mut Rng) -> Pod {
+        let mut container = |name: &str| json!({"name": name, "resources": {"requests": amounts(rng, &["cpu", "memory", GPU], 4)}});
+        let spec = json!({
+            "initContainers": [container("init")],
+            "containers": [container("a"), container("b")],
+            "overhead": amounts(rng, &["cpu"], 2),
+            "resources": {"requests": amounts(rng, &["memory"], 6)},
+        });
+        let mapping = json!({"containerName": "a", "resourceName": GPU, "requestName": "r"});
+        let claim =
+            (rng.below(4) == 0).then(|| json!({"requestMappings": [mapping], "resourceClaimName": "c"}));
+        let pod = json!({"metadata": {"name": "p"}, "spec": spec, "status": {"extendedResourceClaimStatus": claim}});
+        serde_json::from_value(pod).unwrap()
+    }
+
+    #[test]
+    fn the_exhausted_resource_is_the_first_that_all_pods_together_request_too_much_of() {
+        let mut rng = Rng::new(1);
+        let mut seen = std::collections::BTreeSet::new();
+        for _ in 0..500 {
+            let mut allocatable = amounts(&mut rng, &["cpu", "memory", GPU], 24);
+            allocatable["pods"] = (1 + rng.below(6)).to_string().into();
+            let node = json!({"metadata": {"name": "n"}, "status": {"allocatable": allocatable}});
+            let node: Node = serde_json::from_value(node).unwrap();
+            let pods = Vec::from_iter((0..=rng.below(4)).map(|_| random_pod(&mut rng)));
+
+            let request = |pod: &Pod, resource: &str| match resource {
+                "pods" => 1,
+                GPU if pod.status.extended_resource_claim_status.is_some() => 0,
+                _ => pod_requests(pod, RequestOptions::default(), None)
+                    .get(resource)
+                    .map_or(0, |it| it.value()),
+            };
+            let expected = node.status.allocatable.iter().find(|(resource, amount)| {
+                let total: i64 = pods.iter().map(|pod| request(pod, resource)).sum();
+                request(&pods[0], resource) > 0 && total > amount.value()
+            });
+
+            let found = exhausted_resource(&node, &Vec::from_iter(&pods[1..]), &pods[0]);
+            assert_eq!(found.as_ref(), expected.map(|(resource, _)| resource));
+            seen.insert(found);
+        }
+        assert_eq!(seen.len(), 5, "each resource is exhausted in some case, and none in another");
     }
 }

@@ -148,6 +148,12 @@ pub fn pod_requests(pod: &Pod, options: RequestOptions, defaults: Option<&Resour
     RequestSources::new(pod, options).totals(defaults)
 }
 
+/// Returns a function that looks up one entry of [`pod_requests`], for a caller that needs few of them.
+pub fn pod_request(pod: &Pod, options: RequestOptions) -> impl Fn(&str) -> Option<Quantity> {
+    let sources = RequestSources::new(pod, options);
+    move |resource| sources.total(resource, None)
+}
+
 /// Returns whether two pods have the same requests because they state the same amounts, without adding them up.
 pub(crate) fn have_same_requests(a: &Pod, b: &Pod, options: RequestOptions) -> bool {
     RequestSources::new(a, options) == RequestSources::new(b, options)
