@@ -45,7 +45,7 @@ pub(super) struct Drainer {
 
 #[derive(Clone, Debug)]
 struct Drain {
-    /// The pods to evict and to wait for, as of the start of the drain.
+    /// The pods to evict and to wait for: those that the node had at the start of the drain, until they are deleted.
     pods: BTreeMap<NamespacedName, Uid>,
     retry: Retry,
     /// Whether budgets blocked all remaining evictions and no pod or budget has changed since.
@@ -69,12 +69,14 @@ impl Controller for Drainer {
             }
         }
 
+        let WatchEvent::Deleted(Object::Pod(pod)) = event else { return };
+        let Some(drain) = self.drains.get_mut(&pod.spec.node_name) else { return };
+        if cx.pod(&pod.key()).is_none() {
+            drain.pods.remove(&pod.key());
+        }
+
         // kubectl goes on to the next node when it notices that the last pod is gone.
-        if let WatchEvent::Deleted(Object::Pod(pod)) = event
-            && let Some(drain) = self.drains.get(&pod.spec.node_name)
-            && !drain.next.is_empty()
-            && drain.remaining(cx, &pod.spec.node_name).is_empty()
-        {
+        if !drain.next.is_empty() && drain.remaining(cx, &pod.spec.node_name).is_empty() {
             let node = pod.spec.node_name.clone();
             let delay = cx.api.variation().drain_delay();
             match drain.retry {
