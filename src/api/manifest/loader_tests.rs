@@ -585,3 +585,26 @@ fn indentation_does_not_count_toward_the_size_of_an_object() {
         format!(r#"{{"apiVersion":"v1","kind":"NodeList","items":[{{"metadata":{{"name":"n1"}}}},{node}]}}"#);
     assert_eq!(names(&named(&text)), ["Node n1", "Node n2"]);
 }
+
+#[test]
+fn a_workload_without_a_status_is_unprocessed_only_if_it_selects_no_pod() {
+    let is_unprocessed = |namespace: &str, selector: &str| {
+        let spec = "{containers: [{name: c, image: i}]}";
+        let loaded = named(&format!(
+            "apiVersion: v1\nkind: Pod\nmetadata: {{name: p, namespace: a, labels: {{app: web}}}}\nspec: {spec}\n---\n\
+             apiVersion: apps/v1\nkind: Deployment\n\
+             metadata: {{name: d, namespace: {namespace}, creationTimestamp: '2026-01-01T00:00:00Z'}}\n\
+             spec: {{selector: {{matchExpressions: [{selector}]}}, \
+             template: {{metadata: {{labels: {{app: db, tier: data}}}}, spec: {spec}}}}}\n"
+        ));
+        !loaded.inventory.unprocessed_workloads.is_empty()
+    };
+    let (either, any) = ("{key: app, operator: In, values: [db, web]}", "{key: app, operator: Exists}");
+
+    assert!(!is_unprocessed("a", either));
+    assert!(!is_unprocessed("a", any));
+    assert!(is_unprocessed("b", either));
+    assert!(is_unprocessed("b", any));
+    assert!(is_unprocessed("a", "{key: app, operator: In, values: [db]}"));
+    assert!(is_unprocessed("a", &format!("{either}, {{key: tier, operator: Exists}}")));
+}

@@ -1,5 +1,6 @@
 //! Compares the workloads of an input with its pods and its autoscalers.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -102,13 +103,22 @@ pub(super) fn find_unprocessed_workloads(
         }
     }
 
+    let by_label = LazyCell::new(|| by_label(pods.values().flatten().copied()));
+
     // A status may have been removed from the input, so its absence counts only if the pods are absent too.
     let lacks_all_pods = |workload: &Workload| {
-        let selector = workload.selector();
-        let mut candidates = pods.get(&*workload.metadata.namespace).into_iter().flatten();
-        workload.kind() != WorkloadKind::CronJob
-            && workload.replicas() != Some(0)
-            && !candidates.any(|pod| selector.matches(&pod.labels))
+        if workload.kind() == WorkloadKind::CronJob || workload.replicas() == Some(0) {
+            return false;
+        }
+
+        let (namespace, selector) = (&*workload.metadata.namespace, workload.selector());
+        let has_match = |pods: Option<&Vec<&ObjectMeta>>| {
+            pods.into_iter().flatten().any(|it| selector.matches(&it.labels))
+        };
+        match selector.required_label() {
+            Some((key, values)) => !values.iter().any(|it| has_match(by_label.get(&(namespace, key, &**it)))),
+            None => !has_match(pods.get(namespace)),
+        }
     };
     let counts_deleted_pod = |workload: &Workload| {
         let ObjectMeta { namespace, name, .. } = &workload.metadata;
@@ -143,6 +153,19 @@ pub(super) fn find_unprocessed_workloads(
         Some((id, UnprocessedWorkload { change, silent_since }))
     });
     found.collect()
+}
+
+/// Groups objects by their namespace and by the key and the value of each label.
+fn by_label<'a>(
+    objects: impl Iterator<Item = &'a ObjectMeta>,
+) -> FxHashMap<(&'a str, &'a str, &'a str), Vec<&'a ObjectMeta>> {
+    let mut groups: FxHashMap<_, Vec<_>> = FxHashMap::default();
+    for object in objects {
+        for (key, value) in object.labels.iter() {
+            groups.entry((&*object.namespace, &**key, &**value)).or_default().push(object);
+        }
+    }
+    groups
 }
 
 /// Returns the ReplicaSets and StatefulSets whose pods differ from their workload in number or revision, by kind and key.
