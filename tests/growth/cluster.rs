@@ -2,13 +2,15 @@
 
 use serde_json::{Value, json};
 
-const N_NODES: usize = 10;
-
 #[derive(Clone, Copy)]
 pub struct Shape {
+    pub nodes: usize,
     /// They are named `w0`, `w1` and so on, and their pods run on `n0`, `n1` and so on by turns.
     pub deployments: usize,
+    /// They are named `s0`, `s1` and so on.
+    pub stateful_sets: usize,
     pub replicas: usize,
+    pub min_ready_seconds: u32,
     /// For each Deployment.
     pub old_replica_sets: usize,
     pub has_budgets: bool,
@@ -17,19 +19,32 @@ pub struct Shape {
 }
 
 impl Shape {
-    pub const SMALL: Self =
-        Self { deployments: 1, replicas: 1, old_replica_sets: 0, has_budgets: false, stuck: 0 };
+    pub const SMALL: Self = Self {
+        nodes: 10,
+        deployments: 1,
+        stateful_sets: 0,
+        replicas: 1,
+        min_ready_seconds: 0,
+        old_replica_sets: 0,
+        has_budgets: false,
+        stuck: 0,
+    };
 
     pub fn to_json(self) -> String {
-        let mut items = Vec::from_iter((0..N_NODES).map(node));
+        let hosts = |index: usize| {
+            let host = |replica| Some(format!("n{}", (index * self.replicas + replica) % self.nodes));
+            Vec::from_iter((0..self.replicas).map(host))
+        };
+
+        let mut items = Vec::from_iter((0..self.nodes).map(node));
         for index in 0..self.deployments {
-            let host = |replica| Some(format!("n{}", (index * self.replicas + replica) % N_NODES));
-            self.add_deployment(
-                &format!("w{index}"),
-                10,
-                &Vec::from_iter((0..self.replicas).map(host)),
-                &mut items,
-            );
+            self.add_deployment(&format!("w{index}"), 10, &hosts(index), &mut items);
+        }
+        for index in 0..self.stateful_sets {
+            let name = format!("s{index}");
+            let (spec, labels) = (pod_spec(&name, 10), json!({"app": name}));
+            items.push(self.controller("StatefulSet", &name, &labels, None, self.replicas, &spec));
+            items.extend(pods(("StatefulSet", &name), &labels, &spec, &hosts(index)));
         }
         for index in 0..self.stuck {
             self.add_deployment(&format!("stuck{index}"), 31_991 + index % 10, &[None], &mut items);
@@ -38,15 +53,9 @@ impl Shape {
     }
 
     fn add_deployment(self, name: &str, millicores: usize, hosts: &[Option<String>], items: &mut Vec<Value>) {
-        let requests = json!({"cpu": format!("{millicores}m")});
-        let spec =
-            json!({"containers": [{"name": "main", "image": name, "resources": {"requests": requests}}]});
-        let controller = |kind, name: &str, labels: &Value, owner, replicas: usize| {
-            let template = json!({"metadata": {"labels": labels}, "spec": spec});
-            let mut controller = object("apps/v1", kind, name, labels, owner);
-            controller["spec"] =
-                json!({"replicas": replicas, "selector": {"matchLabels": labels}, "template": template});
-            controller
+        let spec = pod_spec(name, millicores);
+        let controller = |kind, name: &str, labels: &Value, owner, replicas| {
+            self.controller(kind, name, labels, owner, replicas, &spec)
         };
         let labels_of = |revision: usize| json!({"app": name, "pod-template-hash": format!("h{revision}")});
 
@@ -64,17 +73,7 @@ impl Shape {
             ));
         }
 
-        let set = format!("{name}-h0");
-        for (replica, host) in hosts.iter().enumerate() {
-            let mut pod =
-                object("v1", "Pod", &format!("{set}-{replica}"), &labels_of(0), Some(("ReplicaSet", &set)));
-            pod["spec"] = spec.clone();
-            if let Some(host) = host {
-                pod["spec"]["nodeName"] = host.as_str().into();
-                pod["status"] = json!({"phase": "Running", "conditions": ready()});
-            }
-            items.push(pod);
-        }
+        items.extend(pods(("ReplicaSet", &format!("{name}-h0")), &labels_of(0), &spec, hosts));
 
         if self.has_budgets {
             let n = hosts.len();
@@ -84,6 +83,41 @@ impl Shape {
             items.push(budget);
         }
     }
+
+    fn controller(
+        self,
+        kind: &str,
+        name: &str,
+        labels: &Value,
+        owner: Option<(&str, &str)>,
+        replicas: usize,
+        spec: &Value,
+    ) -> Value {
+        let mut controller = object("apps/v1", kind, name, labels, owner);
+        controller["spec"] = json!({
+            "replicas": replicas, "minReadySeconds": self.min_ready_seconds, "selector": {"matchLabels": labels},
+            "template": {"metadata": {"labels": labels}, "spec": spec},
+        });
+        controller
+    }
+}
+
+fn pod_spec(image: &str, millicores: usize) -> Value {
+    let requests = json!({"cpu": format!("{millicores}m")});
+    json!({"containers": [{"name": "main", "image": image, "resources": {"requests": requests}}]})
+}
+
+fn pods(owner: (&str, &str), labels: &Value, spec: &Value, hosts: &[Option<String>]) -> Vec<Value> {
+    let pod = |(replica, host): (usize, &Option<String>)| {
+        let mut pod = object("v1", "Pod", &format!("{}-{replica}", owner.1), labels, Some(owner));
+        pod["spec"] = spec.clone();
+        if let Some(host) = host {
+            pod["spec"]["nodeName"] = host.as_str().into();
+            pod["status"] = json!({"phase": "Running", "conditions": ready()});
+        }
+        pod
+    };
+    hosts.iter().enumerate().map(pod).collect()
 }
 
 fn node(index: usize) -> Value {

@@ -94,6 +94,28 @@ fn benchmark_a_rollout_is_proportionate_to_its_replicas() {
 
 #[test]
 #[ignore = "benchmark: needs a dist build and Valgrind"]
+fn benchmark_a_rollout_with_min_ready_seconds_is_proportionate_to_its_replicas() {
+    assert_proportionate("whatif rollout restart deploy/w0", |factor| Shape {
+        nodes: 60,
+        replicas: 60 * factor,
+        min_ready_seconds: 10,
+        ..Shape::SMALL
+    });
+}
+
+#[test]
+#[ignore = "benchmark: needs a dist build and Valgrind"]
+fn benchmark_a_rollout_of_a_stateful_set_is_proportionate_to_its_replicas() {
+    assert_proportionate("whatif rollout restart sts/s0", |factor| Shape {
+        nodes: 60,
+        stateful_sets: 1,
+        replicas: 60 * factor,
+        ..Shape::SMALL
+    });
+}
+
+#[test]
+#[ignore = "benchmark: needs a dist build and Valgrind"]
 fn benchmark_the_causes_are_proportionate_to_the_pending_workloads() {
     assert_proportionate("pending", |factor| Shape {
         deployments: 30 * factor,
