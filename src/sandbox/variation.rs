@@ -105,6 +105,16 @@ impl Variation {
         (now.saturating_since(since) + LEAD_TIME).as_nanos().ilog2().into()
     }
 
+    /// Ranks a pod among those that a controller has no reason to prefer. The default run gives all the same rank.
+    pub(crate) fn tie_rank(self, pod: &Uid) -> u64 {
+        if self.order == Permutation::default() {
+            return 0;
+        }
+        let rank =
+            pod.bytes().fold(self.order.seed, |state, byte| Rng::new(state ^ u64::from(byte)).next_u64());
+        if self.order.is_reversed { !rank } else { rank }
+    }
+
     /// Returns how long a controller takes to react to the deletion of a pod, unless it does so immediately.
     pub(crate) fn controller_delay(self) -> Option<Duration> {
         self.has_slow_controllers.then_some(CONTROLLER_DELAY)

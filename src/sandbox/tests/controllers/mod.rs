@@ -3,6 +3,7 @@
 mod admission;
 mod budgets;
 mod client_writes;
+mod disturbed_rollouts;
 pub mod fixture;
 mod nodes;
 mod pods;

@@ -15,8 +15,9 @@ use schedscope_api::objects::{
 use schedscope_api::workloads::DaemonSetSpec;
 use schedscope_scheduler::plugins::helper::taints::any_tolerates;
 
+use super::availability::is_available;
 use super::daemon_nodes::{DaemonNodes, NodeState, target};
-use super::operations::{create_pod, delete_pod, free_name, is_available};
+use super::operations::{create_pod, delete_pod, free_name};
 use super::store::{Managed, ObservedNodes, REVISION_HASH, TEMPLATE_GENERATION};
 use super::templates;
 use crate::controllers::context::ControllerContext;

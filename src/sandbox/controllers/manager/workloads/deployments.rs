@@ -10,7 +10,8 @@ use schedscope_api::Str;
 use schedscope_api::objects::{IntOrString, ObjectMeta};
 use schedscope_api::workloads::{DeploymentSpec, ReplicaSetSpec, Workload, WorkloadKind, WorkloadSpec};
 
-use super::operations::{add_owned, is_available, log_event, remove, update};
+use super::availability::count_too_recent;
+use super::operations::{add_owned, log_event, remove, update};
 use super::progress_clock::{PodCounts, ProgressClock};
 use super::store::{Managed, TEMPLATE_HASH, WorkloadStore};
 use crate::controllers::context::{ControllerContext, Item};
@@ -73,12 +74,8 @@ fn total(sets: &[Arc<Managed>]) -> i32 {
 
 /// Counts the available pods of a ReplicaSet, and schedules a sync for when the next one becomes available.
 fn available(cx: &mut ControllerContext<'_>, managed: &Managed, set: &Managed) -> i32 {
-    let count = if managed.workload.min_ready_seconds() == 0 {
-        cx.workloads.count_replicas(cx.api, set.uid()).ready
-    } else {
-        let pods = cx.workloads.active_pods_of(cx.api, set.uid());
-        pods.iter().filter(|pod| is_available(cx, managed, pod)).count()
-    };
+    let counts = cx.workloads.count_replicas(cx.api, set.uid());
+    let count = counts.ready - count_too_recent(cx, managed, &counts.ready_times);
     i32::try_from(count).unwrap_or(i32::MAX)
 }
 

@@ -12,11 +12,12 @@ use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{JobSpec, WorkloadSpec};
 use schedscope_api::{Duration, Str};
 
+use super::deletion_order::Place;
 use super::job_failure::JobFailure;
 use super::job_state::{HookPhase, INDEX, INDEX_FAILURES, JobResult, JobState, index_of};
 use super::operations::{create_pod, delete_pod, free_name, log_event, remove};
 use super::store::{Managed, WorkloadKey};
-use super::{replica_sets, templates};
+use super::templates;
 use crate::controllers::context::ControllerContext;
 use crate::controllers::event_log::EventMessage;
 use crate::controllers::timers::Timer;
@@ -149,7 +150,7 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
         _ => usize::try_from(desired(&managed, spec)).unwrap_or(0),
     };
     if active.len() > n_desired {
-        replica_sets::sort_for_deletion(cx, &mut active, &[]);
+        active.sort_by_cached_key(|pod| Place::of(cx, pod, 0));
         active.truncate(active.len() - n_desired);
         return delete_all(cx, &managed, &active);
     }

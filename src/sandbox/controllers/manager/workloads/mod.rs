@@ -4,9 +4,11 @@
 //! sync. The workloads of the input are [loaded](loading) as data, and a workload is reconciled only once it is
 //! [simulated](simulate).
 
+mod availability;
 mod cron_jobs;
 mod daemon_nodes;
 mod daemon_sets;
+mod deletion_order;
 mod deployments;
 mod inference;
 mod injected;
@@ -18,9 +20,11 @@ pub(crate) mod neighbors;
 pub(crate) mod new_nodes;
 pub(crate) mod object_counts;
 mod operations;
+mod ordinals;
+mod pod_summaries;
 pub(crate) mod progress;
 mod progress_clock;
-mod replica_counter;
+mod replica_counts;
 mod replica_sets;
 pub(crate) mod single_pod;
 mod stateful_sets;

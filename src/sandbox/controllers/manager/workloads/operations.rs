@@ -21,10 +21,9 @@ use super::store::{
 use super::{object_counts, stateful_sets, templates};
 use crate::controllers::context::{ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
-use crate::controllers::manager::pods::{is_active, ready_since};
+use crate::controllers::manager::pods::is_active;
 use crate::controllers::timers::Timer;
 use crate::edit::{EditError, EditOutcome};
-use crate::store::eviction::counts_as_ready;
 use crate::store::resources::ResourceId;
 use crate::store::{ApiError, CreateRejection, SandboxApi, unstructured};
 
@@ -435,21 +434,6 @@ pub(super) fn delete_pod(cx: &mut ControllerContext<'_>, managed: &Managed, pod:
         Err(error) => EventMessage::warning("FailedDelete", format!("Error deleting: {error}")),
     };
     log_event(cx, managed, event);
-}
-
-/// Whether a pod has been ready for the workload's `minReadySeconds`. If it is ready but not for long enough,
-/// schedules a sync of the workload for when it will be.
-pub(super) fn is_available(cx: &mut ControllerContext<'_>, managed: &Managed, pod: &Pod) -> bool {
-    if !counts_as_ready(cx.api, pod) {
-        return false;
-    }
-    let delay = Duration::from_secs(managed.workload.min_ready_seconds());
-    // A time in the future comes from the clock of a dump.
-    let since = ready_since(pod).filter(|since| !delay.is_zero() && *since <= cx.now);
-    let available_at = since.map(|since| since + delay);
-    let Some(at) = available_at.filter(|at| *at > cx.now) else { return true };
-    cx.timers.set_at_latest(Timer::Workload(managed.key()), at);
-    false
 }
 
 /// Logs an event about a workload, under the name of its kind's controller.

@@ -5,7 +5,6 @@
 //! down to the partition, and `Recreate` creates no pod until all outdated ones are gone (KEP-3541). `maxUnavailable`
 //! is ignored, as it is with the default feature gates of v1.36.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -13,7 +12,9 @@ use schedscope_api::objects::{PersistentVolumeClaim, Pod, StatefulSet};
 use schedscope_api::workloads::{StatefulSetSpec, WorkloadSpec};
 use schedscope_api::{Kind, NamespacedName, Str};
 
-use super::operations::{create_pod, delete_pod, is_available, log_event, on_create_failed};
+use super::availability::{is_available, too_recent};
+use super::operations::{create_pod, delete_pod, log_event, on_create_failed};
+use super::ordinals::Ordinals;
 use super::store::{Managed, REVISION_HASH};
 use super::templates;
 use crate::controllers::context::ControllerContext;
@@ -25,8 +26,8 @@ use crate::store::ApiError;
 pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &StatefulSetSpec) {
     update_projection(cx, managed);
 
-    let set = ObservedSet::new(cx, managed, spec);
-    if spec.update_strategy.is_recreate() && set.outdated_pods().next().is_some() {
+    let set = ObservedSet { managed, spec, ordinals: cx.workloads.ordinals(cx.api, managed.uid()) };
+    if spec.update_strategy.is_recreate() && set.ordinals.highest_outdated(managed).is_some() {
         set.delete_outdated_pods(cx);
         return;
     }
@@ -65,35 +66,25 @@ enum Scaling {
 struct ObservedSet<'a> {
     managed: &'a Managed,
     spec: &'a StatefulSetSpec,
-    /// The pods that have not finished, including terminating ones, by ordinal.
-    pods: BTreeMap<i32, Arc<Pod>>,
+    ordinals: Ordinals,
 }
 
-impl<'a> ObservedSet<'a> {
-    fn new(cx: &ControllerContext<'_>, managed: &'a Managed, spec: &'a StatefulSetSpec) -> Self {
-        let mut pods = BTreeMap::new();
-        for pod in cx.workloads.pods_of(cx.api, managed.uid()) {
-            if !pod.is_terminal()
-                && let Some(number) = ordinal(&managed.workload.metadata.name, &pod.metadata.name)
-            {
-                pods.insert(number, pod);
-            }
-        }
-        Self { managed, spec, pods }
-    }
-
+impl ObservedSet<'_> {
     /// Takes one step under `OrderedReady`: a pod is created only if all its predecessors are healthy, and deleted
     /// only if all its successors are gone.
     fn scale_in_order(&self, cx: &mut ControllerContext<'_>) -> Scaling {
-        for number in desired_ordinals(self.spec) {
-            let Some(pod) = self.pods.get(&number) else {
-                self.create(cx, number);
-                return Scaling::InProgress;
-            };
-            if !self.is_healthy(cx, pod) {
-                return Scaling::InProgress;
-            }
+        let desired = desired_ordinals(self.spec);
+        let missing = self.ordinals.missing(desired.clone()).next();
+        let unsettled = self.ordinals.unsettled(too_recent(self.managed, cx.now));
+        let before_missing = |number: &&i32| **number < missing.unwrap_or(desired.end);
+        if !self.are_healthy(cx, unsettled.range(desired.start..).take_while(before_missing)) {
+            return Scaling::InProgress;
         }
+        if let Some(number) = missing {
+            self.create(cx, number);
+            return Scaling::InProgress;
+        }
+
         let Some(highest) = self.surplus_pods().next() else { return Scaling::Done };
         // An unhealthy pod also waits for the unhealthy ones below it, so several Pending pods block a scale-down.
         if self.is_healthy(cx, highest) || self.surplus_pods().skip(1).all(|pod| self.is_healthy(cx, pod)) {
@@ -104,7 +95,7 @@ impl<'a> ObservedSet<'a> {
 
     /// Creates all missing pods and deletes all surplus ones. Stops at the first pod that cannot be created.
     fn scale_in_parallel(&self, cx: &mut ControllerContext<'_>) -> Scaling {
-        for number in desired_ordinals(self.spec).filter(|number| !self.pods.contains_key(number)) {
+        for number in self.ordinals.missing(desired_ordinals(self.spec)) {
             if !self.create(cx, number) {
                 return Scaling::InProgress;
             }
@@ -119,20 +110,22 @@ impl<'a> ObservedSet<'a> {
 
     /// Deletes the highest outdated pod, so that it is recreated, once all pods above it are healthy.
     fn update_next_pod(&self, cx: &mut ControllerContext<'_>) {
-        let mut from_highest = self.pods.range(partition(self.spec)..).rev().map(|(_, pod)| pod);
-        let next = from_highest.find(|pod| !self.managed.is_updated(pod) || !self.is_healthy(cx, pod));
-        let Some(next) = next else { return };
-        if !self.managed.is_updated(next) && !next.is_terminating() {
+        let partition = partition(self.spec);
+        let outdated = self.ordinals.highest_outdated(self.managed).filter(|number| *number >= partition);
+        let unsettled = self.ordinals.unsettled(too_recent(self.managed, cx.now));
+        let above = unsettled.range(partition..).rev().take_while(|number| Some(**number) > outdated);
+
+        if self.are_healthy(cx, above)
+            && let Some(next) = outdated.and_then(|number| self.ordinals.pods.get(&number))
+            && !next.is_terminating()
+        {
             delete_pod(cx, self.managed, next);
         }
     }
 
-    fn outdated_pods(&self) -> impl Iterator<Item = (&i32, &Arc<Pod>)> {
-        self.pods.iter().filter(|(_, pod)| !self.managed.is_updated(pod))
-    }
-
     fn delete_outdated_pods(&self, cx: &mut ControllerContext<'_>) {
-        for (number, pod) in self.outdated_pods().filter(|(_, pod)| !pod.is_terminating()) {
+        let outdated = self.ordinals.pods.iter().filter(|(_, pod)| !self.managed.is_updated(pod));
+        for (number, pod) in outdated.filter(|(_, pod)| !pod.is_terminating()) {
             if desired_ordinals(self.spec).contains(number) {
                 delete_pod(cx, self.managed, pod);
             } else {
@@ -144,7 +137,20 @@ impl<'a> ObservedSet<'a> {
     /// Iterates over the pods outside the desired ordinals, highest first.
     fn surplus_pods(&self) -> impl Iterator<Item = &Arc<Pod>> {
         let desired = desired_ordinals(self.spec);
-        self.pods.iter().rev().filter(move |(number, _)| !desired.contains(*number)).map(|(_, pod)| pod)
+        let pods = &self.ordinals.pods;
+        pods.range(..desired.start)
+            .chain(pods.range(desired.end.max(desired.start)..))
+            .rev()
+            .map(|(_, pod)| pod)
+    }
+
+    /// Whether the pods with these ordinals are healthy. It stops at the first that is not.
+    fn are_healthy<'n>(
+        &self,
+        cx: &mut ControllerContext<'_>,
+        numbers: impl Iterator<Item = &'n i32>,
+    ) -> bool {
+        numbers.filter_map(|number| self.ordinals.pods.get(number)).all(|pod| self.is_healthy(cx, pod))
     }
 
     /// Whether a pod is available and not terminating. If it lacks only `minReadySeconds`, this sets a timer, so call

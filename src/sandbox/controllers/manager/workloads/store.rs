@@ -11,11 +11,14 @@ use schedscope_api::workloads::{JobSpec, Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, SharedHashMap, SharedMap, SharedSet, Str, Time, Uid};
 
 use super::daemon_nodes::DaemonNodes;
+use super::deletion_order::DeletionOrder;
 use super::injected::Injected;
 use super::job_state::JobState;
 use super::neighbors::Neighbors;
+use super::ordinals::Ordinals;
+use super::pod_summaries::PodSummaries;
 use super::progress_clock::ProgressClock;
-use super::replica_counter::{ReplicaCounter, ReplicaCounts};
+use super::replica_counts::ReplicaCounts;
 use crate::controllers::manager::pods::is_active;
 use crate::controllers::pod_index::PodIndex;
 use crate::store::{ObjectRef, SandboxApi};
@@ -28,9 +31,6 @@ pub(super) const ROLLOUT_HASH: &str = "rollouts-pod-template-hash";
 pub(super) const TEMPLATE_GENERATION: &str = "pod-template-generation";
 /// Label on the pods of a StatefulSet or DaemonSet.
 pub(super) const REVISION_HASH: &str = "controller-revision-hash";
-
-/// Up to this many pods, a debug build compares the kept counts of a controller with fresh ones.
-const MAX_RECOUNTED: usize = 16;
 
 /// The kind, namespace and name of a workload.
 pub(crate) type WorkloadKey = (WorkloadKind, NamespacedName);
@@ -50,6 +50,15 @@ pub(super) fn controller_uid(metadata: &ObjectMeta) -> Option<Cow<'_, str>> {
         "" => controller_key(metadata).map(|key| generated_uid(&key).into()),
         uid => Some(uid.into()),
     }
+}
+
+/// Iterates over the pods of the controller with this UID, sorted by name.
+pub(super) fn owned_pods<'a>(
+    api: &'a SandboxApi,
+    index: &'a PodIndex,
+    uid: &'a Uid,
+) -> impl Iterator<Item = &'a Arc<Pod>> {
+    index.pods(api, uid).filter(|pod| controller_uid(&pod.metadata).is_some_and(|owner| *owner == **uid))
 }
 
 fn generated_uid((kind, key): &WorkloadKey) -> String {
@@ -209,7 +218,10 @@ pub(crate) struct WorkloadStore {
     simulated: SharedSet<WorkloadKey>,
     /// Pods by the UID of their controller.
     pub pods: PodIndex,
-    replica_counter: ReplicaCounter,
+    replica_counts: PodSummaries<ReplicaCounts>,
+    ordinals: PodSummaries<Ordinals>,
+    /// For the ReplicaSets that a rollout is scaling down.
+    pub(super) deletion_orders: SharedHashMap<Uid, DeletionOrder>,
     pub neighbors: Neighbors,
     /// The pods that are bound before the scheduler runs, highest priority first: the DaemonSet pods of new nodes,
     /// and the pods of the Helm hooks that precede a release.
@@ -281,17 +293,12 @@ impl WorkloadStore {
 
     /// Returns the pods of the controller with this UID, sorted by name.
     pub fn pods_of(&self, api: &SandboxApi, uid: &Uid) -> Vec<Arc<Pod>> {
-        self.owned_pods(api, uid).cloned().collect()
-    }
-
-    fn owned_pods<'a>(&'a self, api: &'a SandboxApi, uid: &'a Uid) -> impl Iterator<Item = &'a Arc<Pod>> {
-        let is_owned = |pod: &&Arc<Pod>| controller_uid(&pod.metadata).is_some_and(|owner| *owner == **uid);
-        self.pods.pods(api, uid).filter(is_owned)
+        owned_pods(api, &self.pods, uid).cloned().collect()
     }
 
     /// Returns whether [`Self::all_pods_of`] has any pod.
     pub(crate) fn has_pods(&self, api: &SandboxApi, managed: &Managed) -> bool {
-        let has_own = |it: &Managed| self.owned_pods(api, it.uid()).next().is_some();
+        let has_own = |it: &Managed| owned_pods(api, &self.pods, it.uid()).next().is_some();
         let has_children = managed.has_replica_sets() || managed.kind() == WorkloadKind::CronJob;
         has_own(managed) || has_children && self.children(managed).iter().any(|child| has_own(child))
     }
@@ -307,21 +314,15 @@ impl WorkloadStore {
     }
 
     pub(crate) fn active_pods_of(&self, api: &SandboxApi, uid: &Uid) -> Vec<Arc<Pod>> {
-        self.owned_pods(api, uid).filter(|pod| is_active(pod)).cloned().collect()
+        owned_pods(api, &self.pods, uid).filter(|pod| is_active(pod)).cloned().collect()
     }
 
-    /// Counts the pods of the controller with this UID. After the first call, it takes time in proportion to the changes.
     pub(super) fn count_replicas(&mut self, api: &SandboxApi, uid: &Uid) -> ReplicaCounts {
-        let counts = self.replica_counter.count(api, uid, self.pods.pods(api, uid));
-        debug_assert!(
-            counts.active > MAX_RECOUNTED || counts == self.recount(api, uid),
-            "the counts of {uid} have drifted"
-        );
-        counts
+        self.replica_counts.get(api, &self.pods, uid)
     }
 
-    fn recount(&self, api: &SandboxApi, uid: &Uid) -> ReplicaCounts {
-        ReplicaCounter::default().count(api, uid, self.pods.pods(api, uid))
+    pub(super) fn ordinals(&mut self, api: &SandboxApi, uid: &Uid) -> Ordinals {
+        self.ordinals.get(api, &self.pods, uid)
     }
 
     /// Returns the UID and scale of a pod's controller. For a ReplicaSet owned by a Deployment, returns the
@@ -408,7 +409,9 @@ impl WorkloadStore {
         let managed = self.items.remove(key)?;
         self.by_uid.remove(managed.uid());
         self.refile(key, Filing::of(&managed), Filing::default());
-        self.replica_counter.forget(managed.uid());
+        self.replica_counts.forget(managed.uid());
+        self.ordinals.forget(managed.uid());
+        self.deletion_orders.remove(managed.uid());
         *self.n_deleted.entry(key.clone()).or_default() += 1;
         Some(managed)
     }
