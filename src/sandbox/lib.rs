@@ -34,6 +34,7 @@ pub mod backlog;
 pub mod change_feed;
 mod cluster_snapshot;
 pub mod controllers;
+mod deadlines;
 pub mod declared_spec;
 pub mod edit;
 pub mod faults;

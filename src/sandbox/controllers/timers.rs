@@ -3,10 +3,10 @@
 //! Each timer key has at most one deadline; setting it again moves it. Timers with the same deadline fire in
 //! key order, which keeps the simulation deterministic.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, Str, Time, Uid};
+
+use crate::deadlines::Deadlines;
 
 /// The key of a timer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,50 +65,17 @@ impl Timer {
 }
 
 /// The set of pending timers.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Timers {
-    by_time: BTreeSet<(Time, Timer)>,
-    times: BTreeMap<Timer, Time>,
-}
+pub(crate) type Timers = Deadlines<Timer>;
 
 impl Timers {
-    /// Sets a timer, replacing any with the same key.
-    pub(super) fn set(&mut self, timer: Timer, at: Time) {
-        self.cancel(&timer);
-        self.times.insert(timer.clone(), at);
-        self.by_time.insert((at, timer));
-    }
-
-    /// Sets a timer unless it is already set to an earlier time.
-    pub(super) fn set_at_latest(&mut self, timer: Timer, at: Time) {
-        if self.times.get(&timer).is_none_or(|deadline| *deadline > at) {
-            self.set(timer, at);
-        }
-    }
-
-    pub(super) fn is_set(&self, timer: &Timer) -> bool {
-        self.times.contains_key(timer)
-    }
-
-    pub(super) fn cancel(&mut self, timer: &Timer) {
-        if let Some(at) = self.times.remove(timer) {
-            self.by_time.remove(&(at, timer.clone()));
-        }
-    }
-
-    /// Returns the earliest timer.
-    pub(super) fn first(&self) -> Option<&(Time, Timer)> {
-        self.by_time.first()
-    }
-
     /// Returns the time of the earliest timer that matches.
     pub(super) fn next(&self, matches: impl Fn(&Timer) -> bool) -> Option<Time> {
-        self.by_time.iter().find(|(_, timer)| matches(timer)).map(|(at, _)| *at)
+        self.by_time().find(|(_, timer)| matches(timer)).map(|(at, _)| *at)
     }
 
     /// Pops the earliest timer that is due. If time has passed several deadlines, provisioning completes first.
     pub(super) fn pop_due(&mut self, now: Time) -> Option<Timer> {
-        let provisioning = self.times.iter().take_while(|(timer, _)| matches!(timer, Timer::Provision(..)));
+        let provisioning = self.by_key().take_while(|(timer, _)| matches!(timer, Timer::Provision(..)));
         let provisioning = provisioning.map(|(timer, at)| (*at, timer)).min();
         let earliest = self.first().map(|(at, timer)| (*at, timer));
         let timer = provisioning.into_iter().chain(earliest).find(|(at, _)| *at <= now)?.1.clone();
@@ -118,7 +85,7 @@ impl Timers {
 
     /// Whether a node or workload timer is set that completes finite work, unlike a CronJob's schedule.
     pub(super) fn has_pending_work(&self) -> bool {
-        self.times.keys().any(|timer| match timer {
+        self.by_key().any(|(timer, _)| match timer {
             Timer::Boot(_)
             | Timer::Start(_)
             | Timer::DrainPoll(_)

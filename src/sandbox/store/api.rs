@@ -38,6 +38,7 @@ use super::resources::ResourceId;
 use super::stuck_pods::StuckPods;
 use super::unstructured::fields::{set_field, string_at};
 use super::unstructured::storage::{UnstructuredChange, UnstructuredStore, generate_uid};
+use crate::deadlines::Deadlines;
 use crate::variation::Variation;
 
 /// Maximum number of terminal pods (`--terminated-pod-gc-threshold`). The oldest are removed first.
@@ -74,8 +75,8 @@ pub struct SandboxApi {
     version: u64,
     /// Number of deleted objects per kind and name.
     deletions: SharedMap<(Kind, NamespacedName), u32>,
-    /// Terminating pods, ordered by the end of their grace period.
-    pub(super) terminating: BTreeSet<(Time, NamespacedName)>,
+    /// When each terminating pod stops.
+    pub(super) terminating: Deadlines<NamespacedName>,
     stuck_pods: StuckPods,
     /// Whether controllers are running that eventually remove finalizers.
     has_controllers: bool,
@@ -141,7 +142,7 @@ impl SandboxApi {
     pub(crate) fn resumed(mut objects: ObjectStore, mut quota: ObjectQuota, now: Time) -> Self {
         let version_of = |object: &Object| object.metadata().resource_version.parse().unwrap_or(0);
         let version = objects.iter().map(|object| version_of(&object)).max().unwrap_or(0);
-        let due = |pod: &Arc<Pod>| Some((pod.metadata.deletion_timestamp?.max(now), pod.key()));
+        let due = |pod: &Arc<Pod>| Some((pod.key(), pod.metadata.deletion_timestamp?.max(now)));
         let terminating = objects.pods.values().filter_map(due).collect();
         quota.start(objects.len());
         objects.pods.index_labels();
@@ -421,7 +422,7 @@ impl SandboxApi {
             // A dump has its own clock, so a timestamp outside the grace period is meaningless here.
             let latest = now + grace_period(pod);
             let due = if timestamp > now && timestamp < latest { timestamp } else { latest };
-            self.terminating.insert((due, key));
+            self.terminating.set_at_latest(key, due);
         }
 
         self.write(object);
@@ -528,10 +529,7 @@ impl SandboxApi {
         }
 
         let due = now + grace;
-        if pod.is_terminating() {
-            self.terminating.retain(|(_, pod)| pod != key);
-        }
-        self.terminating.insert((now + self.variation().stop_time(&pod, grace), key.clone()));
+        self.terminating.set(key.clone(), now + self.variation().stop_time(&pod, grace));
 
         let mut pod = Arc::unwrap_or_clone(pod);
         pod.metadata.deletion_timestamp = Some(due);
@@ -638,7 +636,7 @@ impl SandboxApi {
 
     /// Whether a pod is within its grace period.
     pub(crate) fn has_terminating_pods(&self) -> bool {
-        !self.terminating.is_empty()
+        self.terminating.first().is_some()
     }
 
     /// Returns the time at which the next terminating pod is removed, or released from its quotas.
@@ -669,7 +667,7 @@ impl SandboxApi {
             {
                 self.stuck_pods.insert(pod, grace_period(pod), entry.0);
             }
-            self.terminating.remove(&entry);
+            self.terminating.cancel(&entry.1);
         }
 
         while let Some(pod) = self.stuck_pods.release_next(&self.objects.pods, now) {
@@ -749,12 +747,8 @@ impl SandboxApi {
         let Some(object) = self.objects.remove(kind, key) else { return false };
         self.unstructured.forget(kind, key);
 
-        // A pod that was loaded as terminating or stops early is due at another time than its deletion timestamp.
-        if kind == Kind::Pod
-            && let Some(due) = object.metadata().deletion_timestamp
-            && !self.terminating.remove(&(due, key.clone()))
-        {
-            self.terminating.retain(|(_, pod)| pod != key);
+        if kind == Kind::Pod {
+            self.terminating.cancel(key);
         }
 
         self.version += 1;

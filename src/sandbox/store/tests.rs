@@ -237,7 +237,7 @@ fn terminating_pod_from_dump_is_removed_after_grace_period() {
     ];
     let api = api_with(&manifest.concat());
     let due: Vec<(u64, String)> =
-        api.terminating.iter().map(|(at, key)| ((*at - START).as_secs(), key.name.to_string())).collect();
+        api.terminating.by_time().map(|(at, key)| ((*at - START).as_secs(), key.name.to_string())).collect();
     assert_eq!(due, [(10, "soon".to_owned()), (30, "later".to_owned()), (30, "past".to_owned())]);
 }
 

@@ -141,7 +141,8 @@ impl DeletionOrder {
             let pod = pods.get(&key).filter(|pod| is_active_in(std::slice::from_ref(set.uid()), pod));
             let place = pod.map(|pod| {
                 let node = &pod.spec.node_name;
-                let count = || pods.on_node(node).into_iter().filter(|it| self.basis.is_related(it)).count();
+                let count =
+                    || pods.on_node_unsorted(node).iter().filter(|it| self.basis.is_related(it)).count();
                 Place::of(cx, pod, *n_related.entry(node).or_insert_with(count))
             });
             self.put(key, place);
@@ -157,14 +158,18 @@ impl DeletionOrder {
             if n_read > self.places.len() {
                 return None;
             }
-            for pod in change.old.into_iter().chain(change.new).filter(|pod| self.basis.is_related(pod)) {
+            let [old_node, new_node] = [change.old, change.new]
+                .map(|pod| pod.filter(|pod| self.basis.is_related(pod)).map(|pod| &pod.spec.node_name));
+            if old_node.or(new_node).is_some() {
                 changed.insert(change.key.clone());
-                nodes.insert(&pod.spec.node_name);
+            }
+            if old_node != new_node {
+                nodes.extend(old_node.into_iter().chain(new_node));
             }
         }
 
         // A restart need not change its pod.
-        let neighbors = nodes.into_iter().flat_map(|node| pods.on_node(node)).map(|pod| pod.key());
+        let neighbors = nodes.into_iter().flat_map(|node| pods.on_node_unsorted(node)).map(|pod| pod.key());
         changed
             .extend(neighbors.chain(cx.restarts.keys().cloned()).filter(|key| self.places.contains_key(key)));
         Some(changed)

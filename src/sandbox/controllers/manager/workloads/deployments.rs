@@ -254,7 +254,7 @@ fn recreate(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Deployment
     for set in sets.old.iter().filter(|set| set.replicas() > 0) {
         has_scaled |= scale(cx, managed, set, 0);
     }
-    let has_old_pods = sets.old.iter().any(|set| !cx.workloads.pods_of(cx.api, set.uid()).is_empty());
+    let has_old_pods = sets.old.iter().any(|set| cx.workloads.has_pods(cx.api, set));
     if has_scaled || has_old_pods {
         return;
     }
@@ -330,7 +330,7 @@ fn scale_proportionally(current: &[i32], total: i32) -> Vec<i32> {
 /// Deletes the old ReplicaSets that exceed `revisionHistoryLimit`.
 fn clean_up(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &DeploymentSpec) {
     let mut old = ReplicaSets::from_store(cx.workloads, managed).old;
-    old.retain(|set| set.replicas() == 0 && cx.workloads.pods_of(cx.api, set.uid()).is_empty());
+    old.retain(|set| set.replicas() == 0 && !cx.workloads.has_pods(cx.api, set));
     old.sort_by_key(|set| revision_of(set));
     let limit = usize::try_from(spec.revision_history_limit.unwrap_or(HISTORY_LIMIT)).unwrap_or(0);
     let surplus = old.len().saturating_sub(limit);
