@@ -10,7 +10,7 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::Workload;
 use schedscope_api::{Object, Uid};
 
-use crate::controllers::manager::workloads::store::WorkloadKey;
+use crate::controllers::manager::workloads::ownership::WorkloadKey;
 use crate::workloads::{Owner, Workloads};
 
 /// The position of each workload in its manifest.

@@ -15,7 +15,8 @@ use schedscope_api::workloads::{Workload, WorkloadKind};
 use schedscope_api::{Object, Str, Uid};
 
 use super::context::ControllerContext;
-use super::manager::workloads::store::{Managed, WorkloadKey};
+use super::manager::workloads::ownership::WorkloadKey;
+use super::manager::workloads::store::Managed;
 use super::pod_replacement::{controller_reference, is_stateful};
 use crate::pod_timing::is_progress;
 use crate::store::ObjectRef;

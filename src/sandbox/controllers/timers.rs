@@ -3,6 +3,8 @@
 //! Each timer key has at most one deadline; setting it again moves it. Timers with the same deadline fire in
 //! key order, which keeps the simulation deterministic.
 
+use std::ops::{Deref, DerefMut};
+
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, Str, Time, Uid};
 
@@ -65,7 +67,22 @@ impl Timer {
 }
 
 /// The set of pending timers.
-pub(crate) type Timers = Deadlines<Timer>;
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Timers(Deadlines<Timer>);
+
+impl Deref for Timers {
+    type Target = Deadlines<Timer>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl DerefMut for Timers {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.0
+    }
+}
 
 impl Timers {
     /// Returns the time of the earliest timer that matches.

@@ -8,16 +8,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, PodTable, SharedHashMap, SharedSet, Str, Time, Uid};
 
-use super::store::{Managed, controller_uid};
-use crate::controllers::context::ControllerContext;
+use super::ownership::controller_uid;
 use crate::controllers::manager::pods::{annotation, is_active, ready_since};
+use crate::controllers::pod_index::PodIndex;
+use crate::store::SandboxApi;
 use crate::store::eviction::counts_as_ready;
 use crate::variation::Variation;
 
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
+
+/// The state of the cluster that the order depends on.
+#[derive(Clone, Copy)]
+pub(super) struct DeletionContext<'a> {
+    pub api: &'a SandboxApi,
+    pub now: Time,
+    pub restarts: &'a BTreeMap<NamespacedName, u32>,
+}
+
+/// A ReplicaSet that has surplus pods.
+pub(super) struct ShrinkingSet<'a> {
+    pub uid: &'a Uid,
+    /// All ReplicaSets of its Deployment, if it has one.
+    pub siblings: Vec<Uid>,
+    /// Pods by the UID of their controller.
+    pub index: &'a PodIndex,
+}
 
 /// A pod's place in the order. The fields are compared from the first on, and the lowest place is deleted first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,7 +52,7 @@ pub(super) struct Place {
 }
 
 impl Place {
-    pub fn of(cx: &ControllerContext<'_>, pod: &Pod, n_related: usize) -> Self {
+    pub fn of(cx: DeletionContext<'_>, pod: &Pod, n_related: usize) -> Self {
         let phase = match pod.status.phase.as_str() {
             "Pending" => 0,
             "Running" => 2,
@@ -55,7 +72,7 @@ impl Place {
             cost: cost.and_then(|cost| cost.parse().ok()).unwrap_or(0),
             n_related: Reverse(n_related),
             time_ready: variation.age_rank(since, now),
-            n_restarts: Reverse(cx.restart_count(&pod.key())),
+            n_restarts: Reverse(cx.restarts.get(&pod.key()).copied().unwrap_or(0)),
             age: variation.age_rank(pod.metadata.creation_timestamp.unwrap_or(Time::MAX), now),
             tie: (variation.tie_rank(pod.uid()), pod.uid().clone()),
         }
@@ -72,11 +89,9 @@ struct Basis {
 }
 
 impl Basis {
-    fn of(cx: &ControllerContext<'_>, set: &Managed) -> Self {
-        let siblings = cx.workloads.parent(set).into_iter().flat_map(|owner| cx.workloads.dependents(owner));
-        let siblings = siblings.filter(|it| it.kind() == WorkloadKind::ReplicaSet).map(|it| it.uid());
+    fn of(cx: DeletionContext<'_>, set: &ShrinkingSet<'_>) -> Self {
         Self {
-            related_sets: siblings.chain([set.uid()]).cloned().collect(),
+            related_sets: set.siblings.iter().chain([set.uid]).cloned().collect(),
             variation: cx.api.variation(),
             has_kubelets: cx.api.has_kubelets(),
         }
@@ -104,7 +119,7 @@ pub(super) struct DeletionOrder {
 
 impl DeletionOrder {
     /// Returns the first `count` pods of the ReplicaSet.
-    pub fn first(&mut self, cx: &ControllerContext<'_>, set: &Managed, count: usize) -> Vec<Arc<Pod>> {
+    pub fn first(&mut self, cx: DeletionContext<'_>, set: &ShrinkingSet<'_>, count: usize) -> Vec<Arc<Pod>> {
         self.catch_up(cx, set);
 
         let mut first = Vec::new();
@@ -126,19 +141,19 @@ impl DeletionOrder {
         first.into_iter().map(|(_, pod)| Arc::clone(pod)).collect()
     }
 
-    fn catch_up(&mut self, cx: &ControllerContext<'_>, set: &Managed) {
+    fn catch_up(&mut self, cx: DeletionContext<'_>, set: &ShrinkingSet<'_>) {
         let pods = &cx.api.objects().pods;
         let basis = Basis::of(cx, set);
         let changed = (basis == self.basis).then(|| self.changed_pods(cx)).flatten();
         let changed = changed.unwrap_or_else(|| {
             *self = Self { basis, ..Self::default() };
-            cx.workloads.pods.pods(cx.api, set.uid()).map(|pod| pod.key()).collect()
+            set.index.pods(cx.api, set.uid).map(|pod| pod.key()).collect()
         });
         self.sorted = pods.clone();
 
         let mut n_related: BTreeMap<&Str, usize> = BTreeMap::new();
         for key in changed {
-            let pod = pods.get(&key).filter(|pod| is_active_in(std::slice::from_ref(set.uid()), pod));
+            let pod = pods.get(&key).filter(|pod| is_active_in(std::slice::from_ref(set.uid), pod));
             let place = pod.map(|pod| {
                 let node = &pod.spec.node_name;
                 let count =
@@ -150,7 +165,7 @@ impl DeletionOrder {
     }
 
     /// Returns the pods whose place may have changed, or `None` if it is quicker to start over.
-    fn changed_pods(&self, cx: &ControllerContext<'_>) -> Option<BTreeSet<NamespacedName>> {
+    fn changed_pods(&self, cx: DeletionContext<'_>) -> Option<BTreeSet<NamespacedName>> {
         let pods = &cx.api.objects().pods;
         let mut changed = BTreeSet::new();
         let mut nodes = BTreeSet::new();

@@ -12,8 +12,9 @@ use schedscope_api::workloads::{DeploymentSpec, ReplicaSetSpec, Workload, Worklo
 
 use super::availability::count_too_recent;
 use super::operations::{add_owned, log_event, remove, update};
+use super::ownership::TEMPLATE_HASH;
 use super::progress_clock::{PodCounts, ProgressClock};
-use super::store::{Managed, TEMPLATE_HASH, WorkloadStore};
+use super::store::{Managed, WorkloadStore};
 use crate::controllers::context::{ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
 use crate::store::SandboxApi;

@@ -15,8 +15,9 @@ use schedscope_api::{NamespacedName, ObjectStore, Str};
 
 use super::daemon_sets::Eligibility;
 use super::job_state::INDEX;
-use super::store::{Managed, ObservedNodes, REVISION_HASH, TEMPLATE_GENERATION, TEMPLATE_HASH, WorkloadKey};
-use super::{daemon_nodes, stateful_sets};
+use super::ownership::{REVISION_HASH, TEMPLATE_GENERATION, TEMPLATE_HASH, WorkloadKey};
+use super::store::{Managed, ObservedNodes};
+use super::{daemon_nodes, ownership};
 use crate::controllers::manager::pods::is_active;
 use crate::controllers::pod_replacement::{own_claims, unbound_copy};
 
@@ -108,7 +109,7 @@ pub(super) fn shared_labels(pod: &Pod, siblings: &[Arc<Pod>]) -> Labels {
 
 /// Returns the fields of a StatefulSet that follow from the names and states of its pods.
 fn ordinals(key: &NamespacedName, pods: &[Arc<Pod>]) -> Option<StatefulSetSpec> {
-    let ordinal = |pod: &Arc<Pod>| stateful_sets::ordinal(&key.name, &pod.metadata.name).filter(|n| *n >= 0);
+    let ordinal = |pod: &Arc<Pod>| ownership::ordinal(&key.name, &pod.metadata.name).filter(|n| *n >= 0);
     let start = pods.iter().filter_map(ordinal).min()?;
     let last = pods.iter().filter_map(ordinal).max()?;
     // `OrderedReady` creates no pod while an earlier one is pending.

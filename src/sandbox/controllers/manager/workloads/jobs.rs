@@ -12,11 +12,12 @@ use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{JobSpec, WorkloadSpec};
 use schedscope_api::{Duration, Str};
 
-use super::deletion_order::Place;
+use super::deletion_order::{DeletionContext, Place};
 use super::job_failure::JobFailure;
 use super::job_state::{HookPhase, INDEX, INDEX_FAILURES, JobResult, JobState, index_of};
 use super::operations::{create_pod, delete_pod, free_name, log_event, remove};
-use super::store::{Managed, WorkloadKey};
+use super::ownership::WorkloadKey;
+use super::store::Managed;
 use super::templates;
 use crate::controllers::context::ControllerContext;
 use crate::controllers::event_log::EventMessage;
@@ -150,7 +151,8 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Job
         _ => usize::try_from(desired(&managed, spec)).unwrap_or(0),
     };
     if active.len() > n_desired {
-        active.sort_by_cached_key(|pod| Place::of(cx, pod, 0));
+        let context = DeletionContext { api: cx.api, now, restarts: cx.restarts };
+        active.sort_by_cached_key(|pod| Place::of(context, pod, 0));
         active.truncate(active.len() - n_desired);
         return delete_all(cx, &managed, &active);
     }

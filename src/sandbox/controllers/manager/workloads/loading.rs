@@ -11,9 +11,8 @@ use schedscope_api::workloads::{PodTemplate, Workload, WorkloadKind, WorkloadSpe
 use schedscope_api::{NamespacedName, ObjectStore, Str, Uid, is_generated_uid};
 
 use super::injected::{Injected, not_in, shows_extended_resource_toleration};
-use super::store::{
-    Managed, ROLLOUT_HASH, TEMPLATE_HASH, WorkloadKey, WorkloadOrigin, controller_key, controller_uid,
-};
+use super::ownership::{ROLLOUT_HASH, TEMPLATE_HASH, WorkloadKey, controller_key, controller_uid};
+use super::store::{Managed, WorkloadOrigin};
 use super::{deployments, inference, operations, templates};
 use crate::controllers::context::ControllerContext;
 use crate::controllers::manager::pods::is_active;

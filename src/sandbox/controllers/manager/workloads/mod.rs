@@ -21,6 +21,7 @@ pub(crate) mod new_nodes;
 pub(crate) mod object_counts;
 mod operations;
 mod ordinals;
+pub(crate) mod ownership;
 mod pod_summaries;
 pub(crate) mod progress;
 mod progress_clock;
@@ -48,7 +49,8 @@ pub(crate) use operations::{
     delete, orphan, remove, resource_of, restart, scale, simulate, simulate_all, undo, unstructured_template,
     update,
 };
-use store::{Managed, WorkloadKey, controller_key};
+use ownership::{WorkloadKey, controller_key};
+use store::Managed;
 
 /// The controllers of all workload kinds. Their state is in the [`store::WorkloadStore`].
 #[derive(Clone, Debug, Default)]

@@ -13,12 +13,10 @@ use schedscope_api::template_digest::{RESTARTED_AT, have_same_template};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str};
 
+use super::ownership::{REVISION_HASH, ROLLOUT_HASH, TEMPLATE_GENERATION, TEMPLATE_HASH, WorkloadKey};
 use super::progress_clock::ProgressClock;
-use super::store::{
-    Managed, REVISION_HASH, ROLLOUT_HASH, TEMPLATE_GENERATION, TEMPLATE_HASH, WorkloadKey, WorkloadOrigin,
-    WorkloadStore,
-};
-use super::{object_counts, stateful_sets, templates};
+use super::store::{Managed, WorkloadOrigin, WorkloadStore};
+use super::{object_counts, ownership, stateful_sets, templates};
 use crate::controllers::context::{ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
 use crate::controllers::manager::pods::is_active;
@@ -178,7 +176,7 @@ fn adopt_orphans(cx: &mut ControllerContext<'_>, key: &WorkloadKey) {
         pod.metadata.controller().is_none()
             && is_active(pod)
             && (key.0 != WorkloadKind::StatefulSet
-                || stateful_sets::ordinal(&key.1.name, &pod.metadata.name).is_some())
+                || ownership::ordinal(&key.1.name, &pod.metadata.name).is_some())
     };
     let orphans: Vec<Arc<Pod>> = cx
         .api
@@ -219,7 +217,7 @@ pub(super) fn adopt_revision(cx: &mut ControllerContext<'_>, key: &WorkloadKey) 
     // A DaemonSet's pods show the generation of their template, and a StatefulSet updates its last pod first.
     let newest = pods.iter().max_by_key(|pod| {
         let generation = pod.metadata.labels.get(TEMPLATE_GENERATION).and_then(|it| it.parse::<i64>().ok());
-        let ordinal = stateful_sets::ordinal(&key.1.name, &pod.metadata.name);
+        let ordinal = ownership::ordinal(&key.1.name, &pod.metadata.name);
         let ordinal = if key.0 == WorkloadKind::StatefulSet { ordinal } else { None };
         (generation, ordinal, pod.metadata.creation_timestamp)
     });

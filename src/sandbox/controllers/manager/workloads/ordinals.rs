@@ -6,9 +6,8 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{SharedMap, SharedSet, Str, Time};
 
+use super::ownership::{REVISION_HASH, ordinal};
 use super::pod_summaries::PodSummary;
-use super::stateful_sets::ordinal;
-use super::store::{Managed, REVISION_HASH};
 use crate::controllers::manager::pods::ready_since;
 use crate::store::SandboxApi;
 use crate::store::eviction::counts_as_ready;
@@ -43,11 +42,11 @@ impl Ordinals {
         numbers
     }
 
-    /// Returns the highest ordinal whose pod does not have the current revision.
-    pub fn highest_outdated(&self, managed: &Managed) -> Option<i32> {
+    /// Returns the highest ordinal whose pod is not updated. `is_updated` must depend only on the revision.
+    pub fn highest_outdated(&self, is_updated: impl Fn(&Pod) -> bool) -> Option<i32> {
         let highest_of_each_revision = self.by_revision.values().filter_map(SharedSet::get_max).copied();
         highest_of_each_revision
-            .filter(|number| self.pods.get(number).is_some_and(|pod| !managed.is_updated(pod)))
+            .filter(|number| self.pods.get(number).is_some_and(|pod| !is_updated(pod)))
             .max()
     }
 
@@ -119,11 +118,8 @@ mod tests {
     use std::collections::BTreeMap;
 
     use schedscope_api::Rng;
-    use schedscope_api::objects::ObjectMeta;
-    use schedscope_api::workloads::{Workload, WorkloadSpec};
     use serde_json::json;
 
-    use super::super::store::WorkloadOrigin;
     use super::*;
     use crate::testkit::pod;
     use crate::testkit::sandboxes::{api_of, node};
@@ -148,8 +144,7 @@ mod tests {
     #[test]
     fn the_indexes_give_the_same_answers_as_a_scan_of_the_pods() {
         let api = api_of(&node("a", "1"));
-        let set = Workload::new(ObjectMeta::default(), WorkloadSpec::StatefulSet(Box::default()));
-        let set = Managed::new(set, "current".into(), WorkloadOrigin::Cluster, Time::ZERO);
+        let is_updated = |pod: &Pod| revision_of(pod).as_deref() == Some("current");
         let mut rng = Rng::new(1);
         let mut ordinals = Ordinals::default();
         let mut pods: BTreeMap<i32, Arc<Pod>> = BTreeMap::new();
@@ -176,8 +171,8 @@ mod tests {
                 matching(&|pod| pod.is_terminating() || !counts_as_ready(&api, pod) || is_recent(pod));
             assert_eq!(ordinals.unsettled(recent), unsettled);
 
-            let outdated = matching(&|pod| !set.is_updated(pod));
-            assert_eq!(ordinals.highest_outdated(&set).as_ref(), outdated.get_max());
+            let outdated = matching(&|pod| !is_updated(pod));
+            assert_eq!(ordinals.highest_outdated(is_updated).as_ref(), outdated.get_max());
         }
     }
 }

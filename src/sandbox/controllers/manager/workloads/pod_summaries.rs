@@ -6,7 +6,7 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{PodTable, SharedHashMap, Uid};
 
-use super::store::{controller_uid, owned_pods};
+use super::ownership::{controller_uid, owned_pods};
 use crate::controllers::pod_index::PodIndex;
 use crate::store::SandboxApi;
 

@@ -9,7 +9,7 @@ use schedscope_api::{Duration, Str};
 
 use super::daemon_nodes::target;
 use super::store::{Managed, WorkloadStore};
-use super::{daemon_sets, jobs, stateful_sets};
+use super::{daemon_sets, jobs, ownership, stateful_sets};
 use crate::controllers::manager::pods::is_active;
 use crate::store::eviction::counts_as_ready;
 use crate::store::{CreateRejection, SandboxApi};
@@ -76,7 +76,7 @@ pub(crate) fn of(store: &WorkloadStore, api: &SandboxApi, managed: &Managed) -> 
         },
         is_ready: counts_as_ready(api, &pod),
         is_below_partition: matches!(&workload.spec, WorkloadSpec::StatefulSet(spec)
-            if stateful_sets::ordinal(&workload.metadata.name, &pod.metadata.name)
+            if ownership::ordinal(&workload.metadata.name, &pod.metadata.name)
                 .is_some_and(|ordinal| ordinal < stateful_sets::partition(spec))),
         pod,
     };

@@ -2,9 +2,12 @@
 //!
 //! Follows `pkg/controller/replicaset/replica_set.go`.
 
-use schedscope_api::workloads::ReplicaSetSpec;
+use std::sync::Arc;
 
-use super::deletion_order::DeletionOrder;
+use schedscope_api::objects::Pod;
+use schedscope_api::workloads::{ReplicaSetSpec, WorkloadKind};
+
+use super::deletion_order::{DeletionContext, DeletionOrder, ShrinkingSet};
 use super::operations::{create_pod, delete_pod, free_name};
 use super::pod_summaries::MAX_RECHECKED;
 use super::store::Managed;
@@ -28,9 +31,10 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Rep
         }
     } else if n_active > desired {
         let count = (n_active - desired).min(BURST);
-        let surplus = order.get_or_insert_default().first(cx, managed, count);
+        let surplus = surplus_pods(cx, managed, order.get_or_insert_default(), count);
         debug_assert!(
-            n_active > MAX_RECHECKED || surplus == DeletionOrder::default().first(cx, managed, count),
+            n_active > MAX_RECHECKED
+                || surplus == surplus_pods(cx, managed, &mut DeletionOrder::default(), count),
             "the deletion order of {} has drifted",
             managed.uid()
         );
@@ -44,4 +48,16 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Rep
     {
         cx.workloads.deletion_orders.insert(managed.uid().clone(), order);
     }
+}
+
+fn surplus_pods(
+    cx: &ControllerContext<'_>,
+    managed: &Managed,
+    order: &mut DeletionOrder,
+    count: usize,
+) -> Vec<Arc<Pod>> {
+    let siblings = cx.workloads.parent(managed).into_iter().flat_map(|owner| cx.workloads.dependents(owner));
+    let siblings = siblings.filter(|it| it.kind() == WorkloadKind::ReplicaSet).map(|it| it.uid().clone());
+    let set = ShrinkingSet { uid: managed.uid(), siblings: siblings.collect(), index: &cx.workloads.pods };
+    order.first(DeletionContext { api: cx.api, now: cx.now, restarts: cx.restarts }, &set, count)
 }

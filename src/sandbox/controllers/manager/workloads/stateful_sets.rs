@@ -15,7 +15,8 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use super::availability::{is_available, too_recent};
 use super::operations::{create_pod, delete_pod, log_event, on_create_failed};
 use super::ordinals::Ordinals;
-use super::store::{Managed, REVISION_HASH};
+use super::ownership::REVISION_HASH;
+use super::store::Managed;
 use super::templates;
 use crate::controllers::context::ControllerContext;
 use crate::controllers::event_log::EventMessage;
@@ -27,7 +28,9 @@ pub(super) fn sync(cx: &mut ControllerContext<'_>, managed: &Managed, spec: &Sta
     update_projection(cx, managed);
 
     let set = ObservedSet { managed, spec, ordinals: cx.workloads.ordinals(cx.api, managed.uid()) };
-    if spec.update_strategy.is_recreate() && set.ordinals.highest_outdated(managed).is_some() {
+    if spec.update_strategy.is_recreate()
+        && set.ordinals.highest_outdated(|pod| managed.is_updated(pod)).is_some()
+    {
         set.delete_outdated_pods(cx);
         return;
     }
@@ -111,7 +114,8 @@ impl ObservedSet<'_> {
     /// Deletes the highest outdated pod, so that it is recreated, once all pods above it are healthy.
     fn update_next_pod(&self, cx: &mut ControllerContext<'_>) {
         let partition = partition(self.spec);
-        let outdated = self.ordinals.highest_outdated(self.managed).filter(|number| *number >= partition);
+        let outdated = self.ordinals.highest_outdated(|pod| self.managed.is_updated(pod));
+        let outdated = outdated.filter(|number| *number >= partition);
         let unsettled = self.ordinals.unsettled(too_recent(self.managed, cx.now));
         let above = unsettled.range(partition..).rev().take_while(|number| Some(**number) > outdated);
 
@@ -186,11 +190,6 @@ impl ObservedSet<'_> {
 fn desired_ordinals(spec: &StatefulSetSpec) -> Range<i32> {
     let start = spec.ordinals.start;
     start..start.saturating_add(spec.replicas.unwrap_or(1))
-}
-
-/// Parses the ordinal at the end of a pod's name.
-pub(super) fn ordinal(set: &str, pod: &str) -> Option<i32> {
-    pod.strip_prefix(set)?.strip_prefix('-')?.parse().ok()
 }
 
 /// Returns the lowest ordinal that a rolling update applies to.

@@ -6,7 +6,8 @@ use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, Str, Time};
 
 use super::job_state::JobState;
-use super::store::{Managed, WorkloadKey, WorkloadStore};
+use super::ownership::WorkloadKey;
+use super::store::{Managed, WorkloadStore};
 use super::{cron_jobs, daemon_sets, deployments, jobs};
 use crate::controllers::manager::pods::is_active;
 use crate::store::eviction::counts_as_ready;
