@@ -64,7 +64,8 @@ impl Place {
         let variation = cx.api.variation();
         let now = cx.api.time_of_input(cx.now);
         let is_ready = counts_as_ready(cx.api, pod);
-        let since = ready_since(pod).filter(|_| is_ready).unwrap_or(Time::ZERO);
+        let since = if is_ready { ready_since(pod).unwrap_or(Time::ZERO) } else { Time::ZERO };
+
         Self {
             is_assigned: pod.is_assigned(),
             phase,
@@ -144,7 +145,7 @@ impl DeletionOrder {
     fn catch_up(&mut self, cx: DeletionContext<'_>, set: &ShrinkingSet<'_>) {
         let pods = &cx.api.objects().pods;
         let basis = Basis::of(cx, set);
-        let changed = (basis == self.basis).then(|| self.changed_pods(cx)).flatten();
+        let changed = if basis == self.basis { self.changed_pods(cx) } else { None };
         let changed = changed.unwrap_or_else(|| {
             *self = Self { basis, ..Self::default() };
             set.index.pods(cx.api, set.uid).map(|pod| pod.key()).collect()

@@ -106,7 +106,10 @@ impl PodSummary for Ordinals {
 
 /// Returns the ordinal that a pod occupies. One that has finished occupies none.
 fn ordinal_of(pod: &Pod) -> Option<i32> {
-    ordinal(&pod.metadata.controller()?.name, &pod.metadata.name).filter(|_| !pod.is_terminal())
+    if pod.is_terminal() {
+        return None;
+    }
+    ordinal(&pod.metadata.controller()?.name, &pod.metadata.name)
 }
 
 fn revision_of(pod: &Pod) -> Option<Str> {
