@@ -67,6 +67,15 @@ impl Attempt {
         })
     }
 
+    /// Returns the code of each plugin's last call of a method, for each node.
+    pub fn last_codes(&self, method: Method) -> Vec<Option<Code>> {
+        let mut last = BTreeMap::new();
+        for call in self.calls_of(method) {
+            last.insert((call.plugin, &call.node), call.code);
+        }
+        last.into_values().collect()
+    }
+
     /// Returns the last call of a plugin's method, on a node if one is given.
     pub fn last_call(&self, method: Method, plugin: &str, node: Option<&str>) -> Option<&CallFact> {
         self.calls_of(method)

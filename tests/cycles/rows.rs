@@ -188,16 +188,8 @@ impl Shown<'_> {
             found.push((4, format!("{phase} is {:?}, but was called", row.result)));
         }
 
-        let last_codes = || {
-            let calls = attempt.calls_of(method);
-            calls
-                .filter_map(|call| attempt.last_call(method, call.plugin, call.node.as_deref()))
-                .map(|it| it.code)
-        };
-        if attempt.event.is_none()
-            && last_codes().any(|code| code.is_none())
-            && row.result != RowResult::Running
-        {
+        let last_codes = attempt.last_codes(method);
+        if attempt.event.is_none() && last_codes.contains(&None) && row.result != RowResult::Running {
             found.push((4, format!("{phase} is {:?}, but a call is blocked", row.result)));
         }
 
@@ -214,7 +206,7 @@ impl Shown<'_> {
         let has_searched_again =
             phase == Phase::Filter && self.attempt.calls_of(Method::Reserve).next().is_some();
         if row.result == RowResult::Ended(Code::Success)
-            && last_codes().any(is_failure)
+            && last_codes.into_iter().any(is_failure)
             && !has_searched_again
         {
             found.push((4, format!("{phase} succeeded ({}), but a call did not", row.text)));
