@@ -47,7 +47,7 @@ jobs:
       - name: Cache the Go programs
         uses: actions/cache@v4
         with:
-          path: ~/.cache/schedscope-ci
+          path: ~/.cache/schedscope-ci/go-*
           key: go-programs-${{ runner.arch }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('.ci/run', 'tests/**/peer/**') }}
       - name: Update the package lists, from which promtool is downloaded
         run: sudo apt-get update
