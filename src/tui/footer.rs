@@ -11,7 +11,7 @@ use schedscope_session::{NoticeLevel, RunState, SessionView};
 use crate::action::{Action, Context, Hint};
 use crate::chrome::ChromeCx;
 use crate::keymap::Keymap;
-use crate::selection::{NOT_IN_FOOTER, Selection, next_pod};
+use crate::selection::{NOT_IN_FOOTER, Selection, StepTarget, next_pod};
 use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::short_names::shorten;
@@ -154,17 +154,20 @@ fn hints(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Vec<KeyHint> {
     hints
 }
 
-/// Names the pod whose cycle a key runs, if it is the selected one or that of a paused live scheduler.
+/// Names the pod whose cycle a key runs, unless that is the next one of a simulation and no other seems to be.
 fn cycle_label(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Option<String> {
     let view = cx.view;
     let control = view.live.as_ref().filter(|_| view.fork_view.is_none()).map(|live| &live.control);
-    let (pod, forks) = if footer.selection.is_in_table {
-        (
-            footer.selection.pod?.clone(),
-            control.is_some_and(|control| !(control.is_armed() && control.is_paused)),
-        )
-    } else {
-        (control.filter(|control| control.is_paused).and_then(|_| next_pod(view))?, false)
+    let seems_next = || footer.selection.can_skip_queue() && !footer.selection.is_rejected();
+
+    let (pod, forks) = match footer.selection.step {
+        StepTarget::Pod(pod) => {
+            (pod.clone(), control.is_some_and(|control| !(control.is_armed() && control.is_paused)))
+        }
+        StepTarget::NextPod if control.map_or_else(seems_next, |control| control.is_paused) => {
+            (next_pod(view)?, false)
+        }
+        StepTarget::NextPod | StepTarget::Explained(_) | StepTarget::Nothing => return None,
     };
 
     let name = shorten(&text::clean(&pod.to_string()), NAME_WIDTH, cx.glyphs);

@@ -11,6 +11,20 @@ use crate::chrome::SessionRole;
 use crate::commands::shows_live_cluster;
 use crate::panes::{PaneId, Subject};
 
+/// Whose cycle the step keys run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum StepTarget {
+    /// That of whichever pod the scheduler attempts next.
+    #[default]
+    NextPod,
+    /// That of the selected pod, out of turn.
+    Pod(NamespacedName),
+    /// That of the pod whose past cycle is shown in place of the scheduler's latest.
+    Explained(NamespacedName),
+    /// None, because a table has no selected pod.
+    Nothing,
+}
+
 /// The selection, with the state of the console that decides what can be done with it.
 #[derive(Clone, Copy)]
 pub(crate) struct Selection<'a> {
@@ -18,8 +32,9 @@ pub(crate) struct Selection<'a> {
     pub(crate) subject: Option<&'a Subject>,
     /// The pod that the focused pane is about, also while a node is selected.
     pub(crate) pod: Option<&'a NamespacedName>,
+    pub(crate) step: &'a StepTarget,
     pub(crate) pane: PaneId,
-    /// Whether the step keys apply to the selected pod, as in the pending table and the pages opened from it.
+    /// Whether the focus is on the pending table or a list, or on a page that was opened from one.
     pub(crate) is_in_table: bool,
     pub(crate) session_role: Option<SessionRole>,
 }
@@ -173,17 +188,17 @@ impl Selection<'_> {
         self.has_node() && self.view.scheduler.can_select_node
     }
 
-    /// Returns whether the selected pod is queued behind another one. In a table, the step keys take it out of turn.
-    fn can_skip_queue(&self) -> bool {
-        let Some(Subject::Pod(pod)) = self.subject else { return false };
-        if !self.can_control() || self.is_in_table || Some(pod) == next_pod(self.view).as_ref() {
+    /// Returns whether the selected pod is queued behind another one, which the step keys would take first.
+    pub(crate) fn can_skip_queue(&self) -> bool {
+        let (Some(Subject::Pod(pod)), StepTarget::NextPod) = (self.subject, self.step) else { return false };
+        if !self.can_control() || Some(pod) == next_pod(self.view).as_ref() {
             return false;
         }
 
         self.queue_row().is_some_and(|row| row.gated_by.is_none())
     }
 
-    fn is_rejected(&self) -> bool {
+    pub(crate) fn is_rejected(&self) -> bool {
         self.queue_row().is_some_and(|row| row.message.is_some())
     }
 

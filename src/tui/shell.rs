@@ -52,6 +52,7 @@ use crate::panes::matrix::MatrixOrMap;
 use crate::panes::{Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::prepared::{Job, Jobs};
 use crate::resource_list::ResourceList;
+use crate::selection::StepTarget;
 use crate::settings::Appearance;
 use crate::theme::Theme;
 use crate::widgets::text::clean;
@@ -60,8 +61,8 @@ use crate::{commands, input, panes};
 mod actions;
 mod appearance;
 mod buffer_text;
+mod choice;
 mod draw;
-mod following;
 mod heights;
 mod history;
 mod lesson;
@@ -70,14 +71,14 @@ mod model;
 mod mouse;
 mod overlay_stack;
 mod own_cycle;
-mod preview;
 mod quit;
 mod saved_view;
+mod shown;
 mod watches;
 mod welcome;
 mod workspace;
 
-use following::Following;
+use choice::Act;
 use history::Direction;
 use lesson::{LessonOutcome, LessonPanel};
 use model::Model;
@@ -306,9 +307,9 @@ impl Shell {
         if let Some(pod) = self.lesson.as_ref().and_then(|lesson| lesson.course.pod_at(position))
             && position != old.position.index
         {
-            self.workspace.show_own_cycle(&pod, &self.model);
+            self.act(Act::ShowOwnCycle(pod));
         }
-        self.workspace.follow_selection(&self.model);
+        self.workspace.look(&self.model);
         if self.model.view.debug.stopped != old.debug.stopped && self.overlays.is_empty() {
             self.workspace.show_breakpoint_hit(&self.model);
         }
@@ -471,18 +472,21 @@ impl Shell {
 
     /// Returns the current selection.
     pub const fn selected(&self) -> Option<&Subject> {
-        self.workspace.selected.as_ref()
+        self.workspace.shown().selected.as_ref()
     }
 
     /// Returns what a key or a command without a name applies to: the selection, if the focused pane shows it.
-    fn target(&self) -> Option<&Subject> {
-        self.workspace.target(&self.model)
+    const fn target(&self) -> Option<&Subject> {
+        self.workspace.shown().target.as_ref()
     }
 
     /// Sets the current selection.
     pub fn select(&mut self, subject: Subject) {
-        self.workspace.pod = subject.pod_in(&self.model.view);
-        self.workspace.select(subject, &self.model);
+        self.act(Act::Name(subject));
+    }
+
+    fn act(&mut self, act: Act) {
+        self.workspace.act(act, &self.model);
     }
 
     /// Returns whether an overlay is open.
@@ -698,9 +702,9 @@ impl Shell {
         // An explained cycle has no calls until it is opened.
         if is_in_inspector
             && has_changed
-            && let Some(pod) = self.explained_pod()
+            && let StepTarget::Explained(pod) = &self.workspace.shown().step
         {
-            self.send(SessionCommand::StepPod(pod, StepSize::Phase));
+            self.send(SessionCommand::StepPod(pod.clone(), StepSize::Phase));
         }
 
         // A command may lead from a live cluster to its history, which has its own query.
@@ -733,7 +737,7 @@ impl Shell {
     fn go_to_cycle(&mut self, command: SessionCommand) {
         self.workspace.arrangement.is_zoomed = false;
         self.go_to_pane(PaneId::Cycle);
-        self.workspace.following = Following::Cycle;
+        self.act(Act::FollowCycle);
         self.send(command);
     }
 
@@ -770,11 +774,11 @@ impl Shell {
         self.lay_out_for(action);
         if let Some(outcome) = self.with_overlay(|overlay, cx| overlay.handle(action, cx)) {
             self.apply_overlay_outcome(outcome);
-        } else if action == Action::Open && self.workspace.stepped_pod(&self.model).is_some() {
+        } else if action == Action::Open && self.workspace.shown().hides_cursor {
             self.perform(action);
         } else if !self.send_to_pane(self.focused(), action) {
             // A filter typed since the last frame has only now moved the selection.
-            self.workspace.follow_selection(&self.model);
+            self.workspace.look(&self.model);
             self.perform(action);
         }
     }
@@ -818,16 +822,20 @@ impl Shell {
     }
 
     fn apply_pane_outcome(&mut self, id: PaneId, outcome: Outcome) {
-        if outcome != Outcome::Ignored {
-            self.workspace.follow_user(id, &self.model);
+        if outcome == Outcome::Ignored {
+            return;
+        }
+        if id == self.focused() && self.workspace.row(&self.model).is_some() {
+            self.act(Act::Point);
+        } else {
+            self.workspace.look(&self.model);
         }
 
         let Outcome::Request(request) = outcome else { return };
         match request {
             Request::Session(command) => self.send(command),
             Request::ClosePreview => {
-                self.workspace.preview.subject = None;
-                self.workspace.follow_selection(&self.model);
+                self.act(Act::ClearMap);
                 if self.lesson.is_some() {
                     self.back();
                 }
@@ -844,33 +852,28 @@ impl Shell {
         }
     }
 
-    /// Returns the pod whose cycle is shown in place of the scheduler's latest, unless a table has another selection.
-    fn explained_pod(&self) -> Option<NamespacedName> {
-        let view = &self.model.view;
-        let is_in_table = matches!(self.focused(), PaneId::Pending | PaneId::Resources);
-        if view.cycle_source.is_none() || is_in_table {
-            return None;
+    /// Takes a step in the cycle that the step keys apply to. If a pod has none, the session's notice gives the reason.
+    fn step(&mut self, size: StepSize, next: RunCommand) {
+        match self.workspace.shown().step.clone() {
+            StepTarget::Pod(pod) | StepTarget::Explained(pod) => self.step_pod(pod, size),
+            StepTarget::Nothing => self.notify(NoticeLevel::Warning, "No pod is selected."),
+            StepTarget::NextPod => {
+                if self.workspace.arrangement.is_overview() {
+                    self.go_to_view(ConsoleView::Step);
+                }
+                self.send(next);
+            }
         }
-        view.scheduler.cycle.as_ref().map(|trace| trace.pod_key())
     }
 
-    /// Returns whether the step keys apply to one pod, and not to whichever the scheduler attempts next.
-    fn steps_one_pod(&self) -> bool {
-        self.workspace.arrangement.is_in_table || self.explained_pod().is_some()
-    }
-
-    /// Takes a step in the selected pod's cycle and shows it. If it has none, the session's notice gives the reason.
-    fn step_selected_pod(&mut self, step: StepSize) {
-        let Some(pod) = self.explained_pod().or_else(|| self.workspace.pod.clone()) else {
-            return self.notify(NoticeLevel::Warning, "No pod is selected.");
-        };
-        self.step_pod(pod, step);
+    const fn shows_explained_cycle(&self) -> bool {
+        matches!(self.workspace.shown().step, StepTarget::Explained(_))
     }
 
     fn step_pod(&mut self, pod: NamespacedName, step: StepSize) {
         let scheduler = &self.model.view.scheduler;
         let has_cycle = match locate_pod(scheduler, &pod) {
-            None => self.explained_pod().is_some(),
+            None => self.shows_explained_cycle(),
             Some(location @ PodLocation::Assigned(..)) => {
                 !location.pod().is_static()
                     && scheduler.profiles.get(&location.pod().spec.scheduler_name).is_some()
@@ -882,7 +885,7 @@ impl Shell {
             Some(location) => location.queue_row().is_none_or(|row| row.gated_by.is_none()),
         };
         // The queues are beside the cycle, and the next pod may be picked there too.
-        if has_cycle && (self.focused() != PaneId::Queues || self.explained_pod().is_some()) {
+        if has_cycle && (self.focused() != PaneId::Queues || self.shows_explained_cycle()) {
             self.go_to_pane(PaneId::Cycle);
         }
         self.send(SessionCommand::StepPod(pod, step));
@@ -958,7 +961,7 @@ impl Shell {
 
     fn execute(&mut self, line: &str) {
         let selected = self.target();
-        let pod = self.workspace.pod.as_ref();
+        let pod = self.workspace.shown().pod.as_ref();
         let cx = CommandCx { view: &self.model.view, selected, pod, themes: &self.model.appearance.themes };
         let command = match commands::parse(line, &cx).map_err(|error| error.to_string()) {
             Ok(command) => command,
@@ -1029,18 +1032,12 @@ impl Shell {
     }
 
     fn perform(&mut self, action: Action) {
-        match (action, self.steps_one_pod()) {
-            (Action::StepCycle, true) => return self.step_selected_pod(StepSize::Cycle),
-            (Action::StepPhase, true) => return self.step_selected_pod(StepSize::Phase),
-            (Action::StepCycle | Action::StepPhase, false) if self.workspace.arrangement.is_overview() => {
-                self.go_to_view(ConsoleView::Step)
-            }
-            _ => {}
-        }
         if let Some(command) = actions::session_command(action) {
             return self.send(command);
         }
         match action {
+            Action::StepCycle => self.step(StepSize::Cycle, RunCommand::StepCycle),
+            Action::StepPhase => self.step(StepSize::Phase, RunCommand::StepPhase),
             Action::Run | Action::Pause | Action::ToggleRun => {
                 // The other two apply only to what is displayed, which may be the history or a fork.
                 if action == Action::Pause && self.model.view.live.is_some() {
@@ -1051,7 +1048,7 @@ impl Shell {
             }
             Action::StepInto => {
                 self.go_to_pane(PaneId::Inspector);
-                if self.explained_pod().is_none() {
+                if !self.shows_explained_cycle() {
                     self.send_to_pane(PaneId::Inspector, action);
                 }
             }
@@ -1069,8 +1066,8 @@ impl Shell {
             Action::FocusNext => self.workspace.cycle_focus(Direction::Forward, &self.model),
             Action::FocusPrevious => self.workspace.cycle_focus(Direction::Back, &self.model),
             // If the pane does not handle `Open`, show the selection in the details pane.
-            Action::Open if self.target().is_some() => {
-                self.workspace.following = Following::Choice;
+            Action::Open if let Some(subject) = self.target().cloned() => {
+                self.select(subject);
                 self.go_to_pane(PaneId::Details);
             }
             Action::Back => self.back(),
@@ -1122,9 +1119,9 @@ impl Shell {
             if leaves_inspector || matches!(self.focused(), PaneId::Details | PaneId::Resources) {
                 self.jump_back();
             } else if self.workspace.arrangement.is_overview() {
-                self.workspace.preview.is_closed = true;
+                self.act(Act::CloseMap);
             } else {
-                self.workspace.following = Following::Cycle;
+                self.act(Act::FollowCycle);
             }
             if let Some(lesson) = &mut self.lesson {
                 lesson.focus();
@@ -1182,7 +1179,7 @@ impl Shell {
             self.send(NavigateCommand::ToBranch(0));
         }
         self.go_to_pane(PaneId::Matrix);
-        self.workspace.following = Following::Cycle;
+        self.act(Act::FollowCycle);
         self.overlays.open(prompt);
     }
 
@@ -1261,7 +1258,7 @@ impl Shell {
 
     /// Focuses the pane and selects the pod that a lesson step names.
     fn focus_lesson_target(&mut self, step: &CourseStep) {
-        self.workspace.preview.is_in_lesson = true;
+        self.workspace.has_lesson = true;
         let look = step.look.as_deref().unwrap_or_default();
         let (pane, panel) = look.split_once('/').unwrap_or((look, ""));
         match PaneId::parse(pane) {

@@ -7,8 +7,6 @@ use crate::overlays::input::InputPrompt;
 
 pub(super) fn session_command(action: Action) -> Option<SessionCommand> {
     Some(match action {
-        Action::StepCycle => SessionCommand::Run(RunCommand::StepCycle),
-        Action::StepPhase => SessionCommand::Run(RunCommand::StepPhase),
         Action::Faster => SessionCommand::Run(RunCommand::Faster),
         Action::Slower => SessionCommand::Run(RunCommand::Slower),
         Action::Undo => SessionCommand::Navigate(NavigateCommand::Undo),

@@ -191,7 +191,7 @@ impl PaneRenderer<'_> {
             places.iter().partition(|place| place.pane == self.workspace.focused());
         for place in focused.into_iter().chain(others) {
             self.draw_pane(place);
-            self.workspace.follow_selection(self.model);
+            self.workspace.look(self.model);
         }
     }
 

@@ -5,7 +5,7 @@ use schedscope_api::{Kind, NamespacedName};
 use schedscope_recording::{SavedPane, SavedView};
 use schedscope_scheduler::trace::Phase;
 
-use super::following::Following;
+use super::choice::Memory;
 use super::model::Model;
 use super::workspace::Workspace;
 use crate::console_view::ConsoleView;
@@ -24,13 +24,14 @@ pub(super) fn save(workspace: &mut Workspace, model: &Model) -> SavedView {
         saved.focus = focus.as_str().to_owned();
     }
 
-    let follows_cycle = workspace.following.is_cycle() && !workspace.arrangement.is_overview();
-    if !follows_cycle && let Some(subject) = &workspace.selected {
+    let shown = workspace.shown();
+    let follows_cycle = workspace.follows_cycle() && !workspace.arrangement.is_overview();
+    if !follows_cycle && let Some(subject) = &shown.selected {
         saved.selection = words(subject);
     }
 
-    let is_node_selected = matches!(workspace.selected, Some(Subject::Node(_)));
-    if is_node_selected && let Some(topic) = &workspace.preview.subject {
+    let is_node_selected = matches!(shown.selected, Some(Subject::Node(_)));
+    if is_node_selected && let Some(topic) = &shown.map {
         saved.topic = words(topic);
     }
 
@@ -61,12 +62,9 @@ pub(super) fn restore(saved: &SavedView, model: &Model) -> Workspace {
     workspace.arrangement.is_stepping = selected.is_none();
     workspace.visible = view.panes_in(&model.view);
 
-    workspace.preview.subject = subject(&saved.topic);
-    workspace.pod = workspace.preview.subject.as_ref().and_then(|topic| topic.pod_in(&model.view));
-    match &selected {
-        Some(subject) => workspace.select(subject.clone(), model),
-        None => workspace.following = Following::Cycle,
-    }
+    let map = subject(&saved.topic);
+    let pod = map.as_ref().and_then(|topic| topic.pod_in(&model.view));
+    workspace.restore_choice(Memory { subject: selected.clone(), map, pod }, model);
 
     for (name, state) in &saved.panes {
         let Some(id) = PaneId::parse(name) else { continue };
@@ -81,7 +79,7 @@ pub(super) fn restore(saved: &SavedView, model: &Model) -> Workspace {
             workspace.with_pane(*id, model, |pane, cx| reveal(pane, subject, cx));
         }
     }
-    workspace.follow_selection(model);
+    workspace.look(model);
     workspace
 }
 

@@ -3,23 +3,21 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use schedscope_api::{NamespacedName, Str};
+use schedscope_api::Str;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::trace::{CycleOutcome, Phase};
 use schedscope_session::{RunState, SessionView};
 
 use super::buffer_text;
-use super::following::Following;
+use super::choice::{Act, Choice, Memory, Situation};
 use super::heights::HeldHeights;
 use super::history::{Direction, JumpHistory, Location};
 use super::model::Model;
-use super::own_cycle::OwnCycle;
-use super::preview::Preview;
+use super::shown::Shown;
 use crate::action::Context;
 use crate::console_view::ConsoleView;
 use crate::layout::{self, Arrangement, Layout, SessionContents};
 use crate::overlays::OverlayCx;
-use crate::panes::map::Topic;
 use crate::panes::{CellKind, Cx, Pane, PaneId, Subject, pending};
 use crate::resource_list::ResourceList;
 use crate::selection::Selection;
@@ -30,11 +28,10 @@ const MAX_BLANK_ROWS: usize = 4;
 
 pub(super) struct Workspace {
     pub(super) arrangement: Arrangement,
-    pub(super) selected: Option<Subject>,
-    /// The pod that the focused pane is about. Every key and page that needs a pod uses this one.
-    pub(super) pod: Option<NamespacedName>,
-    pub(super) following: Following,
-    pub(super) preview: Preview,
+    choice: Choice,
+    shown: Shown,
+    /// Whether a lesson is open, whose answers a preview would reveal.
+    pub(super) has_lesson: bool,
     /// The panes of the last frame.
     pub(super) visible: Vec<PaneId>,
     pub(super) n_details_opened: u64,
@@ -44,18 +41,15 @@ pub(super) struct Workspace {
     last_focus: [PaneId; ConsoleView::ALL.len()],
     jumps: JumpHistory,
     heights: HeldHeights,
-    /// Set from the selection of a pod until the next step or the selection of another pod.
-    own_cycle: Option<OwnCycle>,
 }
 
 impl Workspace {
     pub(super) fn new(panes: [Box<dyn Pane>; PaneId::COUNT], model: &Model) -> Self {
         let mut workspace = Self {
             arrangement: Arrangement::START,
-            selected: None,
-            pod: None,
-            following: Following::default(),
-            preview: Preview::default(),
+            choice: Choice::default(),
+            shown: Shown::default(),
+            has_lesson: false,
             visible: Vec::new(),
             n_details_opened: 0,
             panes,
@@ -63,13 +57,12 @@ impl Workspace {
             last_focus: ConsoleView::ALL.map(|view| view.panes()[0]),
             jumps: JumpHistory::default(),
             heights: HeldHeights::default(),
-            own_cycle: None,
         };
 
         if pending::is_first_screen(&model.view) {
             workspace.arrangement.focus_on(PaneId::Pending);
         }
-        workspace.follow_selection(model);
+        workspace.look(model);
         workspace
     }
 
@@ -88,36 +81,18 @@ impl Workspace {
         model: &Model,
         f: impl FnOnce(&mut dyn Pane, &Cx<'_>) -> T,
     ) -> T {
-        let subject = self.subject_of(id, model);
-        let has_cursor = id == self.focused() && self.stepped_pod(model).is_none();
-        let view = OwnCycle::view_for(self.own_cycle.as_ref(), id, &model.view);
-        let cx =
-            Cx { view, pod: self.pod.as_ref(), ..model.pane_cx(subject.as_ref(), &self.visible, has_cursor) };
+        let has_cursor = id == self.focused() && !self.shown.hides_cursor;
+        let cx = Cx {
+            view: self.choice.view_for(id, &model.view),
+            pod: self.shown.pod.as_ref(),
+            ..model.pane_cx(self.shown.subject_of(id), &self.visible, has_cursor)
+        };
         f(self.panes[id.index()].as_mut(), &cx)
     }
 
-    fn view_for<'a>(&'a self, id: PaneId, model: &'a Model) -> &'a SessionView {
-        OwnCycle::view_for(self.own_cycle.as_ref(), id, &model.view)
-    }
-
     fn cx_for<'a>(&'a self, id: PaneId, model: &'a Model) -> Cx<'a> {
-        let cx = model.pane_cx(self.selected.as_ref(), &self.visible, id == self.focused());
-        Cx { view: self.view_for(id, model), ..cx }
-    }
-
-    /// Returns the subject that a pane shows as selected.
-    fn subject_of(&self, id: PaneId, model: &Model) -> Option<Subject> {
-        match id {
-            PaneId::Nodes | PaneId::Matrix => self.preview.subject.clone(),
-            _ => self.followed_cycle(id, model).or_else(|| self.selected.clone()),
-        }
-    }
-
-    /// Returns the cycle that a pane shows instead of the selection.
-    fn followed_cycle(&self, id: PaneId, model: &Model) -> Option<Subject> {
-        let trace = self.view_for(id, model).scheduler.cycle.as_ref()?;
-        let follows = self.following.is_cycle() && !self.arrangement.is_overview();
-        (id == PaneId::Details && follows).then(|| Subject::Attempt(trace.number))
+        let cx = model.pane_cx(self.shown.selected.as_ref(), &self.visible, id == self.focused());
+        Cx { view: self.choice.view_for(id, &model.view), ..cx }
     }
 
     pub(super) fn with_overlay_cx<T>(&self, model: &Model, f: impl FnOnce(&OverlayCx<'_>) -> T) -> T {
@@ -128,7 +103,7 @@ impl Workspace {
             themes: &model.appearance.themes,
             glyphs: &model.appearance.glyphs,
             keymap: &model.appearance.keymap,
-            selected: self.selected.as_ref(),
+            selected: self.shown.selected.as_ref(),
             pane: self.focused(),
             pane_contexts: &self.contexts(),
             history: model.history.lines(),
@@ -151,89 +126,58 @@ impl Workspace {
         }
     }
 
-    fn selection_of_focused_pane(&self, model: &Model) -> Option<Subject> {
-        self.stepped_pod(model).or_else(|| self.selection_of_row(model))
+    pub(super) const fn shown(&self) -> &Shown {
+        &self.shown
     }
 
-    fn selection_of_row(&self, model: &Model) -> Option<Subject> {
+    pub(super) const fn follows_cycle(&self) -> bool {
+        self.choice.follows_cycle()
+    }
+
+    /// Returns the subject under the cursor of the focused pane.
+    pub(super) fn row(&self, model: &Model) -> Option<Subject> {
         self.panes[self.focused().index()].selected(&self.cx_for(self.focused(), model))
     }
 
-    /// Adopts the focused pane's selection as the console's selection.
-    pub(super) fn follow_selection(&mut self, model: &Model) {
-        self.own_cycle = self.own_cycle.take().and_then(|own| own.in_view(&model.view));
-        if let Some(subject) = self.selection_of_focused_pane(model) {
-            self.following.on_selection(&subject);
-            if !matches!(self.focused(), PaneId::Cycle | PaneId::Matrix) {
-                self.follow_pod(&subject, model);
-            }
-            self.selected = Some(subject);
-        } else if matches!(self.focused(), PaneId::Pending | PaneId::Resources) {
-            // A command must not apply to an earlier selection, which these screens do not show.
-            self.selected = None;
-        } else if self.followed_cycle(self.focused(), model).is_some() {
-            // Commands apply to what the focused pane shows.
-            let cycle = self.view_for(PaneId::Details, model).scheduler.cycle.as_ref();
-            self.selected = cycle.map(|trace| Subject::Pod(trace.pod_key()));
-        }
-        let view = OwnCycle::view_for(self.own_cycle.as_ref(), PaneId::Cycle, &model.view);
-        let cycle = view.scheduler.cycle.as_deref();
-        self.preview.update(self.selected.as_ref(), &self.following, &self.arrangement, cycle);
-        self.pod = self.pod_of_focused_pane(model);
+    /// Changes the choice, and derives what is shown. Nothing else assigns either.
+    fn update(&mut self, model: &Model, change: impl FnOnce(&mut Choice, &Situation<'_>)) {
+        self.choice.on_view(&model.view);
+        let row = self.row(model);
+        let at =
+            Situation { arrangement: &self.arrangement, row, view: &model.view, has_lesson: self.has_lesson };
+
+        change(&mut self.choice, &at);
+        self.shown = Shown::new(&self.choice, &at);
+        self.choice.remember(self.shown.to_memory());
     }
 
-    /// Shows the cycle of a pod that the user has selected, if it has one beside the latest.
-    fn follow_pod(&mut self, subject: &Subject, model: &Model) {
-        let Subject::Pod(pod) = subject else { return };
-        self.own_cycle.take_if(|own| own.pod() != pod);
-        if self.own_cycle.is_none() && matches!(self.following, Following::Choice) {
-            self.show_own_cycle(pod, model);
-        }
+    pub(super) fn act(&mut self, act: Act, model: &Model) {
+        self.update(model, |choice, at| choice.apply(act, at));
     }
 
-    pub(super) fn show_own_cycle(&mut self, pod: &NamespacedName, model: &Model) {
-        self.own_cycle = OwnCycle::of(pod, &model.view);
+    /// Adopts the row of the focused pane, which a new view, a frame or a filter can have moved.
+    pub(super) fn look(&mut self, model: &Model) {
+        self.update(model, Choice::look);
     }
 
-    fn pod_of_focused_pane(&self, model: &Model) -> Option<NamespacedName> {
-        let view = self.view_for(self.focused(), model);
-        let target = self.target(model);
-        let of_target = target.and_then(|subject| subject.pod_in(view));
-        match (self.focused(), target) {
-            (PaneId::Nodes, _) | (PaneId::Matrix, Some(Subject::Node(_))) => {
-                Topic::of(self.preview.subject.as_ref(), view).pod(view)
-            }
-            (PaneId::Cycle | PaneId::Matrix | PaneId::Inspector, _) => {
-                of_target.or_else(|| Topic::Cycle.pod(view))
-            }
-            // The page of a node answers for the pod from which it was opened.
-            (PaneId::Details, Some(Subject::Node(_))) => self.pod.clone(),
-            _ => of_target,
-        }
-    }
-
-    /// Adopts the focused pane's selection after the user has acted in a pane. If it is the same pane, the details
-    /// show its selection.
-    pub(super) fn follow_user(&mut self, id: PaneId, model: &Model) {
-        if id == self.focused() && self.selection_of_focused_pane(model).is_some() {
-            self.following = Following::Choice;
-            self.preview.is_closed = false;
-        }
-        self.follow_selection(model);
+    /// Returns to the selection of a note, or to the cycle if it has none.
+    pub(super) fn restore_choice(&mut self, memory: Memory, model: &Model) {
+        let act = memory.subject.clone().map_or(Act::FollowCycle, Act::Name);
+        self.choice.remember(memory);
+        self.act(act, model);
     }
 
     /// Handles a step from the view `old`. Unless the user has selected something, the cursor of the queues moves to
     /// the pod that has just failed, or else to the next pod.
     pub(super) fn follow_step(&mut self, old: &SessionView, model: &Model) {
-        self.following.on_step(self.selected.as_ref());
-        self.own_cycle = None;
+        self.act(Act::Step, model);
         let view = &model.view.scheduler;
         let Some(trace) = &view.cycle else { return };
 
         // After a step back, the rows would have to be rebuilt before the cursor could move.
         let is_forward = old.scheduler.cycle.as_ref().is_none_or(|before| before.number <= trace.number);
         let is_shown = self.visible.contains(&PaneId::Queues) && self.filter(PaneId::Queues).is_none();
-        if !(self.following.is_cycle() && is_forward && is_shown) {
+        if !(self.follows_cycle() && is_forward && is_shown) {
             return;
         }
 
@@ -248,42 +192,17 @@ impl Workspace {
         }
     }
 
-    /// Selects a subject, which the details then show.
-    pub(super) fn select(&mut self, subject: Subject, model: &Model) {
-        self.following = Following::Choice;
-        self.follow_pod(&subject, model);
-        self.selected = Some(subject);
-    }
-
-    /// Returns the selection, unless it is left over from another pane or row: the focused pane has none if its
-    /// cursor is on a heading or its filter hides every row.
-    pub(super) fn target(&self, model: &Model) -> Option<&Subject> {
-        let is_shown = self.focused() == PaneId::Details || self.selection_of_focused_pane(model).is_some();
-        if is_shown { self.selected.as_ref() } else { None }
-    }
-
     /// Returns the target, with what decides the commands that apply to it.
     pub(super) fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         Selection {
-            view: self.view_for(self.focused(), model),
-            subject: self.target(model),
-            pod: self.pod.as_ref(),
+            view: self.choice.view_for(self.focused(), &model.view),
+            subject: self.shown.target.as_ref(),
+            pod: self.shown.pod.as_ref(),
+            step: &self.shown.step,
             pane: self.focused(),
             is_in_table: self.arrangement.is_in_table,
             session_role: model.session_role,
         }
-    }
-
-    /// Returns the pod of the last step while the queues have the focus and their cursor is on another pod. It is
-    /// the selection until the user moves the cursor, because the other panes show it.
-    pub(super) fn stepped_pod(&self, model: &Model) -> Option<Subject> {
-        if self.focused() != PaneId::Queues || !self.following.is_cycle() {
-            return None;
-        }
-
-        let trace = model.view.scheduler.cycle.as_ref()?;
-        let pod = Subject::Pod(trace.pod_key());
-        (self.selection_of_row(model).as_ref() != Some(&pod)).then_some(pod)
     }
 
     /// Returns whether there is a filter, a zoom or a details page to leave.
@@ -298,12 +217,13 @@ impl Workspace {
     }
 
     pub(super) fn set_filter(&mut self, filter: Option<String>, model: &Model) {
-        let index = self.focused().index();
+        let act = if filter.is_some() { Act::Point } else { Act::FollowCursor };
         self.put_filter(self.focused(), filter);
+
+        // The filter of the details is a search in their page.
         if self.focused() != PaneId::Details {
-            self.following = if self.filters[index].is_some() { Following::Choice } else { Following::Focus };
+            self.act(act, model);
         }
-        self.follow_selection(model);
     }
 
     /// Sets the filter of any pane, and returns the previous one.
@@ -321,7 +241,7 @@ impl Workspace {
         self.clear_filter(PaneId::Resources);
         self.panes[PaneId::Resources.index()].open_list(list);
         self.go_to_pane(PaneId::Resources, model);
-        self.follow_selection(model);
+        self.look(model);
     }
 
     fn focus(&mut self, id: PaneId, model: &Model) {
@@ -332,25 +252,23 @@ impl Workspace {
             if !matches!(id, PaneId::Details | PaneId::Resources) {
                 self.last_focus[self.arrangement.view as usize] = id;
             }
-
-            match (id, self.selection_of_focused_pane(model)) {
-                (PaneId::Cycle, Some(Subject::Pod(_))) => self.following = Following::Cycle,
-                (PaneId::Details, _) => {}
-                (PaneId::Timeline | PaneId::Branches, _) if self.following.is_cycle() => {}
-                _ => self.following = Following::Focus,
-            }
-            self.follow_selection(model);
+            self.act(Act::Focus, model);
         }
     }
 
+    /// Like `focus`, but a subject that was opened by its name stays selected.
     pub(super) fn focus_keeping_selection(&mut self, id: PaneId, model: &Model) {
-        let selected = self.selected.clone();
+        let is_opened = self.focused() == PaneId::Details && self.choice.is_by_user();
+        let named = if is_opened || self.choice.is_named() { self.shown.selected.clone() } else { None };
+
         self.focus(id, model);
-        self.selected = selected.or(self.selected.take());
+        if let Some(subject) = named {
+            self.act(Act::Keep(subject), model);
+        }
     }
 
     fn location(&self) -> Location {
-        Location { view: self.arrangement.view, pane: self.focused(), selected: self.selected.clone() }
+        Location { view: self.arrangement.view, pane: self.focused(), selected: self.shown.selected.clone() }
     }
 
     /// Focuses a pane and records the jump.
@@ -360,9 +278,8 @@ impl Workspace {
         if id != self.focused() {
             self.jumps.record(self.location());
             self.focus(id, model);
-        } else if self.stepped_pod(model).is_some() {
-            self.following = Following::Focus;
-            self.follow_selection(model);
+        } else if self.shown.hides_cursor {
+            self.act(Act::FollowCursor, model);
         }
     }
 
@@ -396,12 +313,10 @@ impl Workspace {
         self.arrangement.view = target.view;
         if let Some(subject) = &target.selected {
             self.reveal(target.pane, subject, model);
-            if target.pane == PaneId::Details {
-                self.following = Following::Choice;
-            }
-            self.selected = Some(subject.clone());
+            let act = if target.pane == PaneId::Details { Act::Name } else { Act::Keep };
+            self.act(act(subject.clone()), model);
         }
-        self.follow_selection(model);
+        self.look(model);
         Some(target)
     }
 
@@ -418,16 +333,17 @@ impl Workspace {
 
     pub(super) fn open_details(&mut self, subject: Subject, model: &Model) {
         self.n_details_opened += 1;
-        self.following = Following::Choice;
-        self.follow_pod(&subject, model);
         self.reveal(PaneId::Details, &subject, model);
-        if self.focused() != PaneId::Details || self.selected.as_ref() != Some(&subject) {
+        if self.focused() != PaneId::Details || self.shown.selected.as_ref() != Some(&subject) {
             self.jumps.record(self.location());
-            self.focus(PaneId::Details, model);
             self.clear_filter(PaneId::Details);
-            self.selected = Some(subject);
         }
-        self.pod = self.pod_of_focused_pane(model);
+
+        // The details must not show another subject in between, because a node's page takes over its pod.
+        if self.focused() != PaneId::Details {
+            self.arrangement.focus_on(PaneId::Details);
+        }
+        self.act(Act::Name(subject), model);
     }
 
     /// Selects the cell, or else the plugin or the cycle, at which a breakpoint stopped.
@@ -460,9 +376,8 @@ impl Workspace {
         }
 
         if is_revealed {
-            self.following = Following::Focus;
+            self.act(Act::FollowCursor, model);
             self.go_to_pane(id, model);
-            self.follow_selection(model);
         }
     }
 
@@ -477,10 +392,10 @@ impl Workspace {
 
         let contents = SessionContents {
             of_pane: &of_pane,
-            has_selection: self.selected.is_some(),
+            has_selection: self.shown.selected.is_some(),
             is_live: view.live.is_some(),
             has_controls: model.has_controls,
-            has_lesson: self.preview.is_in_lesson,
+            has_lesson: self.has_lesson,
         };
         layout::layout(area, &self.arrangement, &contents)
     }
@@ -495,13 +410,11 @@ impl Workspace {
         model: &Model,
     ) -> (Vec<String>, bool) {
         let mut buf = Buffer::empty(area);
-        let subject = self.subject_of(id, model);
-        let view = OwnCycle::view_for(self.own_cycle.as_ref(), id, &model.view);
         let cx = Cx {
-            view,
+            view: self.choice.view_for(id, &model.view),
             jobs: None,
-            pod: self.pod.as_ref(),
-            ..model.pane_cx(subject.as_ref(), &self.visible, true)
+            pod: self.shown.pod.as_ref(),
+            ..model.pane_cx(self.shown.subject_of(id), &self.visible, true)
         };
         let pane = &mut self.panes[id.index()];
         pane.set_filter(filter);

@@ -1,57 +1,22 @@
 //! Tests that a screen answers for the pod and the moment that it names, with keys that reach a real session.
 
-use std::sync::Arc;
-
 use proptest::prelude::*;
 
 use schedscope_api::NamespacedName;
-use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{AnalysisCommand, Backend as _, SandboxBackend, SessionCommand};
+use schedscope_session::{AnalysisCommand, SessionCommand};
 use schedscope_tui::panes::{PaneId, Subject};
-use schedscope_tui::shell::{Shell, ShellEffect};
+use schedscope_tui::shell::ShellEffect;
 
-use super::console::{dark_shell, press, screen};
+use super::console::press;
+use super::driver::{Console, assert_shows};
 use super::map::pool;
-use super::stepping::sample_after;
 
 const SMALL: (u16, u16) = (80, 24);
 const MEDIUM: (u16, u16) = (120, 36);
 const LARGE: (u16, u16) = (200, 60);
 
-struct Console {
-    backend: SandboxBackend,
-    shell: Shell,
-    size: (u16, u16),
-}
-
 impl Console {
-    fn new(cluster: Sandbox, size: (u16, u16)) -> Self {
-        let mut backend = SandboxBackend::new(cluster);
-        Self { shell: dark_shell(backend.view(0)), backend, size }
-    }
-
-    fn sample(size: (u16, u16)) -> Self {
-        Self::new(
-            sample_after(0).with_controllers(Controllers::default().with_input(ClusterInput::default())),
-            size,
-        )
-    }
-
-    /// Presses keys, with a frame before each, and returns the last screen.
-    fn keys(&mut self, keys: &str) -> String {
-        for key in keys.split_whitespace() {
-            screen(&mut self.shell, self.size);
-            for effect in press(&mut self.shell, key) {
-                let ShellEffect::Session(command) = effect else { continue };
-                self.backend.command(command);
-                self.shell.on_view(Arc::new(self.backend.view(0)));
-            }
-        }
-        screen(&mut self.shell, self.size)
-    }
-
     /// Returns the pod in the title of the focused pane, which is the first line of its copy.
     fn pod_in_title(&mut self) -> Option<NamespacedName> {
         let effects = press(&mut self.shell, ":pane_copy");
@@ -69,16 +34,6 @@ impl Console {
             }
             _ => None,
         })
-    }
-}
-
-#[track_caller]
-fn assert_shows(screen: &str, present: &[&str], absent: &[&str]) {
-    for text in present {
-        assert!(screen.contains(text), "no {text:?} in\n{screen}");
-    }
-    for text in absent {
-        assert!(!screen.contains(text), "{text:?} in\n{screen}");
     }
 }
 

@@ -1,24 +1,25 @@
-//! Detects navigable names in rendered text.
+//! Finds the names on a page that open another page.
 //!
-//! Names are recognized by their syntax, and nodes by their existence: `NAMESPACE/NAME` is a pod, `#7` or
-//! `cycle 7` is a cycle that is still in the history, and so on. Pods are not checked here; a pod's page
-//! reports if it no longer exists.
+//! A word is a link only if the page has registered it, or if it is the exact name of something in the session. No
+//! link leads to an object that does not exist.
 
+use std::cell::LazyCell;
 use std::ops::Range;
 
 use ratatui::text::{Line, Span};
 
 use schedscope_analysis::traces::glossary::{first_phase, is_plugin};
 use schedscope_analysis::traces::locate_pod;
+use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::edit::parse::{kind_named, workload_kind};
 use schedscope_scheduler::trace::CycleTrace;
-use schedscope_scheduler::view::View;
+use schedscope_session::SessionView;
 
-use crate::panes::{Cx, Subject};
+use crate::panes::{Cx, Subject, predicted};
 use crate::theme::Role;
 use crate::widgets::text::width;
-
-const NAME_MAX: usize = 253;
 
 /// A navigable name and its position.
 #[derive(Clone, Debug, PartialEq)]
@@ -52,21 +53,21 @@ pub(super) fn links(
         (to, _) => to,
     };
 
+    // Copying the cluster reads every pod, and most pages name only pods and nodes.
+    let cluster = LazyCell::new(|| cx.view.diagnoser.as_ref().map(|diagnoser| diagnoser.cluster()));
+    let namespace = match about {
+        Subject::Workload(_, key) | Subject::Object(_, key) => Some(key.namespace.clone()),
+        _ => about.pod_in(cx.view).map(|pod| pod.namespace),
+    };
+    let session = Session { view: cx.view, cluster: &|| (*cluster).as_ref(), namespace };
+
     let mut links = Vec::new();
     for (index, line) in lines.iter().enumerate() {
         let text = text_of(line);
         let mut before = "";
-        let mut kind = None;
         for (start, word) in words(&text) {
-            // In `claims default/a, default/b`, the kind applies to the whole list.
-            if !is_key(word) {
-                kind = None;
-            }
-            kind = parse_kind_word(before).or(kind);
-
-            let named = || names.iter().find(|(name, _)| name == word).map(|(_, to)| to.clone());
-            let by_kind = || kind.and_then(|kind| object(kind, word, view));
-            let to = named().or_else(by_kind).or_else(|| target(word, before, view));
+            let registered = names.iter().find(|(name, _)| name == word).map(|(_, to)| to.clone());
+            let to = registered.and_then(|to| session.existing(to)).or_else(|| session.find(before, word));
             if let Some(to) = to.map(paired).filter(|to| to != about) {
                 let column = width(&text[..start]);
                 links.push(Link {
@@ -77,7 +78,10 @@ pub(super) fn links(
                 });
             }
 
-            before = word;
+            // In `claims default/a, default/b`, the kind applies to the whole list.
+            if !word.contains('/') {
+                before = word;
+            }
         }
     }
 
@@ -125,111 +129,110 @@ fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
     .filter(|(_, word)| !word.is_empty())
 }
 
-/// Returns the kind that a word implies for the name after it.
-fn parse_kind_word(word: &str) -> Option<Kind> {
-    Some(match word {
-        "claim" | "Claim" | "claims" | "Claims" | "persistentvolumeclaim" | "PersistentVolumeClaim" => {
-            Kind::PersistentVolumeClaim
+/// What a word is looked up in.
+struct Session<'a> {
+    view: &'a SessionView,
+    /// Returns all objects and workloads, if the session has them.
+    cluster: &'a dyn Fn() -> Option<&'a Sandbox>,
+    /// The namespace of the page's own subject, in which `deploy/web` is looked up first.
+    namespace: Option<Str>,
+}
+
+impl Session<'_> {
+    /// Returns what a word names. The word before it may be its kind.
+    fn find(&self, before: &str, word: &str) -> Option<Subject> {
+        let number = word.strip_prefix('#').or(matches!(before, "cycle" | "Cycle").then_some(word));
+        if let Some(number) = number.and_then(|number| number.parse().ok()) {
+            return self.existing(Subject::Attempt(number));
         }
-        "resourceclaim" | "ResourceClaim" | "resourceclaims" => Kind::ResourceClaim,
-        "volume" | "volumes" | "PersistentVolume" | "persistentvolume" => Kind::PersistentVolume,
-        "budget" | "budgets" | "PDB" | "PodDisruptionBudget" => Kind::PodDisruptionBudget,
-        "group" | "PodGroup" | "podgroup" => Kind::PodGroup,
-        "slice" | "slices" | "ResourceSlice" => Kind::ResourceSlice,
-        "CSINode" => Kind::CSINode,
-        "StorageClass" | "storageclass" => Kind::StorageClass,
-        "DeviceClass" | "deviceclass" => Kind::DeviceClass,
-        _ => return None,
-    })
-}
 
-/// Returns whether a word has the form `NAMESPACE/NAME`.
-fn is_key(word: &str) -> bool {
-    word.split_once('/').is_some_and(|(namespace, name)| is_pod(namespace, name))
-}
+        match word.split('/').collect::<Vec<_>>()[..] {
+            [name] => self
+                .of_kind(before, "", name)
+                .or_else(|| self.existing(Subject::Node(name.into())))
+                .or_else(|| self.plugin(name)),
+            [first, name] => self
+                .of_kind(before, first, name)
+                .or_else(|| self.existing(Subject::Pod(NamespacedName::new(first, name))))
+                .or_else(|| self.workload(workload_kind(first)?, None, name)),
+            [namespace, kind, name] => self.of_kind(kind, namespace, name),
+            _ => None,
+        }
+    }
 
-/// Returns the object of `kind` that `word` names, if it looks like a name.
-fn object(kind: Kind, word: &str, view: &View) -> Option<Subject> {
-    if kind.is_namespaced() {
-        if !is_key(word) {
+    /// Returns the object of a kind, given as kubectl or a report calls it. An empty namespace stands for none.
+    fn of_kind(&self, kind: &str, namespace: &str, name: &str) -> Option<Subject> {
+        let kinds = match kind.to_lowercase().trim_end_matches('s') {
+            "claim" => vec![Kind::PersistentVolumeClaim, Kind::ResourceClaim],
+            "volume" => vec![Kind::PersistentVolume],
+            "budget" => vec![Kind::PodDisruptionBudget],
+            "group" => vec![Kind::PodGroup],
+            "slice" => vec![Kind::ResourceSlice],
+            _ if let Some(kind) = workload_kind(kind) => return self.workload(kind, Some(namespace), name),
+            _ => vec![kind_named(kind)?],
+        };
+
+        let key = NamespacedName::new(namespace, name);
+        let subject = |kind| match kind {
+            Kind::Pod => Subject::Pod(key.clone()),
+            Kind::Node => Subject::Node(key.name.clone()),
+            kind => Subject::Object(kind, key.clone()),
+        };
+        let possible = kinds.into_iter().filter(|kind| kind.is_namespaced() != namespace.is_empty());
+        possible.map(subject).find(|subject| self.has(subject) == Some(true))
+    }
+
+    fn workload(&self, kind: WorkloadKind, namespace: Option<&str>, name: &str) -> Option<Subject> {
+        if namespace == Some("") {
             return None;
         }
-        let (namespace, name) = word.split_once('/')?;
-        let key = NamespacedName::new(namespace, name);
+        let namesakes = (self.cluster)()?.workloads().named(kind.as_str(), name);
+        let is_in = |wanted: &str| namesakes.iter().find(|it| *it.workload.metadata.namespace == *wanted);
 
-        let is_device_claim = || {
-            view.device_claims
-                .iter()
-                .any(|claim| claim.metadata.namespace == key.namespace && claim.metadata.name == key.name)
+        let found = match (namespace, &namesakes[..]) {
+            (Some(namespace), _) => is_in(namespace)?,
+            (None, [only]) => only,
+            (None, _) => is_in(self.namespace.as_deref()?)?,
         };
-        let kind = match kind {
-            Kind::PersistentVolumeClaim if is_device_claim() => Kind::ResourceClaim,
-            kind => kind,
+        Some(Subject::Workload(kind, found.workload.key()))
+    }
+
+    fn plugin(&self, name: &str) -> Option<Subject> {
+        let has_run = |trace: &CycleTrace| {
+            let filter = trace.filter.as_ref().is_some_and(|filter| filter.plugins.contains(&name));
+            filter || trace.pre_filter.iter().flatten().any(|verdict| verdict.plugin == name)
         };
-        return Some(Subject::Object(kind, key));
+        let view = &self.view.scheduler;
+        let is_known = is_plugin(view, name) || view.cycle.as_deref().is_some_and(has_run);
+        is_known.then(|| Subject::Plugin { plugin: name.into(), phase: first_phase(view, name) })
     }
 
-    // The word after a kind is not always a name: `volume limits`, `the slice is`.
-    let is_name =
-        is_pod("x", word) && word.contains(['-', '.', '0', '1', '2', '3', '4', '5', '6', '7', '8', '9']);
-    is_name.then(|| Subject::Object(kind, NamespacedName::cluster(word)))
-}
-
-fn target(word: &str, before: &str, view: &View) -> Option<Subject> {
-    let number = match word.strip_prefix('#') {
-        Some(number) => Some(number),
-        None if matches!(before, "cycle" | "Cycle") => Some(word),
-        None => None,
-    };
-    if let Some(number) = number.and_then(|number| number.parse::<u64>().ok()) {
-        let is_known = view.history.iter().any(|line| line.number == number);
-        return is_known.then_some(Subject::Attempt(number));
+    /// Returns the subject, unless its page would only say that it does not exist.
+    fn existing(&self, subject: Subject) -> Option<Subject> {
+        (self.has(&subject) != Some(false)).then_some(subject)
     }
 
-    if let Some((namespace, name)) = word.split_once('/') {
-        return is_pod(namespace, name).then(|| Subject::Pod(NamespacedName::new(namespace, name)));
+    /// Returns `None` if the session cannot tell.
+    fn has(&self, subject: &Subject) -> Option<bool> {
+        let view = &self.view.scheduler;
+        Some(match subject {
+            Subject::Pod(pod) => {
+                view.pods.contains_key(pod)
+                    || view.foreign_pods.contains_key(pod)
+                    || predicted::has_ended(self.view, pod)
+            }
+            Subject::Node(name) => view.nodes.binary_search_by(|node| node.name().cmp(name)).is_ok(),
+            Subject::Attempt(number) => view.history.iter().any(|cycle| cycle.number == *number),
+            Subject::Profile(name) => view.profiles.get(name).is_some(),
+            Subject::Object(kind, key) => (self.cluster)()?.scheduler().objects().get(*kind, key).is_some(),
+            _ => return None,
+        })
     }
-    if view.nodes.binary_search_by(|node| node.name().as_ref().cmp(word)).is_ok() {
-        return Some(Subject::Node(Str::from(word)));
-    }
-
-    let has_run = |trace: &CycleTrace| {
-        let filter = trace.filter.as_ref().is_some_and(|filter| filter.plugins.contains(&word));
-        filter || trace.pre_filter.iter().flatten().any(|verdict| verdict.plugin == word)
-    };
-    let is_known = is_plugin(view, word) || view.cycle.as_ref().is_some_and(|trace| has_run(trace));
-    is_known.then(|| Subject::Plugin { plugin: Str::from(word), phase: first_phase(view, word) })
-}
-
-/// Returns whether the parts can be a namespace and a name, rather than a fraction or a label key with a
-/// dotted prefix.
-fn is_pod(namespace: &str, name: &str) -> bool {
-    let is_name = |text: &str, dots: bool| {
-        !text.is_empty()
-            && text.len() <= NAME_MAX
-            && text.bytes().all(|byte| {
-                byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-' || (dots && byte == b'.')
-            })
-            && text.starts_with(|c: char| c.is_ascii_alphanumeric())
-    };
-    is_name(namespace, false)
-        && is_name(name, true)
-        && namespace.bytes().any(|byte| byte.is_ascii_lowercase())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn pod_keys_are_distinguished_from_fractions_and_labels() {
-        assert!(is_pod("shop", "web-1"));
-        assert!(is_pod("kube-system", "kube-proxy-x.y"));
-        assert!(!is_pod("0", "12"));
-        assert!(!is_pod("example.com", "gpu"));
-        assert!(!is_pod("Shop", "web"));
-        assert!(!is_pod("", "web"));
-    }
 
     #[test]
     fn words_exclude_surrounding_punctuation() {

@@ -11,6 +11,7 @@ use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::mutation_log::OperatorView;
 use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::view::{InformerRow, LiveView};
+use schedscope_sandbox::testkit::sandboxes;
 use schedscope_scheduler::config::{Preset, Release};
 use schedscope_scheduler::plan::{OtherNode, Plan, PlannedChange};
 
@@ -125,6 +126,28 @@ fn armed_is_shown_in_the_status_bar_and_in_a_frame_at_every_size() {
         assert!(status.contains(" ARMED ") && panes.contains("+- ARMED -"), "{screen}");
         assert!(screen.contains("TLS IS NOT VERIFIED"));
     }
+}
+
+#[test]
+fn a_step_of_the_armed_scheduler_takes_the_pod_that_the_user_has_selected_in_the_queues() {
+    let pods = ["a", "b", "c"].map(|name| sandboxes::pod(name, "1", "", "")).concat();
+    let scheduler = Arc::new(sandboxes::sandbox(&pods).scheduler().view());
+    let step_after = |control, keys| {
+        let view = view(Some(LiveView { control, ..live() }));
+        let mut console = Console::with_view(SessionView { scheduler: Arc::clone(&scheduler), ..view });
+        console.press(":show_queues").screen(120, 36);
+        let footer = console.press(keys).footer(120);
+        (footer, console.press("n").take_effects())
+    };
+
+    let (footer, effects) = step_after(ARMED, "j j");
+    let third = SessionCommand::StepPod(NamespacedName::new("default", "c"), StepSize::Cycle);
+    assert!(footer.contains("n schedule default/c"), "{footer}");
+    assert_eq!(effects, [ShellEffect::Session(third)]);
+
+    let next = [ShellEffect::Session(RunCommand::StepCycle.into())];
+    assert_eq!(step_after(ARMED, "").1, next);
+    assert_eq!(step_after(Control { is_paused: true, ..Control::default() }, "j j").1, next);
 }
 
 /// Returns a view whose proposal binds the pods `shop/p0`, `shop/p1` and so on to `n1`.
