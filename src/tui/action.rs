@@ -272,8 +272,7 @@ impl Action {
     /// Returns whether the palette lists the action by itself. The others have a key, which the help shows, or are a
     /// form of a command.
     pub(crate) const fn is_listed(self) -> bool {
-        use Action::{Fork, OpenFinder, Pause};
-        matches!(self, Pause | Fork | OpenFinder)
+        matches!(self, Self::Pause | Self::Fork)
     }
 
     /// Returns the action's row in the table.

@@ -8,12 +8,14 @@ use schedscope_sandbox::edit::parse::FORMS;
 use schedscope_session::SessionCommand;
 
 use crate::action::Action;
+use crate::help;
 use crate::resource_list::ResourceKind;
 use crate::suggest::nearest;
 
 mod analysis;
 mod breakpoints;
 mod change;
+mod change_words;
 mod complete;
 mod console;
 mod controllers;
@@ -25,13 +27,17 @@ mod history;
 mod invocation;
 mod live;
 pub(crate) mod manifest;
+mod node_group;
 mod parsed;
 mod requirement;
+mod resolver;
 mod rule;
 mod save;
 #[cfg(test)]
 mod tests;
+mod typed_name;
 
+pub(crate) use analysis::score_plugin_names;
 #[cfg(test)]
 pub(crate) use complete::command_names;
 pub(crate) use complete::{CompletionItem, MAX_COMPLETIONS, complete, contains_subsequence, is_partial_name};
@@ -66,6 +72,7 @@ enum Arg {
     WaitingPod,
     HeldPod,
     Plugin,
+    ScorePlugin,
     Workload,
     Condition,
     File,
@@ -147,6 +154,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "whatif" "drain [NODE] | audit | ..." [Change] "Simulate a change to the cluster"
         => change::what_if;
     "describe" "[KIND/NAME]" [Kind] "Describe an object, a plugin or a profile" => analysis::describe;
+    "find" "[TEXT]" [] "Find a pod, node or plugin by part of its name" => console::find;
     "get" "KIND [NAMESPACE]" [Resource] "List pods, deploy, sts, pdb, events, ns and more" => console::list;
     "show" "VIEW|PANE|input" [Pane] "Show a view, a pane or the input's warnings" => console::show;
     "run" "[to CONDITION | outcome | placement]" [Word] "Run continuously, or until something happens"
@@ -183,16 +191,16 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "cordon" of "node" "[NODE]" [Node] "Mark a node as unschedulable" => change::change;
     "uncordon" of "node" "[NODE]" [Node] "Mark a node as schedulable" => change::change;
     "drain" of "node" "[NODE] [--force]" [Node] "Cordon a node and evict its pods" => change::change;
-    "taint" of "node" "NODE KEY=VALUE:EFFECT" [Node Taint] "Taint a node; KEY:EFFECT- removes a taint" => change::change;
-    "label" of "node" "NODE KEY=VALUE" [Node Label] "Label a node; KEY- removes a label" => change::change;
-    "scale" "KIND/NAME N" [Workload] if Controllers "Scale a workload" => change::change;
-    "rollout" "restart KIND/NAME" [Word Workload] if Controllers "Restart all pods of a workload"
+    "taint" of "node" "[NODE] KEY=VALUE:EFFECT" [Node Taint] "Taint a node; KEY:EFFECT- removes a taint" => change::change;
+    "label" of "node" "[NODE] KEY=VALUE" [Node Label] "Label a node; KEY- removes a label" => change::change;
+    "scale" "[KIND/NAME] N" [Workload] if Controllers "Scale a workload" => change::change;
+    "rollout" "restart [KIND/NAME]" [Word Workload] if Controllers "Restart all pods of a workload"
         => change::change;
     "controllers" of "set" "[NAME] on | off" [Word] if Sandbox "Enable or disable the simulated controllers"
         => controllers::controllers;
     "fault" "[bind fail | down NODE | clear | ...]" [Fault] if Sandbox "Inject a fault, or list the faults"
         => fault::fault;
-    "weight" of "set" "PLUGIN N" [Plugin Weight] if Sandbox "Change the weight of a Score plugin" => edit::weight;
+    "weight" of "set" "[PLUGIN] N" [ScorePlugin Weight] if Sandbox "Change the weight of a Score plugin" => edit::weight;
     "rule" "[POINT NAME CEL | delete NAME]" [RulePoint Rule] if Sandbox
         "Add a plugin written in CEL, or list the rules" => rule::rule;
     "config" of "set" "FILE" [File] if Sandbox "Restart the scheduler with another configuration"
@@ -294,7 +302,10 @@ fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
                 .map(|info| info.name)
                 .chain(ResourceKind::names())
                 .chain(actions.map(|info| info.name));
-            Err(CommandLineError::UnknownCommand { name: name.to_owned(), hint: nearest(name, names) })
+            // A word of the help is no typo, however close it is to a command.
+            let by_meaning = help::command_for(name).map(|usage| format!("; did you mean :{usage}?"));
+            let hint = by_meaning.unwrap_or_else(|| nearest(name, names));
+            Err(CommandLineError::UnknownCommand { name: name.to_owned(), hint })
         }
         _ => Err(CommandLineError::UnexpectedArguments { command: name.to_owned() }),
     }
@@ -327,19 +338,11 @@ pub fn parse(line: &str, cx: &CommandCx<'_>) -> Result<ParsedCommand, CommandLin
         return Ok(ParsedCommand::Session(SessionCommand::Quit));
     }
 
-    let CommandCx { view, selected, pod, .. } = *cx;
-    match resolve(line)? {
-        Resolved::Action(action) => Ok(ParsedCommand::Action(action)),
-        Resolved::Command(info, args) => (info.parse)(&Invocation {
-            name: info.name,
-            synopsis: info.arguments,
-            args: &args,
-            view,
-            selected,
-            pod,
-        }),
-        Resolved::Change(name, args) => {
-            change::change(&Invocation { name, synopsis: "", args: &args, view, selected, pod })
-        }
+    let CommandCx { view, selected, pod, is_script, .. } = *cx;
+    let call = |name, synopsis, args| Invocation { name, synopsis, args, view, selected, pod, is_script };
+    match &resolve(line)? {
+        Resolved::Action(action) => Ok(ParsedCommand::Action(*action)),
+        Resolved::Command(info, args) => (info.parse)(&call(info.name, info.arguments, args)),
+        Resolved::Change(name, args) => change::change(&call(name, "", args)),
     }
 }

@@ -74,6 +74,9 @@ pub(crate) async fn run(
     is_interactive: bool,
 ) -> Result<ExitReason, TuiError> {
     shell.clear_keymap();
+    if !is_interactive {
+        shell.run_as_script();
+    }
     // Without a screen, nothing shows the row to which the pending table would apply a step.
     if shell.focused() == PaneId::Pending {
         shell.focus_pane(PaneId::Queues);

@@ -2,13 +2,15 @@
 
 use schedscope_analysis::traces::locate_pod;
 use schedscope_api::NamespacedName;
+use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::workloads::WorkloadKind::{DaemonSet, Deployment, ReplicaSet, StatefulSet};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::QueueRow;
 use schedscope_session::SessionView;
 
 use crate::action::{Action, Hint};
 use crate::chrome::SessionRole;
-use crate::commands::shows_live_cluster;
+use crate::commands::{score_plugin_names, shows_live_cluster};
 use crate::panes::{PaneId, Subject};
 
 /// Whose cycle the step keys run.
@@ -102,11 +104,18 @@ const OFFERS: &[Offer] = &[
     offer("capacity", "count replicas that fit", NOT_IN_FOOTER, |it| it.has_pod()),
     offer("taint", "taint", NOT_IN_FOOTER, |it| it.can_control() && it.has_node()),
     offer("label", "label", NOT_IN_FOOTER, |it| it.can_control() && it.has_node()),
-    offer("scale", "scale", NOT_IN_FOOTER, |it| it.is_workload() && it.view.controllers.is_some()),
-    offer("weight", "change a weight", NOT_IN_FOOTER, |it| it.can_change() && it.is_plugin()),
+    offer("scale", "scale", NOT_IN_FOOTER, |it| {
+        it.can_change_workload([Deployment, StatefulSet, ReplicaSet])
+    }),
+    offer("rollout restart", "restart", NOT_IN_FOOTER, |it| {
+        it.can_change_workload([Deployment, StatefulSet, DaemonSet])
+    }),
+    offer("weight", "change a weight", NOT_IN_FOOTER, |it| it.can_change() && it.has_weight()),
     offer("break here", "break on it", NOT_IN_FOOTER, |it| it.can_control() && it.can_break()),
     offer("copy", "copy the name", NOT_IN_FOOTER, |it| it.is_object() || it.has_node() || it.has_pod()),
-    offer("delete", "delete", NOT_IN_FOOTER, |it| it.can_change() && (it.has_pod() || it.has_node())),
+    offer("delete", "delete", NOT_IN_FOOTER, |it| {
+        it.can_change() && (it.is_object() || it.has_pod() || it.has_node())
+    }),
 ];
 
 impl Selection<'_> {
@@ -132,6 +141,18 @@ impl Selection<'_> {
 
     fn can_change(&self) -> bool {
         self.can_control() && !shows_live_cluster(self.view)
+    }
+
+    fn can_change_workload(&self, kinds: [WorkloadKind; 3]) -> bool {
+        let is_of_kind = matches!(self.subject, Some(Subject::Workload(kind, _)) if kinds.contains(kind));
+        is_of_kind && self.can_control() && self.view.controllers.is_some()
+    }
+
+    fn has_weight(&self) -> bool {
+        let Some(Subject::Plugin { plugin, .. } | Subject::Cell { plugin, .. }) = self.subject else {
+            return false;
+        };
+        score_plugin_names(&self.view.scheduler).iter().any(|name| **name == **plugin)
     }
 
     fn has_pod(&self) -> bool {

@@ -938,7 +938,25 @@ impl Shell {
                 }
             }
             OverlayOutcome::Filter(filter) => self.set_filter(filter),
+            OverlayOutcome::KeepFilter(text) => {
+                self.overlays.close();
+                self.search_cluster_if_unmatched(&text);
+            }
             OverlayOutcome::Pane(action) => _ = self.send_to_pane(self.focused(), action),
+        }
+    }
+
+    /// Replaces a filter that hides every row with the names that it matches in the rest of the cluster.
+    fn search_cluster_if_unmatched(&mut self, text: &str) {
+        self.lay_out_for(Action::SelectNext);
+        if !self.workspace.has_no_match() {
+            return;
+        }
+
+        let finder = self.workspace.with_overlay_cx(&self.model, |cx| Finder::new(text, cx));
+        if finder.has_name_with_text() {
+            self.set_filter(None);
+            self.overlays.open(finder);
         }
     }
 
@@ -962,7 +980,8 @@ impl Shell {
     fn execute(&mut self, line: &str) {
         let selected = self.target();
         let pod = self.workspace.shown().pod.as_ref();
-        let cx = CommandCx { view: &self.model.view, selected, pod, themes: &self.model.appearance.themes };
+        let Model { view, appearance, is_script, .. } = &self.model;
+        let cx = CommandCx { view, selected, pod, themes: &appearance.themes, is_script: *is_script };
         let command = match commands::parse(line, &cx).map_err(|error| error.to_string()) {
             Ok(command) => command,
             Err(text) => return self.report_error("command failed", text),
@@ -1007,6 +1026,9 @@ impl Shell {
             ParsedCommand::ShowView(view) => self.go_to_view(view),
             ParsedCommand::Lesson(command) => self.execute_lesson_command(command),
             ParsedCommand::ShowCycle(command) => self.go_to_cycle(command),
+            ParsedCommand::Find(text) => {
+                self.overlays.open(self.workspace.with_overlay_cx(&self.model, |cx| Finder::new(&text, cx)));
+            }
             ParsedCommand::Help(query) => self.overlays.open(self.help().searching(query)),
             ParsedCommand::Definitions(definitions) => {
                 let entries = definitions.iter().map(|(term, body)| format!("{term}\n{body}"));
@@ -1076,9 +1098,6 @@ impl Shell {
             Action::Breakpoints => self.overlays.open(BreakpointsOverlay::default()),
             Action::StartFilter => self.overlays.open(Filter::new(self.workspace.filter(self.focused()))),
             Action::OpenPalette => self.open_palette(),
-            Action::OpenFinder => {
-                self.overlays.open(self.workspace.with_overlay_cx(&self.model, Finder::new))
-            }
             Action::OpenHelp => self.overlays.open(self.help()),
             Action::Redraw => self.effects.push(ShellEffect::Redraw),
             Action::Suspend => self.effects.push(ShellEffect::Suspend),
@@ -1289,6 +1308,11 @@ impl Shell {
     /// Clears the keymap, so that hints name commands instead of keys.
     pub(crate) fn clear_keymap(&mut self) {
         self.model.appearance.keymap = Keymap::default();
+    }
+
+    /// Takes the commands as a script, whose destructive ones require whole names.
+    pub(crate) const fn run_as_script(&mut self) {
+        self.model.is_script = true;
     }
 
     /// Executes a command line as if it had been typed after `:`.

@@ -57,7 +57,8 @@ fn check_arguments(arguments: &[&str]) -> anyhow::Result<()> {
 fn check_console_command(line: &str) -> anyhow::Result<()> {
     let sandbox = sandbox(&(node("node-1", "4") + &pod("web", "1", "", "")));
     let view = SessionView::new("docs".into(), Arc::new(sandbox.scheduler().view()));
-    let cx = CommandCx { view: &view, selected: None, pod: None, themes: &Themes::default() };
+    let cx =
+        CommandCx { view: &view, selected: None, pod: None, themes: &Themes::default(), is_script: false };
     let is_synopsis = !line.contains(' ') || line.split_whitespace().any(is_placeholder);
     match commands::parse(line, &cx) {
         Ok(_) => Ok(()),

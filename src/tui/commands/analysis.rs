@@ -17,6 +17,8 @@ use super::invocation::{
     Invocation, ParseResult, kind_and_name, namespaced_name, object_key, session, split_name,
 };
 use super::parsed::ParsedCommand;
+use super::resolver::{Named, Resolver, Wanted};
+use super::typed_name::TypedName;
 use crate::action::Action;
 use crate::help::terms;
 use crate::panes::{Subject, predicted};
@@ -24,21 +26,40 @@ use crate::suggest::nearest;
 
 /// Parses `[NAME]` or `KIND NAME`. Without arguments, returns the selected workload or pod.
 fn subject_name(call: &Invocation<'_>, args: &[&str]) -> ParseResult<SubjectName> {
-    let text = match (args, call.selected) {
-        ([], Some(Subject::Explanation(name))) => return Ok(name.clone()),
-        ([], Some(Subject::Workload(kind, key))) => {
-            return Ok(SubjectName::from(&WorkloadName { kind: kind.as_str().into(), key: key.clone() }));
+    let of_workload =
+        |kind: WorkloadKind, key| SubjectName::from(&WorkloadName { kind: kind.as_str().into(), key });
+    match (args, call.selected) {
+        ([], Some(Subject::Explanation(name))) => Ok(name.clone()),
+        ([], Some(Subject::Workload(kind, key))) => Ok(of_workload(*kind, key.clone())),
+        ([], _) => call.selected_pod().map(SubjectName::from),
+        ([_] | [_, _], _) => {
+            let text = args.join("/");
+            Ok(match named(call, &text)? {
+                Some(Named::Pod(pod)) if call.view.scheduler.pods.contains_key(&pod) => pod.into(),
+                Some(Named::Workload(kind, key))
+                    if text.rsplit('/').next() != Some(&key.name) || !text.contains('/') =>
+                {
+                    of_workload(kind, key)
+                }
+                _ => SubjectName { text, namespace: None },
+            })
         }
-        ([], _) => return call.selected_pod().map(SubjectName::from),
-        ([_] | [_, _], _) => match split_name(Kind::Pod, args) {
-            Some((name, [])) if call.view.scheduler.pods.contains_key(&call.pod(name)) => {
-                return Ok(call.pod(name).into());
-            }
-            _ => args.join("/"),
-        },
-        _ => return Err(call.usage()),
-    };
-    Ok(SubjectName { text, namespace: None })
+        _ => Err(call.usage()),
+    }
+}
+
+/// Resolves the subject of a question. Returns `None` for a name that the session can resolve better.
+fn named(call: &Invocation<'_>, text: &str) -> ParseResult<Option<Named>> {
+    // As on the command line, the common start of a workload's pods stands for the workload, and the session selects
+    // among the namespaces of a whole name.
+    let name = text.rsplit('/').next().unwrap_or(text);
+    let starts_a_pod =
+        || call.view.scheduler.pod_names.with_letters(name).any(|pod| pod.bare().starts_with(name));
+
+    match call.resolver().find_with_kind(text, Wanted::ANY) {
+        Err(_) if !TypedName::new(text).is_shortened() && starts_a_pod() => Ok(None),
+        result => result,
+    }
 }
 
 pub(super) fn fix(call: &Invocation<'_>) -> ParseResult {
@@ -69,58 +90,73 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
     {
         return Ok(ParsedCommand::Open(node.clone()));
     }
-    if let Some((kind, name)) = kind_and_name(call.args)
-        && kind_named(kind) == Some(Kind::Node)
-        && !call.view.scheduler.pods.contains_key(&NamespacedName::new(kind, name))
-    {
-        let subject =
-            if predicted::has_recorded_history(call.view) { Subject::NodeHistory } else { Subject::Node };
-        return Ok(ParsedCommand::Open(subject(name.into())));
-    }
 
-    if let Some((pod, node)) = pod_and_node(call) {
-        return Ok(ParsedCommand::Open(Subject::Evaluation(pod, node)));
-    }
     if let [word] = call.args
-        && !predicted::has_ended(call.view, &call.pod(word))
+        && !call.view.scheduler.pod_names.with_letters(word).any(|pod| pod.bare() == *word)
+        && !predicted::has_ended(call.view, &namespaced_name(word))
         && let Some(definition) = terms::meaning(&call.view.scheduler, word)
     {
         return Ok(ParsedCommand::Definitions(vec![definition]));
     }
+    if let Some(node) = explained_node(call)? {
+        let subject =
+            if predicted::has_recorded_history(call.view) { Subject::NodeHistory } else { Subject::Node };
+        return Ok(ParsedCommand::Open(subject(node)));
+    }
+    if let Some((pod, node)) = pod_and_node(call)? {
+        return Ok(ParsedCommand::Open(Subject::Evaluation(pod, node)));
+    }
     Ok(ParsedCommand::Open(Subject::Explanation(subject_name(call, call.args)?)))
 }
 
-/// Returns the pod and the node if the arguments are `[POD [NODE]]`. The session resolves any other name.
-fn pod_and_node(call: &Invocation<'_>) -> Option<(NamespacedName, Option<Str>)> {
-    let Some((name, rest)) = split_name(Kind::Pod, call.args) else {
-        if matches!(call.selected, Some(Subject::Workload(..) | Subject::Explanation(_))) {
-            return None;
+/// Returns the node if the arguments are `node/NAME`, or a name that fits only a node.
+fn explained_node(call: &Invocation<'_>) -> ParseResult<Option<Str>> {
+    match (kind_and_name(call.args), call.args) {
+        (Some((kind, name)), _)
+            if kind_named(kind) == Some(Kind::Node)
+                && !call.view.scheduler.pods.contains_key(&NamespacedName::new(kind, name)) =>
+        {
+            call.node(name).map(Some)
         }
-        return Some((call.pod?.clone(), call.selected.and_then(Subject::node).cloned()));
-    };
-
-    let pod = call.pod(name);
-    let exists = call.view.scheduler.pods.contains_key(&pod);
-    match split_name(Kind::Node, rest) {
-        None if exists => Some((pod, None)),
-        Some((node, [])) if exists => Some((pod, Some(node.into()))),
-        // A pod that has ended can be compared with a node too, in whichever namespace it was.
-        Some((node, [])) if workload_kind(name).is_none() && call.existing_node(node).is_ok() => {
-            let pod = if name.contains('/') { pod } else { NamespacedName::cluster(name) };
-            Some((pod, Some(node.into())))
-        }
-        _ => None,
+        (None, [word]) if let Some(Named::Node(node)) = named(call, word)? => Ok(Some(node)),
+        _ => Ok(None),
     }
 }
 
-fn plugin(call: &Invocation<'_>, name: &str) -> ParseResult<Subject> {
-    let plugins = plugin_names(&call.view.scheduler);
-    let Some(plugin) = plugins.iter().find(|plugin| plugin.eq_ignore_ascii_case(name)) else {
-        let hint = nearest(name, plugins.iter().map(String::as_str));
-        return Err(CommandLineError::UnknownPlugin { name: name.to_owned(), hint });
+/// Returns the pod and the node if the arguments are `[POD [NODE]]`.
+fn pod_and_node(call: &Invocation<'_>) -> ParseResult<Option<(NamespacedName, Option<Str>)>> {
+    let Some((name, rest)) = split_name(Kind::Pod, call.args) else {
+        if matches!(call.selected, Some(Subject::Workload(..) | Subject::Explanation(_))) {
+            return Ok(None);
+        }
+        return Ok(call.pod.map(|pod| (pod.clone(), call.selected.and_then(Subject::node).cloned())));
     };
-    let phase = first_phase(&call.view.scheduler, plugin);
-    Ok(Subject::Plugin { plugin: plugin.as_str().into(), phase })
+    let exists = |pod: &NamespacedName| call.view.scheduler.pods.contains_key(pod);
+
+    Ok(match split_name(Kind::Node, rest) {
+        None => match named(call, &call.args.join("/"))? {
+            Some(Named::Pod(pod)) if exists(&pod) => Some((pod, None)),
+            _ => None,
+        },
+        Some((node, [])) if workload_kind(name).is_none() => {
+            let (pod, node) = (call.pod(name)?, call.node(node)?);
+            if exists(&pod) {
+                return Ok(Some((pod, Some(node))));
+            }
+
+            // A pod that has ended can be compared with a node too, in whichever namespace it was.
+            let pod = if name.contains('/') { pod } else { NamespacedName::cluster(name) };
+            call.existing_node(&node).is_ok().then_some((pod, Some(node)))
+        }
+        Some(_) => None,
+    })
+}
+
+/// Returns the plugin that a word names, if any.
+fn plugin(call: &Invocation<'_>, word: &str) -> ParseResult<Option<Subject>> {
+    let view = &call.view.scheduler;
+    let found = Resolver::plugin(word, &plugin_names(view))?;
+    Ok(found.map(|plugin| Subject::Plugin { phase: first_phase(view, &plugin), plugin: plugin.into() }))
 }
 
 /// Returns the sorted names of the plugins that register events, score nodes or ran in the current cycle.
@@ -138,24 +174,45 @@ pub(super) fn plugin_names(view: &View) -> Vec<String> {
     names.into_iter().collect()
 }
 
+/// Returns the sorted names of the plugins that have a weight.
+pub(crate) fn score_plugin_names(view: &View) -> Vec<String> {
+    let profiles = view.profiles.names().filter_map(|name| view.profiles.get(name));
+    let plugins = profiles.flat_map(|profile| profile.points).flat_map(|(_, plugins)| plugins);
+    let names: BTreeSet<&str> = plugins.filter_map(|(plugin, weight)| weight.map(|_| plugin)).collect();
+    names.into_iter().map(str::to_owned).collect()
+}
+
 pub(super) fn describe(call: &Invocation<'_>) -> ParseResult {
     if call.args.is_empty() {
         return Ok(ParsedCommand::Action(Action::Describe));
     }
 
-    let (kind, name) = kind_and_name(call.args).ok_or(call.usage())?;
-    Ok(ParsedCommand::Open(match (kind, kind_named(kind)) {
-        ("profile", _) => Subject::Profile(Str::from(name)),
-        ("plugin", _) => plugin(call, name)?,
-        (_, Some(Kind::Pod)) => Subject::Pod(call.pod(name)),
-        (_, Some(Kind::Node)) => Subject::Node(Str::from(name)),
-        (_, Some(kind)) => match WorkloadKind::from_name(kind.as_str()) {
-            Some(workload) => Subject::Workload(workload, namespaced_name(name)),
-            None => Subject::Object(kind, object_key(kind, name)),
+    let subject = match (kind_and_name(call.args), call.args) {
+        (Some(("profile", name)), _) => Subject::Profile(Str::from(name)),
+        (Some(("plugin", name)), _) => plugin(call, name)?.ok_or_else(|| {
+            let hint = nearest(name, plugin_names(&call.view.scheduler).iter().map(String::as_str));
+            CommandLineError::UnknownPlugin { name: name.to_owned(), hint }
+        })?,
+        (Some((kind, name)), _) if let Some(wanted) = Wanted::of_kind(kind) => object(call, wanted, name)?,
+        (_, [word]) => match call.resolver().find(word, Wanted::ANY)?.and_then(Named::into_subject) {
+            Some(subject) => subject,
+            None => plugin(call, word)?.ok_or_else(|| CommandLineError::NameNotFound((*word).to_owned()))?,
         },
-        (_, None) => {
-            let unknown = CommandLineError::UnknownKind { kind: kind.to_owned(), synopsis: call.synopsis };
-            Subject::Workload(WorkloadKind::from_name(kind).ok_or(unknown)?, namespaced_name(name))
+        (Some((kind, _)), _) => {
+            return Err(CommandLineError::UnknownKind { kind: kind.to_owned(), synopsis: call.synopsis });
         }
+        (None, _) => return Err(call.usage()),
+    };
+    Ok(ParsedCommand::Open(subject))
+}
+
+/// Resolves the name of an object of a kind. If nothing fits, the page says that the object does not exist.
+fn object(call: &Invocation<'_>, wanted: Wanted, name: &str) -> ParseResult<Subject> {
+    let found = call.resolver().find(name, &[wanted])?.and_then(Named::into_subject);
+    Ok(found.unwrap_or_else(|| match wanted {
+        Wanted::Node | Wanted::Group => Subject::Node(name.into()),
+        Wanted::Pod | Wanted::Workload(None) => Subject::Pod(namespaced_name(name)),
+        Wanted::Workload(Some(kind)) => Subject::Workload(kind, namespaced_name(name)),
+        Wanted::Object(kind) => Subject::Object(kind, object_key(kind, name)),
     }))
 }

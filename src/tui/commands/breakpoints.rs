@@ -5,6 +5,7 @@ use schedscope_debugger::breakpoints::{Condition, DebugCommand, WatchExpression}
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, number, session};
 use super::parsed::ParsedCommand;
+use super::typed_name::TypedName;
 use crate::action::Action;
 use crate::panes::{CellKind, Subject};
 
@@ -30,11 +31,29 @@ pub(super) fn set(call: &Invocation<'_>) -> ParseResult {
 
 /// Parses a condition and checks the nodes that it names. `~` also matches a node that does not exist yet.
 pub(super) fn condition(call: &Invocation<'_>, text: &str) -> ParseResult<Condition> {
-    let condition = Condition::parse(text)?;
+    let condition = Condition::parse(&with_whole_names(call, text)?)?;
     for node in condition.nodes() {
         call.existing_node(node)?;
     }
     Ok(condition)
+}
+
+/// Writes out the names that a condition compares with.
+fn with_whole_names(call: &Invocation<'_>, text: &str) -> ParseResult<String> {
+    let mut words: Vec<String> = text.split(' ').map(str::to_owned).collect();
+    for at in 2..words.len() {
+        let name = words[at].trim_end_matches(')').trim_matches('"');
+        let whole = match (words[at - 2].trim_start_matches(['(', '!']), &*words[at - 1]) {
+            ("node" | "chosen" | "last" | "nominated", "==" | "!=") => call.node(name)?.to_string(),
+            // Any other name can be that of a pod that does not exist yet.
+            ("pod" | "victim", "==" | "!=") if TypedName::new(name).is_shortened() => {
+                call.pod(name)?.to_string()
+            }
+            _ => continue,
+        };
+        words[at] = words[at].replacen(name, &whole, 1);
+    }
+    Ok(words.join(" "))
 }
 
 /// Returns a condition that matches a subject.

@@ -1,60 +1,15 @@
 //! The commands that change the cluster, and `:whatif`. Both have the syntax of `schedscope whatif`.
-//!
-//! The console adds what the user left out: the selected object, and the namespace of a name that is unique.
 
-use schedscope_api::NamespacedName;
 use schedscope_api::summary::counted;
-use schedscope_sandbox::edit::parse::{EditParseError, ParsedChanges, parse_command, starts_with_node};
-use schedscope_sandbox::edit::{DrainMode, Edit};
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::parse::ParsedChanges;
 use schedscope_session::{AnalysisCommand, SessionCommand, WhatIfRequest, WhatIfView, what_if_files};
 
+use super::change_words::{ChangeWords, with_home};
 use super::error::CommandLineError;
-use super::invocation::{Invocation, ParseResult, session, unique_or_default};
+use super::invocation::{Invocation, ParseResult, session};
 use super::parsed::{FileKind, ParsedCommand};
 use super::requirement::shows_live_cluster;
-use crate::event_loop::files::typed_path;
-use crate::panes::Subject;
-
-/// A command line with everything that the user left out.
-struct Completed {
-    words: Vec<String>,
-    changes: ParsedChanges,
-    /// The selected node, if it was added.
-    added_node: Option<String>,
-}
-
-impl Completed {
-    fn new(call: &Invocation<'_>, verb: &str, args: &[&str]) -> ParseResult<Self> {
-        let mut words: Vec<String> = [verb].iter().chain(args).map(|word| with_home(word)).collect();
-        let mut added_node = None;
-        let lacks_node =
-            starts_with_node(verb) && matches!(parse(&words), Err(EditParseError::Usage(of)) if of == verb);
-        if verb == "delete" && args.is_empty() {
-            words.push(selected_object(call)?);
-        } else if lacks_node && (args.is_empty() || call.node_or_selected(&[]).is_ok()) {
-            let node = call.node_or_selected(&[])?.to_string();
-            words.insert(1, node.clone());
-            added_node = Some(node);
-        }
-
-        let mut changes = parse(&words)?;
-        // The parser has to assume `default`, which the user may also have meant.
-        let names_default =
-            words.iter().any(|word| word.split(['/', '=']).any(|it| matches!(it, "default" | "-ndefault")));
-        if let [edit] = &changes.edits[..]
-            && let Some(key) = unique_namesake(call, edit)
-            && !names_default
-        {
-            words.extend(["-n".to_owned(), key.namespace.to_string()]);
-            changes = parse(&words)?;
-        }
-        Ok(Self { words, changes, added_node })
-    }
-
-    fn what_if(&self) -> ParseResult {
-        start_what_if(&self.words)
-    }
-}
 
 fn start_what_if(words: &[String]) -> ParseResult {
     let text = words.join(" ");
@@ -64,44 +19,6 @@ fn start_what_if(words: &[String]) -> ParseResult {
     session(AnalysisCommand::WhatIf(WhatIfRequest::new(text)))
 }
 
-/// Expands a path in the home directory, as a shell does for `schedscope whatif`.
-fn with_home(word: &str) -> String {
-    if !word.trim_start_matches(['"', '\'']).starts_with("~/") {
-        return word.to_owned();
-    }
-
-    let path = typed_path(word).display().to_string();
-    shlex::try_quote(&path).map_or_else(|_| word.to_owned(), Into::into)
-}
-
-/// Parsing has no side effects, so files are read when the command is executed.
-fn parse(words: &[String]) -> Result<ParsedChanges, EditParseError> {
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    parse_command(&words, None, DrainMode::Default, &|_| Ok(String::new()))
-}
-
-fn selected_object(call: &Invocation<'_>) -> ParseResult<String> {
-    match (call.selected.and_then(Subject::pod), call.selected.and_then(Subject::node)) {
-        (Some(pod), _) => Ok(format!("pod/{pod}")),
-        (None, Some(node)) => Ok(format!("node/{node}")),
-        (None, None) => Err(CommandLineError::NotSelected { kind: "pod or node" }),
-    }
-}
-
-/// Returns the only object with the name that an edit looks for in `default`, if it is in another namespace.
-fn unique_namesake(call: &Invocation<'_>, edit: &Edit) -> Option<NamespacedName> {
-    let (key, found) = match edit {
-        Edit::DeletePod(key) => (key, call.pod(&key.name)),
-        Edit::DeleteWorkload { kind, key } => {
-            let all = super::controllers::listed_workloads(call.view).into_iter();
-            let namesakes = all.filter(|(it, other)| it == kind && other.name == key.name);
-            (key, unique_or_default(&key.name, namesakes.map(|(_, other)| other)))
-        }
-        _ => return None,
-    };
-    (&*key.namespace == "default" && found != *key).then_some(found)
-}
-
 pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
     match call.args {
         [] => Err(CommandLineError::MissingChange),
@@ -109,7 +26,7 @@ pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
             let words: Vec<String> = call.args.iter().map(|word| with_home(word)).collect();
             start_what_if(&words)
         }
-        [verb, args @ ..] => Completed::new(call, verb, args)?.what_if(),
+        [verb, args @ ..] => start_what_if(&ChangeWords::new(call, verb, args, true)?.words),
     }
 }
 
@@ -131,9 +48,9 @@ pub(super) fn change_with(call: &Invocation<'_>, verb: &str, args: &[&str]) -> P
         return Err(CommandLineError::Usage { command: "create", synopsis: "pod|node NAME [SETTING...]" });
     }
 
-    let completed = Completed::new(call, verb, args)?;
+    let completed = ChangeWords::new(call, verb, args, false)?;
     if shows_live_cluster(call.view) || completed.changes.is_dry_run {
-        return completed.what_if();
+        return start_what_if(&completed.words);
     }
 
     let edits = &completed.changes.edits;
@@ -145,7 +62,7 @@ pub(super) fn change_with(call: &Invocation<'_>, verb: &str, args: &[&str]) -> P
         _ if edits.iter().any(|edit| matches!(edit, Edit::Apply { .. } | Edit::Configure { .. })) => {
             return Err(CommandLineError::FileAmongChanges);
         }
-        _ => Edit::Batch { description: completed.words.join(" "), edits: edits.clone() },
+        _ => Edit::Batch { description: completed.description.clone(), edits: edits.clone() },
     });
 
     Ok(match question(call, &completed)? {
@@ -156,7 +73,7 @@ pub(super) fn change_with(call: &Invocation<'_>, verb: &str, args: &[&str]) -> P
 
 /// Returns the confirmation prompt for a change and its details. There is one only if the change deletes an object,
 /// ignores a flag, or applies to a node that the user did not name.
-fn question(call: &Invocation<'_>, completed: &Completed) -> ParseResult<Option<(String, String)>> {
+fn question(call: &Invocation<'_>, completed: &ChangeWords) -> ParseResult<Option<(String, String)>> {
     let line = [&[call.name], call.args].concat().join(" ");
     let prompt = match &completed.added_node {
         Some(node) => format!("Run :{line} on node {node}?"),

@@ -14,6 +14,8 @@ use schedscope_sandbox::faults;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 
+use super::node_group::NodeGroup;
+use super::resolver::Named;
 use super::{
     Arg, COMMANDS, CommandCx, CommandInfo, Requirement, Setting, analysis, console, controllers, editor,
     resolve_alias, without_parent,
@@ -163,7 +165,8 @@ fn complete_argument(
         })
         .filter_map(|word| Some((matcher.rank(&word)?, word)))
         .collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
+    let selected = cx.selected.and_then(Named::of_subject).map(|it| it.to_string());
+    ranked.sort_by_key(|(rank, word)| (*rank, Some(word) != selected.as_ref()));
     ranked.truncate(MAX_COMPLETIONS);
 
     let is_last = n_previous + 1 >= info.completions.len();
@@ -274,8 +277,15 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::PaneAction => console::pane_actions(),
         Arg::Speed => owned(&["1", "2", "10", "60", "600", "max"]),
         Arg::Taint => owned(&["key=value:NoSchedule", "key=value:PreferNoSchedule", "key=value:NoExecute"]),
-        Arg::Node => node_names(&cx.view.scheduler),
+        Arg::Node if matches!(info.name, "explain" | "cycle" | "describe" | "edit" | "delete") => {
+            node_names(&cx.view.scheduler)
+        }
+        Arg::Node => {
+            let groups = NodeGroup::all(&cx.view.scheduler).into_iter().map(|group| group.name);
+            node_names(&cx.view.scheduler).into_iter().chain(groups).collect()
+        }
         Arg::Plugin => analysis::plugin_names(&cx.view.scheduler),
+        Arg::ScorePlugin => analysis::score_plugin_names(&cx.view.scheduler),
         Arg::Workload => controllers::workload_names(cx.view),
         Arg::WaitingPod => cx.view.scheduler.waiting.iter().map(|row| row.pod.key().to_string()).collect(),
         Arg::HeldPod => match (&cx.view.live, previous) {

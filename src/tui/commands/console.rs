@@ -100,6 +100,10 @@ pub(super) fn list(call: &Invocation<'_>) -> ParseResult {
     })
 }
 
+pub(super) fn find(call: &Invocation<'_>) -> ParseResult {
+    Ok(ParsedCommand::Find(call.optional_text().unwrap_or_default()))
+}
+
 pub(super) fn help(call: &Invocation<'_>) -> ParseResult {
     Ok(match call.optional_text() {
         Some(query) => ParsedCommand::Help(query),

@@ -9,10 +9,12 @@ use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::WaitingRow;
 use schedscope_session::{BackTo, LiveCommand, NavigateCommand, SessionCommand};
 
+use super::analysis::score_plugin_names;
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, namespaced_name, number, session};
 use super::manifest;
 use super::parsed::ParsedCommand;
+use super::resolver::Resolver;
 use crate::action::Action;
 use crate::panes::Subject;
 
@@ -39,9 +41,18 @@ pub(super) fn create(call: &Invocation<'_>) -> ParseResult {
 }
 
 pub(super) fn weight(call: &Invocation<'_>) -> ParseResult {
-    let [plugin, weight] = call.args else { return Err(call.usage()) };
+    let (plugin, weight) = match (call.args, call.selected) {
+        ([plugin, weight], _) => (*plugin, *weight),
+        ([both], _) if let Some(pair) = both.split_once('=') => pair,
+        ([weight], Some(Subject::Plugin { plugin, .. } | Subject::Cell { plugin, .. })) => {
+            (&**plugin, *weight)
+        }
+        _ => return Err(call.usage()),
+    };
+
     let weight = number(weight, "a weight: expected a positive integer, or 0 to disable the score")?;
-    session(Edit::Weight { plugin: Str::from(*plugin), weight })
+    let found = Resolver::plugin(plugin, &score_plugin_names(&call.view.scheduler))?;
+    session(Edit::Weight { plugin: Str::from(found.as_deref().unwrap_or(plugin)), weight })
 }
 
 pub(super) fn cycle(call: &Invocation<'_>) -> ParseResult {
@@ -64,8 +75,13 @@ pub(super) fn cycle(call: &Invocation<'_>) -> ParseResult {
         (["pick"], selected) if selected.and_then(Subject::node).is_none() => {
             return Err(CommandLineError::NothingToPick);
         }
-        (["pick", node @ ..], _) => call.node_or_selected(node)?,
-        (pod, _) => return Ok(ParsedCommand::StepPod(call.pod_or_selected(pod)?, StepSize::Cycle)),
+        (["pick", node @ ..], _) => call.node_or_selected(call.resolver_to_write(), node)?,
+        (pod, _) => {
+            return Ok(ParsedCommand::StepPod(
+                call.pod_or_selected(call.resolver_to_write(), pod)?,
+                StepSize::Cycle,
+            ));
+        }
     };
     session(Edit::SelectNode(current.ok_or(NodeRefusal::WrongPhase)?.pod_key(), node))
 }
@@ -73,7 +89,8 @@ pub(super) fn cycle(call: &Invocation<'_>) -> ParseResult {
 pub(super) fn permit(call: &Invocation<'_>) -> ParseResult {
     match call.args {
         ["allow", pod @ ..] => {
-            let (row, status) = waiting_pod(call, call.pod_or_selected(pod)?, "allow")?;
+            let (row, status) =
+                waiting_pod(call, call.pod_or_selected(call.resolver_to_write(), pod)?, "allow")?;
             let detail = format!(
                 "{status}. It proceeds to PreBind on {} as if every plugin had allowed it.",
                 row.node
@@ -81,7 +98,8 @@ pub(super) fn permit(call: &Invocation<'_>) -> ParseResult {
             confirm(format!("Allow pod {}?", row.pod.key()), detail, Edit::Allow(row.pod.key()))
         }
         ["reject", pod @ ..] => {
-            let (row, status) = waiting_pod(call, call.pod_or_selected(pod)?, "reject")?;
+            let (row, status) =
+                waiting_pod(call, call.pod_or_selected(call.resolver_to_write(), pod)?, "reject")?;
             let detail = format!("{status}. Its reservation on {} is released and it is requeued.", row.node);
             confirm(format!("Reject pod {}?", row.pod.key()), detail, Edit::Reject(row.pod.key()))
         }

@@ -9,14 +9,23 @@ use schedscope_session::SessionView;
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, invalid, kind_and_name};
 use super::parsed::ParsedCommand;
+use super::resolver::{Named, Wanted};
 use crate::panes::Subject;
 
 pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
     Ok(ParsedCommand::Edit(match call.args {
-        [] => selection(call).ok_or(CommandLineError::SelectionNotEditable)?,
+        [] => {
+            let target = call.selected.and_then(|subject| target_of(subject, call));
+            target.ok_or(CommandLineError::SelectionNotEditable)?
+        }
         ["config"] => EditTarget::Configuration,
         ["rule", name] => EditTarget::Rule(Str::from(*name)),
-        ["workload", pod @ ..] => EditTarget::WorkloadOf(call.pod_or_selected(pod)?),
+        ["workload", pod @ ..] => EditTarget::WorkloadOf(call.pod_or_selected(call.resolver(), pod)?),
+        [word] if word.split_once('/').is_none_or(|(kind, _)| Wanted::of_kind(kind).is_none()) => {
+            let found = call.resolver().find(word, Wanted::ANY)?.and_then(Named::into_subject);
+            let target = found.and_then(|subject| target_of(&subject, call));
+            target.ok_or_else(|| CommandLineError::NameNotFound((*word).to_owned()))?
+        }
         args => {
             let (kind, name) = kind_and_name(args).ok_or(call.usage())?;
             named(call, kind, name)?
@@ -24,16 +33,15 @@ pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
     }))
 }
 
-fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
-    if let Some(rule) = call.selected.and_then(|subject| subject.rule(call.view)) {
+fn target_of(subject: &Subject, call: &Invocation<'_>) -> Option<EditTarget> {
+    if let Some(rule) = subject.rule(call.view) {
         return Some(EditTarget::Rule(rule.name.as_str().into()));
     }
-    match call.selected {
-        Some(Subject::Profile(_) | Subject::Plugin { .. }) => Some(EditTarget::Configuration),
-        Some(Subject::Workload(kind, key)) => Some(EditTarget::workload(*kind, key.clone())),
-        None => None,
-        Some(Subject::Phase(_)) => call.pod.cloned().map(EditTarget::Pod),
-        Some(subject) => subject
+    match subject {
+        Subject::Profile(_) | Subject::Plugin { .. } => Some(EditTarget::Configuration),
+        Subject::Workload(kind, key) => Some(EditTarget::workload(*kind, key.clone())),
+        Subject::Phase(_) => call.pod.cloned().map(EditTarget::Pod),
+        _ => subject
             .pod()
             .cloned()
             .map(EditTarget::Pod)
@@ -43,9 +51,13 @@ fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
 
 fn named(call: &Invocation<'_>, kind: &str, name: &str) -> ParseResult<EditTarget> {
     match (kind_named(kind), WorkloadKind::from_name(kind)) {
-        (Some(Kind::Pod), _) => Ok(EditTarget::Pod(call.pod(name))),
-        (Some(Kind::Node), _) => Ok(EditTarget::Node(name.into())),
+        (Some(Kind::Pod), _) => Ok(EditTarget::Pod(call.pod(name)?)),
+        (Some(Kind::Node), _) => Ok(EditTarget::Node(call.node(name)?)),
         (_, Some(kind)) if kind != WorkloadKind::Custom => {
+            if let Some(found) = call.resolver().find(name, &[Wanted::Workload(Some(kind))])? {
+                return Ok(EditTarget::workload(kind, found.key()));
+            }
+
             let (namespace, name) =
                 name.split_once('/').map_or((None, name), |(a, b)| (Some(Str::from(a)), b));
             Ok(EditTarget::Workload { kind, namespace, name: name.into() })

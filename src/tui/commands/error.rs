@@ -48,6 +48,12 @@ pub enum CommandLineError {
     InvalidChange(String),
     #[error("a file is applied by a command of its own: enter the changes one by one, or use :whatif")]
     FileAmongChanges,
+    #[error("{word:?} matches {n_found} names; specify one of them: {candidates}")]
+    AmbiguousName { word: String, n_found: usize, candidates: String },
+    #[error("in a script or on a live cluster, this command requires the whole name: {name}, not {word:?}")]
+    PartialName { word: String, name: String },
+    #[error("no pod, node, workload or plugin matches {0:?}; name any other object as KIND/NAME")]
+    NameNotFound(String),
     #[error("specify only one node")]
     TooManyNodes,
     #[error("{argument:?} is not {expected}")]

@@ -6,9 +6,11 @@ use schedscope_sandbox::faults::FaultChange;
 use super::change::change_with;
 use super::controllers::require_controllers;
 use super::error::CommandLineError;
-use super::invocation::{Invocation, ParseResult, session};
+use super::invocation::{Invocation, ParseResult, namespaced_name, session};
 use super::parsed::ParsedCommand;
 use super::requirement::shows_live_cluster;
+use super::resolver::{Resolver, Wanted};
+use super::typed_name::TypedName;
 
 pub(super) fn fault(call: &Invocation<'_>) -> ParseResult {
     if shows_live_cluster(call.view) {
@@ -24,11 +26,15 @@ pub(super) fn fault(call: &Invocation<'_>) -> ParseResult {
         _ => {}
     }
 
-    let with_namespace = |word: &&str| match word.strip_prefix("pod=") {
-        Some(name) if !name.is_empty() && !name.contains('/') => format!("pod={}", call.pod(name)),
-        _ => (*word).to_owned(),
+    // The fault can be for a pod that does not exist yet, so a part of another's name must not select that.
+    let exact = Resolver { is_strict: true, ..call.resolver() };
+    let written_out = |word: &&str| match word.strip_prefix("pod=") {
+        Some(name) if TypedName::new(name).is_shortened() => Ok(format!("pod={}", call.pod(name)?)),
+        Some(name) if let Ok(Some(pod)) = exact.find(name, &[Wanted::Pod]) => Ok(format!("pod={pod}")),
+        Some(name) if !name.is_empty() => Ok(format!("pod={}", namespaced_name(name))),
+        _ => Ok((*word).to_owned()),
     };
-    let words: Vec<String> = call.args.iter().map(with_namespace).collect();
+    let words = call.args.iter().map(written_out).collect::<ParseResult<Vec<String>>>()?;
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
 
     session(Edit::Fault(FaultChange::parse(&words)?))

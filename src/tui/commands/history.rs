@@ -76,8 +76,8 @@ fn last_change(call: &Invocation<'_>, args: &[&str]) -> ParseResult {
             (None, Some(node)) => (Kind::Node, NamespacedName::cluster(node.clone())),
             (None, None) => return Err(CommandLineError::NotSelected { kind: "pod or node" }),
         },
-        (_, Some((Some(Kind::Pod), name))) => (Kind::Pod, call.pod(name)),
-        (_, Some((Some(Kind::Node), name))) => (Kind::Node, NamespacedName::cluster(name)),
+        (_, Some((Some(Kind::Pod), name))) => (Kind::Pod, call.pod(name)?),
+        (_, Some((Some(Kind::Node), name))) => (Kind::Node, NamespacedName::cluster(call.node(name)?)),
         _ => return Err(call.usage_with("change [pod/NAME | node/NAME]")),
     };
     session(NavigateCommand::Back(BackTo::Change(kind, key)))
@@ -135,7 +135,7 @@ fn seek(
         ["marker"] => SearchQuery::Mark,
         ["failure"] => SearchQuery::Failure,
         ["preemption"] => SearchQuery::Preemption,
-        ["pod", pod @ ..] => SearchQuery::CycleOf(call.pod_or_selected(pod)?),
+        ["pod", pod @ ..] => SearchQuery::CycleOf(call.pod_or_selected(call.resolver(), pod)?),
         _ => SearchQuery::Text(call.text()?),
     })))
 }

@@ -9,6 +9,8 @@ use schedscope_session::{SessionCommand, SessionView};
 
 use super::error::CommandLineError;
 use super::parsed::ParsedCommand;
+use super::requirement::shows_live_cluster;
+use super::resolver::{Named, Resolver, Wanted};
 use crate::panes::Subject;
 use crate::suggest::nearest;
 use crate::theme::library::Themes;
@@ -26,6 +28,8 @@ pub struct CommandCx<'a> {
     pub pod: Option<&'a NamespacedName>,
     /// The available themes.
     pub themes: &'a Themes,
+    /// Whether the line comes from a file or a pipe, so that nobody sees its result before the next one runs.
+    pub is_script: bool,
 }
 
 pub(super) struct Invocation<'a> {
@@ -35,9 +39,10 @@ pub(super) struct Invocation<'a> {
     pub(super) view: &'a SessionView,
     pub(super) selected: Option<&'a Subject>,
     pub(super) pod: Option<&'a NamespacedName>,
+    pub(super) is_script: bool,
 }
 
-impl Invocation<'_> {
+impl<'a> Invocation<'a> {
     pub(super) const fn usage(&self) -> CommandLineError {
         self.usage_with(self.synopsis)
     }
@@ -67,26 +72,45 @@ impl Invocation<'_> {
         self.pod.cloned().ok_or(CommandLineError::NotSelected { kind: "pod" })
     }
 
-    /// Resolves a pod name, which may lack its namespace.
-    pub(super) fn pod(&self, name: &str) -> NamespacedName {
-        if name.contains('/') {
-            return namespaced_name(name);
-        }
-        let pods = self.view.scheduler.pod_names.with_letters(name);
-        let mut keys: Vec<_> = pods.filter(|pod| pod.bare() == name).map(|pod| pod.key()).collect();
-        if keys.is_empty() {
-            keys.extend(
-                self.view.input.inventory.finished_pods.keys().filter(|key| *key.name == *name).cloned(),
-            );
-        }
-        unique_or_default(name, keys.into_iter())
+    pub(super) fn selected_node(&self) -> ParseResult<Str> {
+        self.selected.and_then(Subject::node).cloned().ok_or(CommandLineError::NotSelected { kind: "node" })
+    }
+
+    /// Returns the resolver for a command that changes nothing, or only a simulation.
+    pub(super) const fn resolver(&self) -> Resolver<'a> {
+        Resolver { view: self.view, selected: self.selected, pod: self.pod, is_strict: false }
+    }
+
+    /// Returns the resolver for a command that writes to the cluster if the session is armed.
+    pub(super) fn resolver_to_write(&self) -> Resolver<'a> {
+        let may_write = self.view.live.as_ref().is_some_and(|live| live.control.may_write());
+        Resolver { is_strict: may_write && shows_live_cluster(self.view), ..self.resolver() }
+    }
+
+    /// Returns the resolver for a command that deletes or evicts.
+    pub(super) const fn resolver_to_destroy(&self) -> Resolver<'a> {
+        Resolver { is_strict: self.is_script || shows_live_cluster(self.view), ..self.resolver() }
+    }
+
+    /// Resolves the name of a pod. One that the console does not know is taken as it stands.
+    pub(super) fn pod(&self, name: &str) -> ParseResult<NamespacedName> {
+        pod_in(self.resolver(), name)
+    }
+
+    /// Like `pod`, for a node.
+    pub(super) fn node(&self, name: &str) -> ParseResult<Str> {
+        node_in(self.resolver(), name)
     }
 
     /// Resolves `[POD]`, in any of kubectl's forms, or else returns the selected pod.
-    pub(super) fn pod_or_selected(&self, args: &[&str]) -> ParseResult<NamespacedName> {
+    pub(super) fn pod_or_selected(
+        &self,
+        resolver: Resolver<'_>,
+        args: &[&str],
+    ) -> ParseResult<NamespacedName> {
         match split_name(Kind::Pod, args) {
             None => self.selected_pod(),
-            Some((name, [])) => Ok(self.pod(name)),
+            Some((name, [])) => pod_in(resolver, name),
             Some(_) => Err(self.usage()),
         }
     }
@@ -102,17 +126,21 @@ impl Invocation<'_> {
     }
 
     /// Returns the node that `args` names, or else the selected one.
-    pub(super) fn node_or_selected(&self, args: &[&str]) -> ParseResult<Str> {
+    pub(super) fn node_or_selected(&self, resolver: Resolver<'_>, args: &[&str]) -> ParseResult<Str> {
         match split_name(Kind::Node, args) {
-            None => self
-                .selected
-                .and_then(Subject::node)
-                .cloned()
-                .ok_or(CommandLineError::NotSelected { kind: "node" }),
-            Some((name, [])) => Ok(Str::from(name)),
+            None => self.selected_node(),
+            Some((name, [])) => node_in(resolver, name),
             Some(_) => Err(CommandLineError::TooManyNodes),
         }
     }
+}
+
+fn pod_in(resolver: Resolver<'_>, name: &str) -> ParseResult<NamespacedName> {
+    Ok(resolver.find(name, &[Wanted::Pod])?.as_ref().map_or_else(|| namespaced_name(name), Named::key))
+}
+
+fn node_in(resolver: Resolver<'_>, name: &str) -> ParseResult<Str> {
+    Ok(resolver.find(name, &[Wanted::Node])?.map_or_else(|| name.into(), |node| node.key().name))
 }
 
 /// Splits `KIND NAME` or `KIND/NAME`.
@@ -154,17 +182,6 @@ pub(super) fn number<T: FromStr>(argument: &str, expected: &'static str) -> Pars
 pub(super) fn namespaced_name(text: &str) -> NamespacedName {
     let (namespace, name) = text.split_once('/').unwrap_or(("default", text));
     NamespacedName::new(namespace, name)
-}
-
-/// Returns the only object of any namespace that has this name, or else the name in `default`.
-pub(super) fn unique_or_default(
-    name: &str,
-    mut matches: impl Iterator<Item = NamespacedName>,
-) -> NamespacedName {
-    match (matches.next(), matches.next()) {
-        (Some(key), None) => key,
-        _ => namespaced_name(name),
-    }
 }
 
 pub(super) fn object_key(kind: Kind, name: &str) -> NamespacedName {

@@ -48,13 +48,15 @@ pub(super) fn confirm(call: &Invocation<'_>) -> ParseResult {
             let victims: Vec<_> = proposal.plan.victims().collect();
             let victim = match (pod, victims.as_slice()) {
                 ([], [(only, _)]) => (*only).clone(),
-                _ => call.pod_or_selected(pod)?,
+                _ => call.pod_or_selected(call.resolver_to_write(), pod)?,
             };
             session(LiveCommand::Refuse(proposal.number, Refusal::Spare(victim)))
         }
         ["on"] => session(LiveCommand::SetConfirming(true)),
         ["off"] => session(LiveCommand::SetConfirming(false)),
-        ["release", pod @ ..] => session(LiveCommand::ReleasePod(call.pod_or_selected(pod)?)),
+        ["release", pod @ ..] => {
+            session(LiveCommand::ReleasePod(call.pod_or_selected(call.resolver_to_write(), pod)?))
+        }
         _ => Err(call.usage()),
     }
 }

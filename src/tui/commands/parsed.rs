@@ -65,6 +65,8 @@ pub enum ParsedCommand {
     Lesson(LessonCommand),
     /// Sends a command that goes to a scheduling cycle, and shows that cycle.
     ShowCycle(SessionCommand),
+    /// Searches the names of the cluster.
+    Find(String),
     /// Searches the help.
     Help(String),
     /// Shows definitions, as pairs of title and text.

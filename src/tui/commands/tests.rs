@@ -22,10 +22,9 @@ fn view() -> SessionView {
     let metadata = ObjectMeta { namespace: "shop".into(), name: "web".into(), ..ObjectMeta::default() };
     let in_flight = vec![Arc::new(Pod { metadata, ..Pod::default() })];
     let pods = in_flight.iter().map(|pod| (pod.key(), Arc::clone(pod))).collect();
-    SessionView::new(
-        Str::from("sample"),
-        Arc::new(View { nodes: nodes.to_vec(), in_flight, pods, ..View::default() }),
-    )
+    let mut view = View { nodes: nodes.to_vec(), in_flight, pods, ..View::default() };
+    view.pod_names.insert(&view.in_flight[0]);
+    SessionView::new(Str::from("sample"), Arc::new(view))
 }
 
 fn parse_line(line: &str, selected: Option<&Subject>) -> Result<ParsedCommand, String> {
@@ -36,6 +35,7 @@ fn parse_line(line: &str, selected: Option<&Subject>) -> Result<ParsedCommand, S
             selected,
             pod: selected.and_then(Subject::pod),
             themes: &Themes::default(),
+            is_script: false,
         },
     )
     .map_err(|error| error.to_string())
@@ -127,7 +127,8 @@ fn palette_lists_each_name_and_description_once_and_no_cursor_movement() {
 }
 
 fn completions(line: &str) -> Vec<String> {
-    let cx = CommandCx { view: &view(), selected: None, pod: None, themes: &Themes::default() };
+    let cx =
+        CommandCx { view: &view(), selected: None, pod: None, themes: &Themes::default(), is_script: false };
     complete(line, &cx).into_iter().map(|candidate| candidate.line).collect()
 }
 

@@ -50,6 +50,12 @@ pub(super) fn of(name: &str) -> &'static str {
     KEYWORDS.iter().find(|(other, _)| *other == name).map_or("", |(_, words)| words)
 }
 
+/// Returns the commands and actions that have a further word.
+pub(super) fn commands_with(word: &str) -> impl Iterator<Item = &'static str> {
+    let has_word = move |words: &str| words.split(' ').any(|it| it.eq_ignore_ascii_case(word));
+    KEYWORDS.iter().filter(move |(_, words)| has_word(words)).map(|(name, _)| *name)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

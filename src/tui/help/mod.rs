@@ -113,6 +113,29 @@ impl HelpIndex {
     }
 }
 
+/// Returns the usage of the command that the help has under a word, such as `mark --note TEXT` for `note`.
+pub(crate) fn command_for(word: &str) -> Option<String> {
+    let has_word =
+        |text: &str| text.split(|c: char| !c.is_alphanumeric()).any(|it| it.eq_ignore_ascii_case(word));
+    if STOP_WORDS.contains(&word) {
+        return None;
+    }
+
+    let by_argument = COMMANDS.iter().find_map(|info| {
+        // Placeholders are in upper case.
+        let form = info
+            .arguments
+            .trim_matches(['[', ']'])
+            .split(" | ")
+            .find(|it| has_word(it) && it.contains(word))?;
+        Some(format!("{} {form}", info.name))
+    });
+    let by_keyword = || keywords::commands_with(word).next().map(str::to_owned);
+    let by_description =
+        || COMMANDS.iter().find(|info| has_word(info.description)).map(|it| it.name.to_owned());
+    by_keyword().or(by_argument).or_else(by_description)
+}
+
 /// Returns the message for a query that finds nothing.
 pub(crate) fn no_match(query: &str, view: &View) -> String {
     let terms = glossary::session_entries(view).flat_map(|entry| entry.names());

@@ -46,7 +46,7 @@ impl Overlay for Filter {
             Action::Accept => match self.find.error(cx.pane.has_labels()) {
                 Some(FilterError::Selector(_) | FilterError::NoLabels) => OverlayOutcome::Changed,
                 Some(error @ FilterError::Regex(_)) => OverlayOutcome::Warn(error.to_string()),
-                None => OverlayOutcome::Close,
+                None => OverlayOutcome::KeepFilter(self.editor.text().to_owned()),
             },
             Action::Cancel if self.editor.is_empty() => OverlayOutcome::Close,
             Action::Cancel => {
@@ -90,11 +90,12 @@ impl Overlay for Filter {
         let x = cx.put(buf, x, y, line.right() - x, "/", Role::Accent);
 
         let rest = line.right().saturating_sub(x);
-        let hints_width = if rest > 60 { 26 } else { 0 };
+        let (accept, hints_width) = if cx.has_no_match { ("search the cluster", 38) } else { ("keep", 26) };
+        let hints_width = if rest > 60 || cx.has_no_match && rest > 54 { hints_width } else { 0 };
         let field = Rect { x, width: rest - hints_width, ..line };
         cx.put_input(field, buf, &self.editor);
 
         let hints = Rect { x: field.right(), width: hints_width, ..line };
-        put_hints(hints, buf, &[(Action::Accept, "keep"), (Action::Cancel, "clear")], CONTEXTS, cx);
+        put_hints(hints, buf, &[(Action::Accept, accept), (Action::Cancel, "clear")], CONTEXTS, cx);
     }
 }

@@ -252,19 +252,24 @@ pub struct Finder {
 }
 
 impl Finder {
-    /// Creates a finder with an empty query.
-    pub fn new(cx: &OverlayCx<'_>) -> Self {
+    /// Creates a finder that starts with this query.
+    pub fn new(query: &str, cx: &OverlayCx<'_>) -> Self {
         let view = &cx.view.scheduler;
         let nodes = view.nodes.iter().map(|node| node.name().clone()).collect();
         let items =
             Items { plugins: plugins(cx), nodes, pods: view.pod_names.clone(), n_pods: view.pods.len() };
         Self {
-            editor: LineEditor::default(),
+            editor: LineEditor::new(query),
             items: Arc::new(items),
             search: Prepared::default(),
             selected_row: 0,
             offset: 0,
         }
+    }
+
+    /// Returns whether a name contains the query as it stands.
+    pub(crate) fn has_name_with_text(&self) -> bool {
+        Search::new(&self.items, self.editor.text().trim(), Some(MatchQuality::Subsequence)).n_found > 0
     }
 
     fn search(&mut self, freshness: Freshness, cx: &OverlayCx<'_>) -> Option<Arc<Search>> {

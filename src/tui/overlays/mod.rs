@@ -65,6 +65,8 @@ pub struct OverlayCx<'a> {
     pub selected: Option<&'a Subject>,
     /// The focused pane below the overlay.
     pub pane: PaneId,
+    /// Whether the filter of that pane hides every row.
+    pub has_no_match: bool,
     /// Receives the position of the text cursor.
     pub caret: &'a Cell<Option<Position>>,
     /// The contexts of that pane, global ones included.
@@ -121,6 +123,8 @@ pub enum OverlayOutcome {
     Close,
     /// Close the overlay and show a warning.
     Warn(String),
+    /// Close the input of a filter, which has this text.
+    KeepFilter(String),
     /// Close the overlay and run a command line.
     Command(String),
     /// Close the overlay and open the command line with this text.

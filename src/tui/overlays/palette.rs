@@ -51,7 +51,13 @@ impl Palette {
             let themes = cx.themes.clone();
             let mut offered = if typed.trim().is_empty() { self.offered.clone() } else { Vec::new() };
             move || {
-                let cx = CommandCx { view: &view, selected: selected.as_ref(), pod: None, themes: &themes };
+                let cx = CommandCx {
+                    view: &view,
+                    selected: selected.as_ref(),
+                    pod: None,
+                    themes: &themes,
+                    is_script: false,
+                };
                 let mut candidates = complete(&typed, &cx);
                 // A full name still runs, so that its error explains what the command requires.
                 candidates.retain(|candidate| {

@@ -554,6 +554,11 @@ pub trait Pane {
     /// Sets a [filter](find::Find), or clears it with `None`.
     fn set_filter(&mut self, filter: Option<&str>);
 
+    /// Returns whether the pane lists pods, nodes or workloads, and last had none to show.
+    fn has_no_row(&self) -> bool {
+        false
+    }
+
     /// Sets the labels by which the pane groups nodes, if it does.
     fn set_grouping(&mut self, _grouping: map::Grouping) {}
 

@@ -305,6 +305,10 @@ impl Pane for NodesPane {
             .any(|freshness| self.sync(freshness, cx).is_some_and(|rows| self.table.reveal(node, &rows)))
     }
 
+    fn has_no_row(&self) -> bool {
+        self.table.cursor.index().is_none()
+    }
+
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
         self.table.cursor.key().cloned().map(Subject::Node)
     }

@@ -593,6 +593,10 @@ impl Pane for PendingPane {
         self.table.sort_by_initial(initial)
     }
 
+    fn has_no_row(&self) -> bool {
+        self.is_current() && self.table.cursor.index().is_none()
+    }
+
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
         if !self.is_current() {
             return None;

@@ -453,6 +453,10 @@ impl Pane for QueuesPane {
         })
     }
 
+    fn has_no_row(&self) -> bool {
+        self.table.cursor.index().is_none()
+    }
+
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
         self.table.cursor.key().cloned().map(Subject::Pod)
     }

@@ -49,6 +49,8 @@ pub(super) struct Model {
     pub(super) has_welcome: bool,
     /// Whether the tabs and the footer are shown.
     pub(super) has_controls: bool,
+    /// Whether the commands come from a file or a pipe.
+    pub(super) is_script: bool,
     /// The number of errors that have been reported.
     pub(super) n_errors: usize,
     /// The changes of the last step, which are highlighted.
@@ -100,6 +102,7 @@ impl Model {
             slow_from: None,
             has_welcome: false,
             has_controls: true,
+            is_script: false,
             n_errors: 0,
             changes: Changes::default(),
             pending_changes: None,

@@ -105,6 +105,7 @@ impl Workspace {
             keymap: &model.appearance.keymap,
             selected: self.shown.selected.as_ref(),
             pane: self.focused(),
+            has_no_match: self.has_no_match(),
             pane_contexts: &self.contexts(),
             history: model.history.lines(),
             jobs: model.jobs(),
@@ -210,6 +211,11 @@ impl Workspace {
         self.filter(self.focused()).is_some()
             || self.arrangement.is_zoomed
             || matches!(self.focused(), PaneId::Details | PaneId::Resources | PaneId::Inspector)
+    }
+
+    /// Returns whether the filter of the focused pane hides every row.
+    pub(super) fn has_no_match(&self) -> bool {
+        self.filter(self.focused()).is_some() && self.panes[self.focused().index()].has_no_row()
     }
 
     pub(super) fn filter(&self, id: PaneId) -> Option<&str> {

@@ -30,6 +30,7 @@ mod own_cycle;
 mod panes;
 mod pending;
 mod pick_node;
+mod pointing;
 mod prepared;
 mod real_names;
 mod rules;

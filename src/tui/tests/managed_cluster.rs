@@ -36,6 +36,16 @@ pub struct ManagedCluster {
 }
 
 impl ManagedCluster {
+    /// Returns a cluster with six nodes and all workloads.
+    pub fn of_gke() -> Self {
+        let node = |(index, suffix): (usize, &str)| {
+            format!("gke-prod-europe-west1-{}-pool-3f9a1c2e-{suffix}", ["default", "highmem"][index % 2])
+        };
+        let nodes =
+            ["t4hn", "x7kq", "v8rv", "m2zp", "w9wd", "j5ls"].into_iter().enumerate().map(node).collect();
+        Self { pool_label: "cloud.google.com/gke-nodepool", nodes, workloads: WORKLOADS.into() }
+    }
+
     pub const fn zone_of(index: usize) -> &'static str {
         ZONES[index % ZONES.len()]
     }

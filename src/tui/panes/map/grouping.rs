@@ -27,7 +27,7 @@ pub enum Grouping {
 
 impl Grouping {
     /// Returns the names of a node's row and column.
-    pub(super) fn place<'n>(&self, info: &'n NodeInfo) -> (Option<&'n str>, Option<&'n str>) {
+    pub(crate) fn place<'n>(&self, info: &'n NodeInfo) -> (Option<&'n str>, Option<&'n str>) {
         let Some(node) = info.node() else { return (None, None) };
         match self {
             Self::PoolAndZone => (pool_of(node), node.label(ZONE)),

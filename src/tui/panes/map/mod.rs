@@ -346,6 +346,10 @@ impl Pane for NodeMap {
         true
     }
 
+    fn has_no_row(&self) -> bool {
+        self.cursor.is_none()
+    }
+
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
         self.cursor.clone().map(Subject::Node)
     }

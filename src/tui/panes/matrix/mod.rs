@@ -901,6 +901,10 @@ impl Pane for MatrixPane {
         self.cursor.key() == Some(&RowKey::Node(node.clone()))
     }
 
+    fn has_no_row(&self) -> bool {
+        self.subject().is_none()
+    }
+
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
         self.subject()
     }

@@ -185,6 +185,10 @@ impl Pane for MatrixOrMap {
         self.shown_mut().reveal(subject, cx)
     }
 
+    fn has_no_row(&self) -> bool {
+        self.shown().has_no_row()
+    }
+
     fn selected(&self, cx: &Cx<'_>) -> Option<Subject> {
         self.shown().selected(cx)
     }

@@ -206,6 +206,10 @@ impl Pane for ResourcesPane {
         }
     }
 
+    fn has_no_row(&self) -> bool {
+        self.table.cursor.index().is_none()
+    }
+
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
         self.table.selected(&self.rows.get()?.1)?.record().subject.clone()
     }
