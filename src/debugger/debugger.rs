@@ -50,6 +50,10 @@ pub struct MoveStart {
     progress: SchedulerProgress,
 }
 
+/// A place on a branch, to which an undo can return.
+#[derive(Clone, Copy, Debug)]
+pub struct Bookmark(BranchId, Place);
+
 /// Steps, rewinds and branches a sandbox, a recording or the history of a live session.
 ///
 /// Every operation is stored in a history; for a recording, the history also contains the future. Applying an
@@ -184,6 +188,11 @@ impl Debugger {
     /// Returns the current position and phase.
     pub fn place(&self) -> Place {
         self.cursor.place()
+    }
+
+    /// Returns the current branch and place.
+    pub fn bookmark(&self) -> Bookmark {
+        Bookmark(self.history().branch(), self.place())
     }
 
     fn branch_and_position(&self) -> (BranchId, usize) {
@@ -420,7 +429,12 @@ impl Debugger {
 
     /// Applies a user's edit or a client's request. If it succeeds, it is a change, which can be undone.
     pub fn change(&mut self, op: &Operation) -> OperationResult {
-        let origin = (self.history().branch(), self.place());
+        self.change_from(self.bookmark(), op)
+    }
+
+    /// Like [`Self::change`], for a command that has moved away from `origin` first. An undo returns there.
+    pub fn change_from(&mut self, Bookmark(branch, place): Bookmark, op: &Operation) -> OperationResult {
+        let origin = (branch, place);
         if self.next_entry().is_some_and(|entry| entry.op == *op) {
             self.cursor.history.begin_branch();
         }

@@ -52,6 +52,7 @@ mod target;
 pub mod timeline;
 mod tour;
 pub mod watch_log;
+pub mod weight_changes;
 
 pub use cursor::{Place, Position, StepSize};
 pub use debugger::{Debugger, MoveStart, StepOutcome};

@@ -222,6 +222,8 @@ pub enum AnalysisCommand {
     },
     /// Applies the fix with this zero-based index from the latest analysis.
     TryFix(usize),
+    /// Runs the last cycle of a pod again on a new branch, after this edit of the scheduler.
+    TryOnCycle(NamespacedName, Edit),
     /// Starts a what-if query or an audit.
     WhatIf(WhatIfRequest),
     /// Applies the edits of the what-if query in a new branch.

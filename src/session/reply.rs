@@ -40,6 +40,8 @@ pub enum Reply {
     TimeAdvanced { by: Duration, is_interrupted: bool },
     Edited { outcome: EditOutcome, new_branch: Option<usize> },
     EditedOnBranch { outcome: EditOutcome, branch: usize, retried: Option<(NamespacedName, RetryResult)> },
+    EditedForLater(Box<Self>),
+    Reran { outcome: EditOutcome, branch: usize, pod: NamespacedName, nodes: [Option<Str>; 2] },
     Undone { change: Str, n_cycles: usize, kept_in: usize },
     Redone { change: Str, branch: usize },
     Repeated { changes: Vec<Str>, then: Box<Self> },
@@ -184,6 +186,12 @@ impl fmt::Display for Reply {
                     .iter()
                     .try_for_each(|(pod, result)| write!(f, "{}; ", retry_text(&pod.name, result)))?;
                 write!(f, "branch {branch} (:compare): {outcome}")
+            }
+            Self::EditedForLater(reply) => {
+                write!(f, "{reply}; this applies to later cycles (after :explain POD, it repeats that pod's)")
+            }
+            Self::Reran { outcome, branch, pod, nodes } => {
+                write!(f, "{}; branch {branch} (:compare): {outcome}", rerun_text(&pod.name, nodes))
             }
             Self::Undone { change, n_cycles, kept_in } => {
                 write!(f, "undone: {change}")?;
@@ -391,6 +399,16 @@ fn pod_list(pods: &[NamespacedName]) -> String {
     match pods {
         [pod] => pod.to_string(),
         pods => counted(pods.len(), "pod"),
+    }
+}
+
+fn rerun_text(pod: &str, nodes: &[Option<Str>; 2]) -> String {
+    match nodes {
+        [Some(before), Some(after)] if before == after => format!("{pod} still goes to {after}"),
+        [Some(before), Some(after)] => format!("{pod} now goes to {after}, not to {before}"),
+        [Some(before), None] => format!("{pod} now gets no node, and went to {before}"),
+        [None, Some(after)] => format!("{pod} now goes to {after}, and got no node before"),
+        [None, None] => format!("{pod} still gets no node"),
     }
 }
 

@@ -195,6 +195,7 @@ actions! {
     GoToCycle "goto" [Global] "Go to the scheduling cycle of the selected Event, or to the last one of the selected pod";
     Explain "explain" [Global] "Explain why the selected pod fits or does not fit each node";
     Fix "fix" [Global] "Find fixes for the selected pod, each verified by simulation";
+    Weights "weight" [Global] "List the smallest changes of weight that select another node for the pod, and try them";
     Edit "edit" [Global Overlay] "Edit the selected object in $EDITOR, and retry on a new branch";
     Describe "describe" [Global] "Describe the selected item";
     Yaml "yaml" [Global] "Show the selected object as YAML";

@@ -200,7 +200,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
         => controllers::controllers;
     "fault" "[bind fail | down NODE | clear | ...]" [Fault] if Sandbox "Inject a fault, or list the faults"
         => fault::fault;
-    "weight" of "set" "[PLUGIN] N" [ScorePlugin Weight] if Sandbox "Change the weight of a Score plugin" => edit::weight;
+    "weight" of "set" "[[PLUGIN] N]" [ScorePlugin Weight] if Sandbox "Change the weight of a Score plugin, or list those that move the pod" => edit::weight;
     "rule" "[POINT NAME CEL | delete NAME]" [RulePoint Rule] if Sandbox
         "Add a plugin written in CEL, or list the rules" => rule::rule;
     "config" of "set" "FILE" [File] if Sandbox "Restart the scheduler with another configuration"

@@ -110,7 +110,8 @@ const OFFERS: &[Offer] = &[
     offer("rollout restart", "restart", NOT_IN_FOOTER, |it| {
         it.can_change_workload([Deployment, StatefulSet, DaemonSet])
     }),
-    offer("weight", "change a weight", NOT_IN_FOOTER, |it| it.can_change() && it.has_weight()),
+    offer("weight", "weights", 12, |it| it.can_control() && it.has_node_by_score()),
+    offer("set weight", "N", NOT_IN_FOOTER, |it| it.can_change() && it.has_weight()),
     offer("break here", "break on it", NOT_IN_FOOTER, |it| it.can_control() && it.can_break()),
     offer("copy", "copy the name", NOT_IN_FOOTER, |it| it.is_object() || it.has_node() || it.has_pod()),
     offer("delete", "delete", NOT_IN_FOOTER, |it| {
@@ -146,6 +147,19 @@ impl Selection<'_> {
     fn can_change_workload(&self, kinds: [WorkloadKind; 3]) -> bool {
         let is_of_kind = matches!(self.subject, Some(Subject::Workload(kind, _)) if kinds.contains(kind));
         is_of_kind && self.can_control() && self.view.controllers.is_some()
+    }
+
+    /// Returns whether scores have selected the node of the pod, as far as the console can tell without its cycle.
+    fn has_node_by_score(&self) -> bool {
+        match &self.view.scheduler.cycle {
+            Some(trace) if self.is_pod_of_shown_cycle() => {
+                trace.score.is_some() && trace.selected_node().is_some()
+            }
+            _ => self
+                .pod
+                .and_then(|pod| self.view.scheduler.pods.get(pod))
+                .is_some_and(|pod| pod.is_assigned() && !pod.is_static()),
+        }
     }
 
     fn has_weight(&self) -> bool {

@@ -46,6 +46,7 @@ use crate::overlays::help::Help;
 use crate::overlays::message::Message;
 use crate::overlays::palette::Palette;
 use crate::overlays::plan_prompt::{self, PlanPrompt};
+use crate::overlays::weights::WeightsOverlay;
 use crate::overlays::{Contents, Overlay, OverlayCx, OverlayOutcome};
 use crate::panes::inspector::InspectorPane;
 use crate::panes::matrix::MatrixOrMap;
@@ -546,6 +547,7 @@ impl Shell {
             (None, Some(c)) if is_text_input => {
                 self.insert_text(c.encode_utf8(&mut [0; 4]));
             }
+            (None, Some(digit @ '1'..='9')) if self.has_overlay() => self.insert_text(&digit.to_string()),
             (None, Some(initial @ 'A'..='Z')) if self.overlays.is_empty() => self.sort_by_initial(initial),
             _ => {}
         }
@@ -931,6 +933,10 @@ impl Shell {
             }
             OverlayOutcome::SendCommand(command) => self.send(command),
             OverlayOutcome::ShowCycle(command) => self.go_to_cycle(command),
+            OverlayOutcome::RunCycle(command) => {
+                self.overlays.close();
+                self.go_to_cycle(command);
+            }
             OverlayOutcome::Copy(text, notice) => self.copy(text, notice),
             OverlayOutcome::ShowContents => {
                 if let Some(contents) = self.overlay_contents() {
@@ -989,7 +995,14 @@ impl Shell {
 
         match command {
             ParsedCommand::Action(action) => self.dispatch(action),
+            // The session runs the explained cycle again, which outdates the explanation.
+            ParsedCommand::Session(command @ SessionCommand::Edit(Edit::Weight { .. } | Edit::Rule(_)))
+                if self.explains_cycle() =>
+            {
+                self.go_to_cycle(command);
+            }
             ParsedCommand::Session(command) => self.send(command),
+            ParsedCommand::Weights(pod) => self.list_weights(pod),
             ParsedCommand::StepPod(pod, step) => self.step_pod(pod, step),
             ParsedCommand::Confirm { prompt, detail, command } => {
                 self.overlays.open(Confirm::new(prompt, detail, command));
@@ -1167,6 +1180,21 @@ impl Shell {
         };
         self.open_details(subject);
         self.send_to_pane(PaneId::Details, action);
+    }
+
+    /// Returns whether the focus is on the explanation of a bound pod.
+    fn explains_cycle(&self) -> bool {
+        let view = &self.model.view;
+        let subject = self.target().and_then(|subject| subject.in_history(view));
+        view.explained.as_ref().is_some_and(|it| it.cycle.is_some() && Some(&it.subject) == subject.as_ref())
+    }
+
+    fn list_weights(&mut self, pod: NamespacedName) {
+        let is_shown = self.model.view.scheduler.cycle.as_ref().is_some_and(|trace| trace.pod_key() == pod);
+        if !is_shown {
+            self.open_details(Subject::Evaluation(pod.clone(), None));
+        }
+        self.overlays.open(WeightsOverlay::new(pod));
     }
 
     fn add_note(&mut self, text: String) {

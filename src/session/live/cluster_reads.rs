@@ -39,7 +39,7 @@ enum Purpose {
 
 impl Purpose {
     const fn of(command: &SessionCommand) -> Option<Self> {
-        use AnalysisCommand::{ApplyWhatIf, Capacity, Explain, Fix, TryFix, WhatIf};
+        use AnalysisCommand::{ApplyWhatIf, Capacity, Explain, Fix, TryFix, TryOnCycle, WhatIf};
         match command {
             SessionCommand::Analyze(Fix(_) | Capacity { .. } | WhatIf(_)) => Some(Self::Question),
             SessionCommand::Record(RecordCommand::Save(request))
@@ -51,7 +51,9 @@ impl Purpose {
             | SessionCommand::Editor(EditorCommand::Open(..)) => Some(Self::Fork),
             SessionCommand::Analyze(TryFix(_) | ApplyWhatIf)
             | SessionCommand::Editor(EditorCommand::Apply { .. }) => Some(Self::FollowUp),
-            SessionCommand::StepPod(..) | SessionCommand::Analyze(Explain(_)) => Some(Self::Step),
+            SessionCommand::StepPod(..) | SessionCommand::Analyze(Explain(_) | TryOnCycle(..)) => {
+                Some(Self::Step)
+            }
             _ => None,
         }
     }

@@ -7,6 +7,7 @@ pub(crate) mod explained;
 mod navigation;
 mod past_decision;
 mod playback;
+mod rerun;
 mod retry;
 pub(crate) mod what_if;
 
@@ -16,7 +17,7 @@ use std::time::Instant;
 
 use tracing::field::Empty;
 
-use schedscope_api::{Duration, Str};
+use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_apiserver::publish::{Publisher, Ticket};
 use schedscope_apiserver::watch_cache::WatchCache;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
@@ -38,6 +39,7 @@ use self::analyses::Analyses;
 use self::client_writes::ClientWrites;
 use self::explained::{Explained, HistorySubject};
 use self::playback::Playback;
+use self::rerun::{Motion, Reruns};
 use self::what_if::WhatIf;
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
@@ -85,6 +87,7 @@ pub struct SandboxBackend {
     pub(crate) explained: Option<Arc<Explained>>,
     /// Whether views have the cycle of `explained`.
     shows_explained_cycle: bool,
+    reruns: Reruns,
     what_if: WhatIf,
     job: JobHandle,
     latencies: Option<Arc<Latencies>>,
@@ -136,6 +139,7 @@ impl SandboxBackend {
             analyses: Analyses::default(),
             explained: None,
             shows_explained_cycle: false,
+            reruns: Reruns::default(),
             what_if: WhatIf::default(),
             job: JobHandle::default(),
             latencies: None,
@@ -365,10 +369,10 @@ impl SandboxBackend {
                 }
                 result
             }
-            SessionCommand::Edit(edit) => self.edit(edit),
+            SessionCommand::Edit(edit) => self.edit_or_rerun(edit),
             SessionCommand::Editor(command) => {
                 self.playback.pause();
-                Ok(retry::execute(&mut self.debugger, command))
+                Ok(retry::execute(&mut self.debugger, &mut self.playback, &self.reruns, command))
             }
             SessionCommand::Debug(command) => self.debug(command),
             SessionCommand::Record(command) => self.record(command),
@@ -378,6 +382,20 @@ impl SandboxBackend {
             // The session handle executes these.
             SessionCommand::CancelJob(_) | SessionCommand::Quit => Err(CommandError::Unsupported),
         }
+    }
+
+    /// Applies an edit, to the cycle that is shown if it changes the scheduler.
+    fn edit_or_rerun(&mut self, edit: Edit) -> Result<Reply, CommandError> {
+        if self.playback.is_running() {
+            return self.edit(edit);
+        }
+        if let Some(pod) = self.reruns.pod_for(&edit, &self.debugger) {
+            return rerun::run(&mut self.debugger, &mut self.playback, pod, edit);
+        }
+
+        let is_for_later = self.reruns.leaves_outdated_cycle(&edit, &self.debugger);
+        let reply = self.edit(edit)?;
+        Ok(if is_for_later { Reply::EditedForLater(Box::new(reply)) } else { reply })
     }
 
     fn edit(&mut self, edit: Edit) -> Result<Reply, CommandError> {
@@ -534,6 +552,9 @@ impl SandboxBackend {
                 return self.analyses.capacity(&self.debugger, &subject, may_preempt, &self.job);
             }
             AnalysisCommand::TryFix(index) => return self.try_fix(index),
+            AnalysisCommand::TryOnCycle(pod, edit) => {
+                return rerun::run(&mut self.debugger, &mut self.playback, pod, edit);
+            }
             AnalysisCommand::ApplyWhatIf => {
                 return self.what_if.apply(&mut self.debugger, &mut self.playback);
             }
@@ -561,6 +582,11 @@ impl SandboxBackend {
         self.shows_explained_cycle = true;
         self.explained = Some(Arc::new(explained));
         failure.map_or(Ok(()), Err)
+    }
+
+    fn pod_of_explained_cycle(&self) -> Option<NamespacedName> {
+        let cycle = self.explained.as_ref()?.cycle.as_ref()?;
+        self.shows_explained_cycle.then(|| cycle.trace.pod_key())
     }
 
     /// Applies a fix on a new branch and runs until the pods of its workload are bound.
@@ -644,7 +670,9 @@ impl Backend for SandboxBackend {
         let from = self.debugger.place().position;
         let n_changes = self.debugger.n_changes();
         let was_unforked = self.debugger.is_unforked_replay();
+        let motion = Motion::of(&command);
         let mut result = self.dispatch(command);
+        self.reruns.observe(motion, self.pod_of_explained_cycle());
         // A preset starts with no changes.
         self.count_unsaved(0, self.debugger.n_changes().saturating_sub(n_changes));
 
@@ -794,7 +822,9 @@ fn job_label(command: &SessionCommand) -> Option<String> {
             format!("computing the capacity for {subject}")
         }
         SessionCommand::StepPod(pod, _)
-        | SessionCommand::Analyze(AnalysisCommand::OpenComparedCycle(pod, _)) => {
+        | SessionCommand::Analyze(
+            AnalysisCommand::OpenComparedCycle(pod, _) | AnalysisCommand::TryOnCycle(pod, _),
+        ) => {
             format!("opening the cycle of {pod}")
         }
         SessionCommand::Analyze(AnalysisCommand::Explain(_)) => "searching the history".to_owned(),

@@ -7,19 +7,38 @@ use schedscope_debugger::{CannotStep, Debugger, Operation, OperationResult, Step
 use schedscope_sandbox::edit::{Edit, EditOutcome, EditTarget};
 use schedscope_scheduler::Scheduler;
 
+use super::playback::Playback;
+use super::rerun::{self, Reruns};
 use crate::editor::EditorCommand;
 use crate::error::CommandError;
 use crate::reply::{Reply, RetryResult};
 
 /// Executes a command and responds to it. Returns the notice of a successful edit.
-pub(super) fn execute(debugger: &mut Debugger, command: EditorCommand) -> Reply {
+pub(super) fn execute(
+    debugger: &mut Debugger,
+    playback: &mut Playback,
+    reruns: &Reruns,
+    command: EditorCommand,
+) -> Reply {
     match command {
         EditorCommand::Open(target, responder) => {
             responder.respond(debugger.target().to_sandbox().editable_manifest(&target).map_err(Into::into));
             Reply::Done
         }
         EditorCommand::Apply { target, text, selected, responder } => {
-            let (reply, response) = match apply(debugger, target, text, selected) {
+            let edit = Edit::Replace { target: target.clone(), text };
+            let pods = &debugger.target().scheduler().objects().pods;
+            let is_pending =
+                selected.as_ref().and_then(|key| pods.get(key)).is_some_and(|pod| !pod.is_assigned());
+
+            // A Pending pod is retried in the present, which keeps the cycles since its last one.
+            let result = match reruns.pod_for(&edit, debugger) {
+                Some(pod) if !is_pending => {
+                    rerun::run(debugger, playback, pod.clone(), edit).map(|reply| (reply, Some(pod)))
+                }
+                _ => apply(debugger, &target, edit, selected),
+            };
+            let (reply, response) = match result {
                 Ok((reply, pod)) => (reply, Ok(pod)),
                 Err(error) => (Reply::Done, Err(error)),
             };
@@ -31,13 +50,12 @@ pub(super) fn execute(debugger: &mut Debugger, command: EditorCommand) -> Reply 
 
 fn apply(
     debugger: &mut Debugger,
-    target: EditTarget,
-    text: String,
+    target: &EditTarget,
+    edit: Edit,
     selected: Option<NamespacedName>,
 ) -> Result<(Reply, Option<NamespacedName>), CommandError> {
     let mut dry_run = debugger.target().to_sandbox();
-    let candidates = Candidates::new(dry_run.scheduler(), &target, selected);
-    let edit = Edit::Replace { target, text };
+    let candidates = Candidates::new(dry_run.scheduler(), target, selected);
     let mut outcome = dry_run.edit(&edit)?;
     if outcome == EditOutcome::Unchanged {
         return Ok((Reply::Edited { outcome, new_branch: None }, None));

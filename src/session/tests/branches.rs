@@ -1,11 +1,14 @@
 //! Tests for comparing branches, and for branches that start with a change of weights or configuration.
 
+use schedscope_api::Duration;
 use schedscope_debugger::comparison::Sides;
 use schedscope_debugger::search::SeekTo;
 use schedscope_recording::comparison::{DifferenceCause, NodeResult};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{AnalysisCommand, BackTo, Backend, NavigateCommand, NoticeLevel, SandboxBackend};
+use schedscope_session::{
+    Advance, AnalysisCommand, BackTo, Backend, NavigateCommand, NoticeLevel, RunCommand, SandboxBackend,
+};
 
 use crate::helpers::{assert_notice_starts_with, digest, notice, step_cycles};
 
@@ -137,6 +140,8 @@ fn new_configuration_restarts_the_scheduler_on_a_new_branch() {
 fn restart_loses_only_in_memory_queue_state() {
     let mut session = session();
     step_cycles(&mut session, 12);
+    // Just after a cycle, the restart would run that cycle again.
+    session.command(RunCommand::Advance(Advance::By(Duration::from_millis(1))));
     let bound = session.target().scheduler().counts().bound;
     session.command(Edit::Configure { source: "x".to_owned(), text: MOST_ALLOCATED.to_owned() });
     let view = session.target().scheduler().view();

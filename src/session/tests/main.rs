@@ -9,6 +9,7 @@ mod faults;
 mod helpers;
 mod jobs;
 mod pod_groups;
+mod rerun;
 mod rewind;
 mod rule_statuses;
 mod rules;

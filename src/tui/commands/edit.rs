@@ -42,6 +42,10 @@ pub(super) fn create(call: &Invocation<'_>) -> ParseResult {
 
 pub(super) fn weight(call: &Invocation<'_>) -> ParseResult {
     let (plugin, weight) = match (call.args, call.selected) {
+        ([], _) => {
+            let of_cycle = || call.view.scheduler.cycle.as_ref().map(|trace| trace.pod_key());
+            return call.pod.cloned().or_else(of_cycle).map(ParsedCommand::Weights).ok_or(call.usage());
+        }
         ([plugin, weight], _) => (*plugin, *weight),
         ([both], _) if let Some(pair) = both.split_once('=') => pair,
         ([weight], Some(Subject::Plugin { plugin, .. } | Subject::Cell { plugin, .. })) => {

@@ -45,6 +45,8 @@ pub enum ParsedCommand {
     Login,
     /// Take a step in the cycle of this pod, and show it.
     StepPod(NamespacedName, StepSize),
+    /// Lists the weights with which the cycle of this pod selects another node.
+    Weights(NamespacedName),
     /// Opens the user's editor.
     Edit(EditTarget),
     /// Groups the nodes of the map.

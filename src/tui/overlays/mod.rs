@@ -44,6 +44,7 @@ pub mod lesson;
 pub mod message;
 pub mod palette;
 pub mod plan_prompt;
+pub mod weights;
 pub mod what_if;
 
 /// The context passed to an overlay.
@@ -137,6 +138,8 @@ pub enum OverlayOutcome {
     SendCommand(SessionCommand),
     /// Like `SendCommand`, and show the cycle that the command goes to.
     ShowCycle(SessionCommand),
+    /// Like `Session`, and show the cycle that the command runs.
+    RunCycle(SessionCommand),
     /// Set or clear the focused pane's filter and keep the overlay open.
     Filter(Option<String>),
     /// Forward an action to the focused pane and keep the overlay open.

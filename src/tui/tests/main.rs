@@ -6,6 +6,7 @@ mod answers;
 mod calls;
 mod console;
 mod driver;
+mod experiments;
 mod explanations;
 mod faults;
 mod fixture;

@@ -50,7 +50,7 @@ fn offers(console: &mut Console) -> Vec<String> {
         [":rollout", ..] => ":rollout_restart".to_owned(),
         [":taint", ..] => ":taint_team=a:NoSchedule".to_owned(),
         [":label", ..] => ":label_team=a".to_owned(),
-        [":weight", ..] => ":weight_7".to_owned(),
+        [":set", "weight", ..] => ":weight_7".to_owned(),
         ref words => words[0].to_owned(),
     };
     rows.iter().flat_map(|row| row.trim().split("  ")).map(command).collect()

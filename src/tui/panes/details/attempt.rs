@@ -5,12 +5,15 @@ use schedscope_analysis::traces::{FilterSummary, NodeOutcome, PluginRejections, 
 use schedscope_analysis::wording;
 use schedscope_api::Str;
 use schedscope_api::time::human_duration;
+use schedscope_debugger::weight_changes::WeightChange;
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::framework::runtime::PluginVerdict;
 use schedscope_scheduler::trace::{CycleTrace, Phase, PhaseResult, WaitsFor};
 
 use super::page::Page;
 use super::{blocked_pods, cycle_state, devices, preemption};
+use crate::action::Action;
+use crate::overlays::weights;
 use crate::panes::cycle::rows::RowResult;
 use crate::panes::sign::Sign;
 use crate::panes::{CellKind, Cx, predicted};
@@ -319,6 +322,21 @@ pub(super) fn margins(page: &mut Page, trace: &CycleTrace) {
     for (plugin, margin) in margins {
         page.title(vec![(format!("{margin:>+5} "), Role::Number), (plugin.to_owned(), Role::Text)]);
     }
+}
+
+/// Adds the smallest changes of weight with which a cycle selects another node.
+pub(super) fn weight_changes(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
+    const MAX_LISTED: usize = 3;
+    let changes = WeightChange::all_of(trace);
+    if changes.is_empty() {
+        return;
+    }
+
+    page.heading("weights that select another node");
+    for change in changes.iter().take(MAX_LISTED) {
+        page.text(weights::sentence(change), Role::Text);
+    }
+    page.text(format!("{} lists all, and tries them.", cx.key(Action::Weights)), Role::Muted);
 }
 
 /// Adds the status that each plugin returned in a phase.

@@ -8,8 +8,8 @@ use schedscope_api::NamespacedName;
 use schedscope_session::{Explained, HistorySubject};
 
 use super::evaluation::{open_key, staleness_notice};
-use super::input;
 use super::page::Page;
+use super::{attempt, input};
 use crate::action::Action;
 use crate::chrome::time_of_day;
 use crate::overlays::fixes::connection;
@@ -97,6 +97,12 @@ pub(super) fn report(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) {
         None => explained.notices.iter().for_each(|notice| page.text(format!("{notice}."), Role::Muted)),
     }
 
+    // The command line has no key to try them with, and plain mode prints its report.
+    if let Some(cycle) = &explained.cycle
+        && !cx.keymap.bindings().is_empty()
+    {
+        attempt::weight_changes(page, &cycle.trace, cx);
+    }
     if let Some(events) = &explained.events {
         page.heading("history");
         page.report(|out| {
