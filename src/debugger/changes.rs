@@ -5,9 +5,11 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use schedscope_api::Str;
 
+use crate::change_details::ChangeDetails;
 use crate::cursor::{Cursor, Place};
 use crate::history::{BranchId, History};
 use crate::marks::PlacedMark;
@@ -31,6 +33,36 @@ pub(crate) struct Change {
     pub end: usize,
     /// In the past tense, such as `cordoned node-1`.
     pub description: Str,
+    pub details: Arc<ChangeDetails>,
+}
+
+/// Whether a change is in effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ChangeState {
+    /// It is.
+    On,
+    /// The user has switched it off.
+    Off,
+    /// It fails with this message since another change was switched.
+    Failed(String),
+}
+
+/// A change of the current branch, for display.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChangeView {
+    /// Its place in the list, from 1.
+    pub number: usize,
+    /// In the past tense, such as `cordoned node-1`.
+    pub description: Str,
+    /// Whether it is in effect at the end of the branch.
+    pub state: ChangeState,
+    /// Whether it is part of a recording.
+    pub is_recorded: bool,
+    /// Whether it comes from a manifest, so that its description does not say what it changes.
+    pub is_from_text: bool,
+    /// Its diff and its commands.
+    pub details: Arc<ChangeDetails>,
+    pub(crate) position: usize,
 }
 
 impl Change {
@@ -45,7 +77,12 @@ impl Change {
         // The first group loads the cluster.
         let position = (history.first_of(branch).max(1)..placed.position).rev().take_while(is_part).last()?;
         let description = placed.mark.text.clone();
-        Some(Self { id: ChangeId { branch, position }, end: placed.position, description })
+        Some(Self {
+            id: ChangeId { branch, position },
+            end: placed.position,
+            description,
+            details: Arc::default(),
+        })
     }
 }
 
@@ -59,10 +96,9 @@ impl Experiment {
         self.0.first().map_or(0, |change| change.id.position)
     }
 
-    /// Returns whether the operation at a position is part of a change.
-    pub fn contains(&self, position: usize) -> bool {
-        let n_started = self.0.partition_point(|change| change.id.position <= position);
-        self.0[..n_started].last().is_some_and(|change| position < change.end)
+    /// Returns whether one of the changes starts at a position.
+    pub fn starts_at(&self, position: usize) -> bool {
+        self.0.binary_search_by_key(&position, |change| change.id.position).is_ok()
     }
 
     pub fn descriptions(&self) -> Vec<Str> {
@@ -110,10 +146,15 @@ impl Changes {
         }
     }
 
+    /// Returns the latest change before the current position.
+    pub fn latest_mut(&mut self, history: &History<Target>) -> Option<&mut Change> {
+        let id = self.before(history, history.branch(), history.position()).next()?.id;
+        self.by_id.get_mut(&id)
+    }
+
     /// Makes the operations since the latest change part of it.
     pub fn extend_last(&mut self, history: &History<Target>, description: Option<Str>) {
-        let last = self.before(history, history.branch(), history.position()).next().map(|change| change.id);
-        let Some(change) = last.and_then(|id| self.by_id.get_mut(&id)) else { return };
+        let Some(change) = self.latest_mut(history) else { return };
 
         change.end = history.position();
         if let Some(description) = description {

@@ -15,8 +15,8 @@ use crate::breakpoints::{
     BreakpointChange, BreakpointError, Breakpoints, Condition, DebugCommand, DebugView, SchedulerProgress,
     Stop,
 };
-use crate::changes::{Change, ChangeId, Changes};
-use crate::comparison::baseline::ManualMoves;
+use crate::change_details::{ChangeDetails, Observation};
+use crate::changes::{Change, ChangeId, ChangeView, Changes};
 use crate::comparison::{self, BranchComparison, ComparedCycles};
 use crate::cursor::{Cursor, Place, Position, StepSize};
 use crate::history::{BranchId, History, HistoryLimits, StoredOperation};
@@ -27,7 +27,9 @@ use crate::pod_step::{self, CannotStep, Readiness};
 use crate::position_spec::PositionSpec;
 use crate::recorded::scan::{ScanProgress, ScanResult};
 use crate::recorded::{Ending, RecordedSession};
+use crate::script::{self, Request, UnstoredRequests};
 use crate::search::{self, SearchQuery, SeekResult, SeekTo};
+use crate::switch::{self, SwitchError, Switched};
 use crate::target::Target;
 use crate::timeline::{Timeline, TimelineCache};
 use crate::tour::Tour;
@@ -70,7 +72,7 @@ pub struct Debugger {
     furthest: Option<Position>,
     marks: Marks,
     changes: Changes,
-    manual: ManualMoves,
+    unstored: UnstoredRequests,
     tour: Tour,
     timeline: TimelineCache,
     last_search: Option<SearchQuery>,
@@ -133,7 +135,7 @@ impl Debugger {
             furthest: None,
             marks: Marks::default(),
             changes: Changes::default(),
-            manual: ManualMoves::default(),
+            unstored: UnstoredRequests::default(),
             tour: Tour::default(),
             timeline,
             last_search: None,
@@ -301,7 +303,7 @@ impl Debugger {
     pub fn compare_with_baseline(&self) -> Option<(BranchComparison, ComparedCycles)> {
         let history = self.history();
         if let Some(experiment) = self.changes.experiment(history) {
-            return comparison::of_experiment(history, &experiment, &self.manual);
+            return comparison::of_experiment(history, &experiment, &self.script_from(experiment.start()));
         }
 
         let current = history.branch();
@@ -315,9 +317,9 @@ impl Debugger {
     /// baseline run without the user's changes may have a pod to schedule at that point.
     pub fn step_manually(&mut self, step: StepSize) -> StepOutcome {
         let outcome = self.step(step);
-        if outcome == StepOutcome::Idle && self.is_at_end_of_sandbox() && self.can_undo() {
+        if outcome == StepOutcome::Idle && self.is_at_end_of_sandbox() && self.n_changes() > 0 {
             let op = if step == StepSize::Cycle { Operation::StepCycle } else { Operation::StepPhase };
-            self.manual.push_idle_step(&self.cursor.history, op);
+            self.push_unstored(Request::Step(op));
         }
         outcome
     }
@@ -327,10 +329,22 @@ impl Debugger {
     pub fn advance_manually(&mut self, to: Time) -> bool {
         let from = self.history().position();
         let is_stopped = self.advance_to(to, |_| true);
-        if self.can_undo() {
-            self.manual.push_advance(&self.cursor.history, from);
+        if self.n_changes() > 0 {
+            self.push_manual_advance(from);
         }
         is_stopped
+    }
+
+    pub(crate) fn push_unstored(&mut self, request: Request) {
+        self.unstored.push(&self.cursor.history, request);
+    }
+
+    pub(crate) fn push_manual_advance(&mut self, from: usize) {
+        self.unstored.push_advance(&self.cursor.history, from);
+    }
+
+    pub(crate) fn script_from(&self, position: usize) -> Vec<Request> {
+        script::read(self.history(), &self.changes, &self.unstored, position)
     }
 
     /// Takes a step, and stops inside it if a breakpoint is hit.
@@ -405,6 +419,27 @@ impl Debugger {
 
     /// Applies an operation, ignoring breakpoints. Starts a new branch if it differs from the next stored one.
     pub fn apply(&mut self, op: Operation) -> OperationResult {
+        match self.prepare_for(&op) {
+            Some(result) => result,
+            None => self.cursor.history.apply(op),
+        }
+    }
+
+    /// Like [`Self::apply`], and also returns what an edit or a request has changed.
+    fn apply_observed(&mut self, op: &Operation) -> (OperationResult, ChangeDetails) {
+        if !matches!(op, Operation::Edit(_) | Operation::Request(_)) {
+            return (self.apply(op.clone()), ChangeDetails::default());
+        }
+
+        self.prepare_for(op);
+        let observation = self.sandbox().map(|sandbox| Observation::begin(op, sandbox));
+        let result = self.cursor.history.apply(op.clone());
+        let details = observation.zip(self.sandbox()).map(|(it, sandbox)| it.finish(op, sandbox));
+        (result, details.unwrap_or_default())
+    }
+
+    /// Makes the history's own target a sandbox at the current place. Returns a result if `op` was only that.
+    fn prepare_for(&mut self, op: &Operation) -> Option<OperationResult> {
         let Place { position, phases } = self.place();
         let marks_by_phase: Vec<Vec<PlacedMark>> =
             (1..=phases).map(|phases| self.marks.at(Place { position, phases }, self.history())).collect();
@@ -413,7 +448,7 @@ impl Debugger {
         if self.sandbox().is_none() {
             let result = self.cursor.fork_recording();
             if matches!(op, Operation::Fork(_)) && !self.is_mid_cycle() {
-                return result;
+                return Some(result);
             }
         }
 
@@ -424,7 +459,7 @@ impl Debugger {
                 self.mark(mark.kind, &mark.text, mark.view);
             }
         }
-        self.cursor.history.apply(op)
+        None
     }
 
     /// Applies a user's edit or a client's request. If it succeeds, it is a change, which can be undone.
@@ -439,7 +474,7 @@ impl Debugger {
             self.cursor.history.begin_branch();
         }
 
-        let result = self.apply(op.clone());
+        let (result, details) = self.apply_observed(op);
         let description = match (op, &result) {
             (Operation::Edit(edit), OperationResult::Edited(Ok(outcome))) => edit.recorded_text(outcome),
             (Operation::Request(request), OperationResult::Responded(Ok(_))) => request.text(),
@@ -457,8 +492,58 @@ impl Debugger {
             _ => None,
         };
 
-        self.changes.push(Change { id, end, description: description.into() }, baseline, history);
+        let change = Change { id, end, description: description.into(), details: Arc::new(details) };
+        self.changes.push(change, baseline, history);
         result
+    }
+
+    /// Applies a further edit or request of the latest change, whose diff and commands then include it.
+    pub fn continue_change(&mut self, op: &Operation) -> OperationResult {
+        let (result, later) = self.apply_observed(op);
+        if let Some(details) = self.latest_change_mut() {
+            details.append(later);
+        }
+        result
+    }
+
+    /// Returns the details of the latest change in effect.
+    pub fn latest_change(&self) -> Option<&ChangeDetails> {
+        self.changes_in_effect().next().map(|change| &*change.details)
+    }
+
+    /// Like [`Self::latest_change`], to add a verdict.
+    pub fn latest_change_mut(&mut self) -> Option<&mut ChangeDetails> {
+        self.changes.latest_mut(&self.cursor.history).map(|change| Arc::make_mut(&mut change.details))
+    }
+
+    /// Returns the changes of the current branch in order, including those that are switched off or now fail.
+    pub fn change_views(&self) -> Arc<[ChangeView]> {
+        script::list(self.history(), &self.changes, &self.unstored).into()
+    }
+
+    /// Switches the change with a number of [`Self::change_views`] off or on, and repeats on a new branch all that the
+    /// user has requested since. Ignores breakpoints.
+    ///
+    /// # Errors
+    /// Returns an error if the change cannot be switched, or the job is canceled. The position is unchanged in that case.
+    pub fn switch_change(&mut self, number: usize, is_on: bool) -> Result<Switched, SwitchError> {
+        let n_made = self.changes.n_made;
+        let result = switch::run(self, number, is_on);
+        // The repeated changes are not new ones.
+        self.changes.n_made = n_made + usize::from(result.is_ok());
+        result
+    }
+
+    /// Starts a branch on which a script is played from a position. Returns `None` if the job is canceled.
+    pub(crate) fn begin_played_branch(&mut self, position: usize, name: Str) -> Option<()> {
+        let branch = self.begin_named_branch(self.history().branch(), position, name)?;
+        self.stop = None;
+        self.unstored.begin_playing(branch);
+        Some(())
+    }
+
+    pub(crate) fn return_to_bookmark(&mut self, Bookmark(branch, place): Bookmark) {
+        self.return_to(branch, place);
     }
 
     /// Makes the operations since the latest change part of it, so that they are undone together. `description` replaces

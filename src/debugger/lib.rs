@@ -29,6 +29,7 @@
 pub mod branches;
 pub mod breakpoints;
 pub mod calls;
+pub mod change_details;
 pub mod changes;
 pub mod comparison;
 mod cursor;
@@ -47,7 +48,9 @@ pub mod recorded;
 pub mod related;
 mod replay;
 pub mod save;
+mod script;
 pub mod search;
+pub mod switch;
 mod target;
 pub mod timeline;
 mod tour;
@@ -55,7 +58,7 @@ pub mod watch_log;
 pub mod weight_changes;
 
 pub use cursor::{Place, Position, StepSize};
-pub use debugger::{Debugger, MoveStart, StepOutcome};
+pub use debugger::{Bookmark, Debugger, MoveStart, StepOutcome};
 pub use history::Machine;
 pub use operation::{Operation, OperationResult, OperationSummary};
 pub use pod_step::{CannotStep, Readiness, readiness};

@@ -61,6 +61,11 @@ impl<'a> Workloads<'a> {
         self.store.iter().map(WorkloadRef::from)
     }
 
+    /// Returns the workload with this kind, namespace and name.
+    pub fn get(self, kind: WorkloadKind, key: &NamespacedName) -> Option<WorkloadRef<'a>> {
+        self.store.get(&(kind, key.clone())).map(WorkloadRef::from)
+    }
+
     /// Returns the workloads that users see, without the old, empty ReplicaSets of Deployments.
     pub fn listed(self) -> impl Iterator<Item = WorkloadRef<'a>> {
         status::listed(self.store, self.api).map(WorkloadRef::from)

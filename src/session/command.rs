@@ -147,6 +147,13 @@ pub enum NavigateCommand {
     Undo,
     /// Returns to where the latest undo was made.
     Redo,
+    /// Switches one change off or on, and repeats the rest on a new branch.
+    SwitchChange {
+        /// Its number in the list of the current branch.
+        number: usize,
+        /// Whether it is to be in effect.
+        is_on: bool,
+    },
     /// Seeks to the end of the history.
     ToEnd,
     /// Seeks to the end of a branch.

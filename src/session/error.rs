@@ -9,6 +9,7 @@ use schedscope_cluster::read_only::ReadOnly;
 use schedscope_cluster::write_gate::WriteDenied;
 use schedscope_debugger::CannotStep;
 use schedscope_debugger::breakpoints::BreakpointError;
+use schedscope_debugger::switch::SwitchError;
 use schedscope_recording::recorder::RecorderError;
 use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::edit::parse::{EditParseError, ReadFileError};
@@ -41,6 +42,8 @@ pub enum CommandError {
     NothingToCompare,
     #[error("that side of the comparison has no cycle for {0}")]
     NoComparedCycle(NamespacedName),
+    #[error(transparent)]
+    Switch(#[from] SwitchError),
     #[error("nothing to undo: no change was made before this position")]
     NothingToUndo,
     #[error("nothing to redo; :branch lists the branches, which keep undone changes")]
@@ -152,6 +155,7 @@ impl CommandError {
             | Self::CannotStep(_)
             | Self::NothingToCompare
             | Self::NothingToUndo
+            | Self::Switch(_)
             | Self::NothingToRedo
             | Self::LiveUndo
             | Self::NoSearch

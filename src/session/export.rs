@@ -5,6 +5,7 @@ use std::fmt;
 use std::io::Write;
 use std::sync::Arc;
 
+use schedscope_debugger::changes::ChangeView;
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::framework::runtime::Registry;
@@ -16,6 +17,8 @@ pub struct ExportSource<'a> {
     pub recorded: &'a RecordedSession,
     /// The branch of that recording that the console shows.
     pub branch: usize,
+    /// The changes of that branch with their diffs and commands, which a recording lacks. None if it is redacted.
+    pub changes: &'a [ChangeView],
     /// The plugins with which it can be replayed.
     pub registry: &'a Registry,
     /// Receives the progress.

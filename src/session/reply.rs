@@ -12,10 +12,12 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_cluster::control::DisarmReason;
 use schedscope_debugger::breakpoints::{BreakpointChange, Condition, Stop};
+use schedscope_debugger::change_details::ChangeVerdict;
 use schedscope_debugger::changes::summarize;
 use schedscope_debugger::marks::{MarkGroup, PlacedMark};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
+use schedscope_debugger::switch::{RepeatFailure, Switched};
 use schedscope_debugger::{CannotStep, Operation};
 use schedscope_reconstruction::ProfileChoice;
 use schedscope_recording::input_group::InputGroupKind;
@@ -41,6 +43,8 @@ pub enum Reply {
     Edited { outcome: EditOutcome, new_branch: Option<usize> },
     EditedOnBranch { outcome: EditOutcome, branch: usize, retried: Option<(NamespacedName, RetryResult)> },
     EditedForLater(Box<Self>),
+    Judged(Box<Self>, ChangeVerdict),
+    Switched { number: usize, is_on: bool, branch: usize, switched: Switched },
     Reran { outcome: EditOutcome, branch: usize, pod: NamespacedName, nodes: [Option<Str>; 2] },
     Undone { change: Str, n_cycles: usize, kept_in: usize },
     Redone { change: Str, branch: usize },
@@ -126,6 +130,9 @@ impl Reply {
         Some(match self {
             Self::Done => return None,
             Self::Repeated { then, .. } | Self::FirstFork(then) => then.level().unwrap_or(NoticeLevel::Info),
+            Self::Judged(_, ChangeVerdict { is_positive: false, .. }) => NoticeLevel::Warning,
+            Self::Judged(reply, _) => return reply.level(),
+            Self::Switched { switched, .. } if !switched.failures.is_empty() => NoticeLevel::Warning,
             Self::PassingMarks(marks) | Self::AtMarks(MarkGroup { marks, .. })
                 if marks.iter().any(|mark| mark.is_gap) =>
             {
@@ -189,6 +196,24 @@ impl fmt::Display for Reply {
             }
             Self::EditedForLater(reply) => {
                 write!(f, "{reply}; this applies to later cycles (after :explain POD, it repeats that pod's)")
+            }
+            Self::Judged(reply, verdict) => write!(f, "{reply}. In the end: {}", verdict.summary),
+            Self::Switched { number, is_on, branch, switched: Switched { change, failures } } => {
+                let (state, reverse) = if *is_on { ("on", "undo") } else { ("off", "redo") };
+                write!(
+                    f,
+                    "change {number} is {state} (:{reverse} {number}): {change}; the rest ran again on branch {branch}"
+                )?;
+                match failures.first() {
+                    Some(RepeatFailure::Change(change, error)) => {
+                        write!(f, "; \"{change}\" now fails: {error}")?
+                    }
+                    Some(RepeatFailure::Cycle(pod, reason)) => {
+                        write!(f, "; the step of {pod} now fails: {reason}")?
+                    }
+                    None => {}
+                }
+                if failures.len() > 1 { write!(f, "; so do {} more", failures.len() - 1) } else { Ok(()) }
             }
             Self::Reran { outcome, branch, pod, nodes } => {
                 write!(f, "{}; branch {branch} (:compare): {outcome}", rerun_text(&pod.name, nodes))

@@ -188,7 +188,9 @@ impl Save<'_> {
             None => (self.in_memory(debugger)?, 0),
         };
         let registry = debugger.target().scheduler().registry();
-        let source = ExportSource { recorded: &recorded, branch, registry, job: self.job };
+        let mut changes = debugger.change_views().to_vec();
+        changes.retain(|change| !change.is_recorded && !self.format.is_redacted);
+        let source = ExportSource { recorded: &recorded, branch, changes: &changes, registry, job: self.job };
 
         self.write(|output| {
             output

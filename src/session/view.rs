@@ -15,6 +15,7 @@ use schedscope_cluster::view::LiveView;
 use schedscope_debugger::Position;
 use schedscope_debugger::branches::BranchView;
 use schedscope_debugger::breakpoints::DebugView;
+use schedscope_debugger::changes::ChangeView;
 use schedscope_debugger::comparison::BranchComparison;
 use schedscope_debugger::inspect::Inspected;
 use schedscope_debugger::recorded::Ending;
@@ -79,6 +80,8 @@ pub struct SessionView {
     pub timeline: Arc<Timeline>,
     /// The branches in order of creation; empty while there is only one.
     pub branches: Arc<[BranchView]>,
+    /// The changes of the current branch, in order.
+    pub changes: Arc<[ChangeView]>,
     /// Breakpoints and watches.
     pub debug: Arc<DebugView>,
     /// The live cluster, if this is a live session.
@@ -153,6 +156,7 @@ impl SessionView {
             can_redo: false,
             timeline: Arc::default(),
             branches: Arc::default(),
+            changes: Arc::default(),
             debug: Arc::default(),
             live: None,
             fork_view: None,

@@ -154,7 +154,7 @@ actions! {
     Pick "cycle pick" [Stepper PlanPrompt] "Continue the paused cycle with the selected node, or take the selected pod next";
     BackCycle "back cycle" [Stepper] hint 7 "back" "Step back to the start of the current or last cycle";
     BackPhase "back phase" [Stepper] "Step back one phase";
-    Undo "undo" [Global] hint 4 "undo" "Undo the last change: revert to the moment before it";
+    Undo "undo" [Global] hint 4 "undo" "Undo the last change, or switch the selected one off or on";
     Redo "redo" [Global] hint 5 "redo" "Redo the change that was undone";
     Compare "compare" [Global] hint 3 "compare" "Show what your last changes did, against a baseline without them";
     ToggleRun "toggle-run" [Stepper] hint 5 "run" "Run or pause";
@@ -199,7 +199,7 @@ actions! {
     Edit "edit" [Global Overlay] "Edit the selected object in $EDITOR, and retry on a new branch";
     Describe "describe" [Global] "Describe the selected item";
     Yaml "yaml" [Global] "Show the selected object as YAML";
-    CopyName "copy" [Global] "Copy the name of the selected item";
+    CopyName "copy" [Global] "Copy the name of the selected item, or the command of a change";
     CopyText "pane copy" [Global] palette true "Copy the text of the focused pane";
     Delete "delete" [Global] "Delete the selected pod or node, after confirmation";
     ToggleCordon "toggle-cordon" [Global] "Cordon or uncordon the selected node, after confirmation";

@@ -173,9 +173,11 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "break" "[[once | after N] CONDITION | here | enable N | disable N | delete N]" []
         "Break on a condition, or list the breakpoints" => breakpoints::set;
     "watch" "VALUE|CONDITION" [] "Show a value as it changes, such as chosen" => breakpoints::watch;
-    "branch" "[N]" [Branch] if Branches "List or compare the branches, or go to one" => history::branch;
+    "branch" "[N]" [Branch] if Branches "List the branches and changes, or go to a branch" => history::branch;
     "compare" of "branch" "[A B]" [Branch Branch] "Show what your last changes did, or how two branches differ"
         => history::compare;
+    "undo" "[N]" [] "Undo the last change, or switch change N off and run the rest again" => |call| history::undo(call, false);
+    "redo" "[N]" [] "Redo the change that was undone, or switch change N on" => |call| history::undo(call, true);
     "mark" "NAME | --note TEXT" [] "Add a marker or a note at this position" => history::mark;
     "record" "[FILE|stop]" [File] "Start or stop recording, or save the past" => save::record;
     "save-last" of "record" "[FILE] [--redact]" [File] "Save the session with its branches and notes (.rec), or the cluster (.yaml)" => save::save_last;

@@ -44,6 +44,7 @@ use crate::lessons::{Course, ProgressStore};
 use crate::shell::ShellEffect;
 
 pub mod action;
+mod change_report;
 pub mod changes;
 pub mod chrome;
 pub mod commands;

@@ -118,6 +118,5 @@ pub(crate) fn replicas_by_node<'v>(pod: &Pod, view: &'v SessionView) -> BTreeMap
 pub(crate) fn pods_of(kind: WorkloadKind, key: &NamespacedName, view: &SessionView) -> Option<Vec<Arc<Pod>>> {
     let cluster = view.diagnoser.as_ref()?.cluster();
     let all = cluster.workloads();
-    let owner = all.iter().find(|it| it.workload.kind() == kind && it.workload.key() == *key);
-    owner.map(|owner| all.pods(owner.workload))
+    all.get(kind, key).map(|owner| all.pods(owner.workload))
 }

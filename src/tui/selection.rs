@@ -4,6 +4,7 @@ use schedscope_analysis::traces::locate_pod;
 use schedscope_api::NamespacedName;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::workloads::WorkloadKind::{DaemonSet, Deployment, ReplicaSet, StatefulSet};
+use schedscope_debugger::changes::{ChangeState, ChangeView};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::QueueRow;
 use schedscope_session::SessionView;
@@ -74,6 +75,14 @@ pub(crate) const NOT_IN_FOOTER: u8 = u8::MAX;
 
 /// The most specific offers come first. Of the rows with the same command, the first that applies is used.
 const OFFERS: &[Offer] = &[
+    offer("open", "diff", 2, |it| it.change().is_some() && it.pane != PaneId::Details),
+    offer("undo", "switch on", 1, |it| {
+        it.switchable().is_some_and(|change| change.state == ChangeState::Off)
+    }),
+    offer("undo", "switch off", 1, |it| it.switchable().is_some()),
+    offer("copy", "copy command", 3, |it| {
+        it.change().is_some_and(|change| !change.details.commands.is_empty())
+    }),
     offer("permit allow", "allow", 1, |it| it.can_control() && it.is_waiting()),
     offer("permit reject", "reject", 1, |it| it.can_control() && it.is_waiting()),
     offer("goto", "its cycle", 2, |it| it.has_cycle() && !matches!(it.subject, Some(Subject::Pod(_)))),
@@ -142,6 +151,16 @@ impl Selection<'_> {
 
     fn can_change(&self) -> bool {
         self.can_control() && !shows_live_cluster(self.view)
+    }
+
+    fn change(&self) -> Option<&ChangeView> {
+        self.subject?.change(self.view)
+    }
+
+    /// Returns the selected change, if it can be switched off and on.
+    pub(crate) fn switchable(&self) -> Option<&ChangeView> {
+        let change = self.change()?;
+        (self.can_control() && !change.is_recorded).then_some(change)
     }
 
     fn can_change_workload(&self, kinds: [WorkloadKind; 3]) -> bool {

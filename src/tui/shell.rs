@@ -19,6 +19,7 @@ use schedscope_analysis::traces::{PodLocation, locate_pod};
 use schedscope_api::summary::counted;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::StepSize;
+use schedscope_debugger::changes::{ChangeState, ChangeView};
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_recording::SavedView;
 use schedscope_sandbox::edit::{Edit, EditTarget};
@@ -47,7 +48,7 @@ use crate::overlays::message::Message;
 use crate::overlays::palette::Palette;
 use crate::overlays::plan_prompt::{self, PlanPrompt};
 use crate::overlays::weights::WeightsOverlay;
-use crate::overlays::{Contents, Overlay, OverlayCx, OverlayOutcome};
+use crate::overlays::{Contents, Overlay, OverlayCx, OverlayOutcome, fixes};
 use crate::panes::inspector::InspectorPane;
 use crate::panes::matrix::MatrixOrMap;
 use crate::panes::{Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -1087,11 +1088,26 @@ impl Shell {
                     self.send_to_pane(PaneId::Inspector, action);
                 }
             }
+            Action::Undo => {
+                let selection = self.workspace.selection(&self.model);
+                let command = selection.switchable().map_or(NavigateCommand::Undo, |change| {
+                    NavigateCommand::SwitchChange {
+                        number: change.number,
+                        is_on: change.state == ChangeState::Off,
+                    }
+                });
+                self.send(command);
+            }
             Action::Describe | Action::Yaml => self.show_selected_object(action),
             Action::AddPod => self.overlays.open(actions::add_pod_prompt(&self.model.view)),
             Action::ReviewPlan => self.review_plan(),
             Action::Pick => self.execute(action.name()),
-            Action::CopyName => self.copy_name(),
+            Action::CopyName => {
+                match self.target().and_then(|subject| subject.change(&self.model.view)).cloned() {
+                    Some(change) => self.copy_commands(&change),
+                    None => self.copy_name(),
+                }
+            }
             Action::CopyText => self.copy_pane(),
             Action::ToggleCordon => {
                 let is_cordoned = self.workspace.selection(&self.model).is_cordoned();
@@ -1240,6 +1256,18 @@ impl Shell {
         match name.as_deref().map(clean) {
             Some(name) => self.copy(name.to_string(), format!("copied {name}")),
             None => self.notify(NoticeLevel::Warning, "The selection has no name."),
+        }
+    }
+
+    fn copy_commands(&mut self, change: &ChangeView) {
+        let connection = fixes::connection(&self.model.view);
+        let lines: Result<Vec<String>, _> =
+            change.details.commands.iter().map(|it| it.line(&connection)).collect();
+        match lines.as_deref() {
+            Ok([]) => self.notify(NoticeLevel::Warning, "The change has no kubectl command."),
+            Ok([only]) => self.copy(only.clone(), format!("copied {only}")),
+            Ok(several) => self.copy(several.join("\n"), format!("copied {} commands", several.len())),
+            Err(error) => self.notify(NoticeLevel::Warning, format!("No command: {error}")),
         }
     }
 

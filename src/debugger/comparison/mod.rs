@@ -6,7 +6,7 @@
 //!
 //! Arrays of two have one element for each side.
 
-pub(crate) mod baseline;
+mod baseline;
 mod cycles;
 mod run;
 mod runner;
@@ -18,13 +18,13 @@ use std::sync::Arc;
 use schedscope_api::NamespacedName;
 use schedscope_recording::comparison::{DifferenceCause, PodDifference, Preempted, RunDifference, RunResult};
 
-use self::baseline::ManualMoves;
 pub use self::cycles::ComparedCycles;
 use self::run::{Attempt, Positions, Run};
 pub use self::runner::CYCLES_MAX;
 pub use self::sides::Sides;
 use crate::changes::Experiment;
 use crate::history::{BranchId, History};
+use crate::script::Request;
 use crate::target::Target;
 
 /// A comparison of two branches, of which the first may be a baseline.
@@ -101,18 +101,19 @@ pub(crate) fn of_branches(
     compare(history, Sides::Branches(branches), [first?, second?])
 }
 
-/// Compares the current branch without an experiment and with it. Returns `None` if the job is canceled.
+/// Compares the current branch without an experiment and with it. `script` starts at the experiment. Returns `None` if
+/// the job is canceled.
 pub(crate) fn of_experiment(
     history: &History<Target>,
     experiment: &Experiment,
-    manual: &ManualMoves,
+    script: &[Request],
 ) -> Option<(BranchComparison, ComparedCycles)> {
     let from = experiment.start();
     let owner = history.owner(history.branch(), from)?;
 
     let baseline = Run::new(history, owner, from..from, |runner| {
         runner.fork()?;
-        baseline::run(runner, history, experiment, manual)
+        baseline::run(runner, script, experiment)
     })?;
     let changed = Run::new(history, history.branch(), from..history.end(), |_| Some(()))?;
 

@@ -197,7 +197,7 @@ pub(super) fn editable_workload(original: WorkloadRef<'_>) -> Workload {
     workload
 }
 
-fn object_document(object: &Object) -> Value {
+pub(super) fn object_document(object: &Object) -> Value {
     let kind = object.kind();
     let mut document = object.to_json().unwrap_or_default();
     document["apiVersion"] = kind.api_version().into();
@@ -221,7 +221,7 @@ pub(crate) fn workload_manifest(workload: &Workload) -> Value {
     json!({"apiVersion": kind.api_version(), "kind": kind.as_str(), "metadata": workload.metadata, "spec": spec})
 }
 
-fn workload_document(workload: &Workload) -> Value {
+pub(super) fn workload_document(workload: &Workload) -> Value {
     let kind = workload.kind();
     let mut document = workload_manifest(workload);
     prune(&mut document, "", &|pruned| {

@@ -6,11 +6,15 @@
 pub(crate) mod apply;
 mod apply_patch;
 pub mod cluster;
+pub mod command;
+pub mod diff;
 pub(crate) mod editable;
+pub mod fields;
 mod flags;
 mod identity;
 pub mod kubectl;
 pub(crate) mod manifest;
+pub mod merge_patch;
 pub(crate) mod new_node;
 mod node_selection;
 mod outcome;
@@ -19,6 +23,7 @@ pub mod patch;
 mod recreate;
 mod replace;
 mod restart;
+pub mod rewrite;
 mod rule;
 mod rule_change;
 pub mod scheduler;
@@ -244,6 +249,12 @@ impl Edit {
                 return format!("set rule {} to {}", rule.name, rule.expression);
             }
             Self::Rule(RuleChange::Delete(name)) => return format!("deleted rule {name}"),
+            Self::Taint { node, taint } if let Some(taint) = taint.strip_suffix('-') => {
+                return format!("untainted {node} {taint}");
+            }
+            Self::Label { node, label } if let Some(label) = label.strip_suffix('-') => {
+                return format!("unlabeled {node} {label}");
+            }
             Self::NodeDown(node) => return format!("took {node} down"),
             Self::NodeUp(node) => return format!("brought {node} back"),
             Self::Fault(FaultChange::Inject(fault)) => return format!("injected the fault {fault}"),

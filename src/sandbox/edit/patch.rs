@@ -3,6 +3,8 @@
 use serde_json::Value;
 
 use schedscope_api::NamespacedName;
+use schedscope_api::backup::{Backup, Dependents};
+use schedscope_api::shell::ShellCommand;
 use schedscope_api::workloads::WorkloadKind;
 
 use crate::store::requests::patch::PatchKind;
@@ -20,6 +22,38 @@ pub struct Patch {
     pub document: Value,
     /// How the result is stored.
     pub mode: PatchMode,
+}
+
+impl Patch {
+    /// Returns the commands that apply the patch. `kind` is the object's kind in manifests.
+    pub fn command(&self, kind: &str) -> ShellCommand {
+        let command =
+            ShellCommand::kubectl("patch").object(kind, &self.key.name).namespace(&self.key.namespace);
+        let command = match self.kind {
+            PatchKind::Json => command.flag("--type", "json"),
+            PatchKind::Merge => command.flag("--type", "merge"),
+            PatchKind::Strategic => command,
+        };
+        let command = command.flag("-p", &self.document.to_string());
+
+        let dependents = match self.mode {
+            PatchMode::Update => return command,
+            PatchMode::Recreate => Dependents::Deleted,
+            PatchMode::RecreateOrphaning => Dependents::Orphaned,
+        };
+        let recreate = Backup::new(kind, &self.key).save_and_recreate(command, dependents);
+        match self.target {
+            PatchTarget::Pod | PatchTarget::Claim => require_pending(kind, &self.key).and_then(recreate),
+            PatchTarget::Workload(_) => recreate,
+        }
+    }
+}
+
+/// Returns a command that fails unless a pod or a claim is Pending. No file preserves a running pod or a volume, which
+/// the object may have by the time that the user runs a deletion.
+pub fn require_pending(kind: &str, key: &NamespacedName) -> ShellCommand {
+    let wait = ShellCommand::kubectl("wait").object(kind, &key.name).namespace(&key.namespace);
+    wait.flag("--for", "jsonpath={.status.phase}=Pending").flag("--timeout", "0")
 }
 
 /// The kinds that a [`Patch`] applies to.

@@ -40,7 +40,7 @@ impl ClientWrites {
         }
 
         self.open.take_if(|burst| now - burst.last_at >= PAUSE);
-        let result = if self.open.is_some() { debugger.apply(op) } else { debugger.change(&op) };
+        let result = if self.open.is_some() { debugger.continue_change(&op) } else { debugger.change(&op) };
         if !matches!(result, OperationResult::Responded(Ok(_))) {
             return result;
         }

@@ -9,6 +9,7 @@ mod past_decision;
 mod playback;
 mod rerun;
 mod retry;
+mod verdict;
 pub(crate) mod what_if;
 
 use std::sync::Arc;
@@ -40,6 +41,7 @@ use self::client_writes::ClientWrites;
 use self::explained::{Explained, HistorySubject};
 use self::playback::Playback;
 use self::rerun::{Motion, Reruns};
+use self::verdict::Disruption;
 use self::what_if::WhatIf;
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
@@ -386,6 +388,12 @@ impl SandboxBackend {
 
     /// Applies an edit, to the cycle that is shown if it changes the scheduler.
     fn edit_or_rerun(&mut self, edit: Edit) -> Result<Reply, CommandError> {
+        if let Some(disruption) = Disruption::of(&edit, &self.debugger)
+            && !self.reruns.is_in_lesson()
+        {
+            let reply = self.edit(edit)?;
+            return Ok(disruption.judge(&mut self.debugger, reply));
+        }
         if self.playback.is_running() {
             return self.edit(edit);
         }
@@ -689,7 +697,7 @@ impl Backend for SandboxBackend {
         log_internal_errors(self.debugger.target_mut().scheduler_mut());
         let position_report = navigation::report_position(&mut self.debugger);
         let reply = match result? {
-            reply @ (Reply::Undone { .. } | Reply::Redone { .. }) => reply,
+            reply @ (Reply::Undone { .. } | Reply::Redone { .. } | Reply::Switched { .. }) => reply,
             reply => position_report.unwrap_or(reply),
         };
         let is_first_fork =
@@ -764,6 +772,7 @@ impl Backend for SandboxBackend {
             can_redo: self.debugger.can_redo(),
             timeline,
             branches: self.debugger.branch_views(),
+            changes: self.debugger.change_views(),
             debug: self.debug_view(),
             replay: self.replay_view().map(Arc::new),
             explained: self.explained.clone(),

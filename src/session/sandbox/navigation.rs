@@ -24,6 +24,11 @@ pub(super) fn execute(debugger: &mut Debugger, command: NavigateCommand) -> Resu
             let change = debugger.redo().ok_or(CommandError::NothingToRedo)?;
             Ok(Reply::Redone { change, branch: debugger.position().branch })
         }
+        NavigateCommand::SwitchChange { .. } if debugger.is_on_live_branch() => Err(CommandError::LiveUndo),
+        NavigateCommand::SwitchChange { number, is_on } => {
+            let switched = debugger.switch_change(number, is_on)?;
+            Ok(Reply::Switched { number, is_on, branch: debugger.position().branch, switched })
+        }
         NavigateCommand::Back(to) => Ok(back(debugger, to)),
         NavigateCommand::ToEnd => Ok(if debugger.go_to_end() { Reply::Done } else { Reply::AtEnd }),
         NavigateCommand::ToBranch(branch) => {
@@ -146,6 +151,7 @@ pub(super) fn job_label(command: &NavigateCommand) -> Option<String> {
         }
         NavigateCommand::Undo => "undoing".to_owned(),
         NavigateCommand::Redo => "redoing".to_owned(),
+        NavigateCommand::SwitchChange { number, .. } => format!("repeating the session from change {number}"),
         NavigateCommand::ToEnd => "seeking to the end".to_owned(),
         NavigateCommand::ToBranch(branch) => format!("going to branch {branch}"),
         NavigateCommand::Seek(SeekTo::At(position)) => format!("going to {position}"),

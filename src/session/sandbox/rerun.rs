@@ -33,6 +33,10 @@ impl Reruns {
         self.explained = explained;
     }
 
+    pub const fn is_in_lesson(&self) -> bool {
+        self.is_in_lesson
+    }
+
     /// Returns the pod whose cycle an edit repeats, in a session that is paused.
     pub fn pod_for(&self, edit: &Edit, debugger: &Debugger) -> Option<NamespacedName> {
         if !changes_scheduler(edit) || self.is_in_lesson || debugger.is_on_live_branch() {

@@ -9,6 +9,7 @@ use schedscope_scheduler::Scheduler;
 
 use super::playback::Playback;
 use super::rerun::{self, Reruns};
+use super::verdict::Disruption;
 use crate::editor::EditorCommand;
 use crate::error::CommandError;
 use crate::reply::{Reply, RetryResult};
@@ -61,6 +62,7 @@ fn apply(
         return Ok((Reply::Edited { outcome, new_branch: None }, None));
     }
 
+    let disruption = Disruption::of(&edit, debugger);
     debugger.clear_stop();
     debugger.begin_branch();
     if let OperationResult::Edited(result) = debugger.change(&Operation::Edit(edit)) {
@@ -73,7 +75,12 @@ fn apply(
         (pod, result)
     });
     debugger.extend_change(None);
-    Ok((Reply::EditedOnBranch { outcome, branch: debugger.position().branch, retried }, pod))
+
+    let mut reply = Reply::EditedOnBranch { outcome, branch: debugger.position().branch, retried };
+    if let Some(disruption) = disruption {
+        reply = disruption.judge(debugger, reply);
+    }
+    Ok((reply, pod))
 }
 
 fn retry(debugger: &mut Debugger, key: &NamespacedName) -> RetryResult {

@@ -17,6 +17,7 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::RunStep;
 
 use super::playback::Playback;
+use super::verdict;
 use crate::command::WhatIfRequest;
 use crate::cores::on_all_cores;
 use crate::error::CommandError;
@@ -96,12 +97,15 @@ impl WhatIf {
         let mut descriptions: Vec<Str> = Vec::new();
         for edit in edits {
             let op = Operation::Edit(edit.clone());
-            let result = if descriptions.is_empty() { debugger.change(&op) } else { debugger.apply(op) };
+            let result =
+                if descriptions.is_empty() { debugger.change(&op) } else { debugger.continue_change(&op) };
             if let OperationResult::Edited(outcome) = result {
                 descriptions.push(edit.recorded_text(&outcome?).into());
                 debugger.extend_change(Some(summarize(&descriptions).into()));
             }
         }
+
+        verdict::record(report, debugger);
 
         self.audit = None;
         self.discard();

@@ -209,7 +209,9 @@ fn job_that_is_inferred_from_its_pod_can_be_edited() {
     let retried = edit(&mut session, EditTarget::WorkloadOf(key("train-0")), "nod-1", "node-1").unwrap();
     assert_eq!(
         notice(&session),
-        format!("{retried} is bound to node-1; branch 1 (:compare): job/train recreated")
+        format!(
+            "{retried} is bound to node-1; branch 1 (:compare): job/train recreated. In the end: ROLLS OUT: job/train finishes."
+        )
     );
 }
 

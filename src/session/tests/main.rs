@@ -16,5 +16,6 @@ mod rules;
 mod run_control;
 mod scenarios;
 mod step_pod;
+mod switch;
 mod undo;
 mod what_if;

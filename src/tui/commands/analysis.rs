@@ -14,7 +14,7 @@ use schedscope_session::AnalysisCommand;
 
 use super::error::CommandLineError;
 use super::invocation::{
-    Invocation, ParseResult, kind_and_name, namespaced_name, object_key, session, split_name,
+    Invocation, ParseResult, kind_and_name, namespaced_name, number, object_key, session, split_name,
 };
 use super::parsed::ParsedCommand;
 use super::resolver::{Named, Resolver, Wanted};
@@ -188,6 +188,7 @@ pub(super) fn describe(call: &Invocation<'_>) -> ParseResult {
     }
 
     let subject = match (kind_and_name(call.args), call.args) {
+        (Some(("change", text)), _) => Subject::Change(number(text, "the number of a change")?),
         (Some(("profile", name)), _) => Subject::Profile(Str::from(name)),
         (Some(("plugin", name)), _) => plugin(call, name)?.ok_or_else(|| {
             let hint = nearest(name, plugin_names(&call.view.scheduler).iter().map(String::as_str));

@@ -253,7 +253,7 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
             let others = Kind::ALL.iter().filter(|kind| !matches!(kind, Kind::Pod | Kind::Node));
             let mut kinds: Vec<String> = owned(&["pod", "node"]);
             if info.name == "describe" {
-                kinds.extend(["plugin", "profile"].map(str::to_owned));
+                kinds.extend(["plugin", "profile", "change"].map(str::to_owned));
             }
             kinds.extend(others.map(|kind| kind.as_str().to_lowercase()));
             kinds

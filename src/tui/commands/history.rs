@@ -90,6 +90,17 @@ pub(super) fn branch(call: &Invocation<'_>) -> ParseResult {
     session(NavigateCommand::ToBranch(number(call.single()?, BRANCH_NUMBER)?))
 }
 
+/// Undoes or redoes the latest change, or switches the change with a number off or on.
+pub(super) fn undo(call: &Invocation<'_>, is_on: bool) -> ParseResult {
+    session(match call.args {
+        [] if is_on => NavigateCommand::Redo,
+        [] => NavigateCommand::Undo,
+        _ => {
+            NavigateCommand::SwitchChange { number: number(call.single()?, "the number of a change")?, is_on }
+        }
+    })
+}
+
 pub(super) fn compare(call: &Invocation<'_>) -> ParseResult {
     session(match call.args {
         [] => AnalysisCommand::CompareWithBaseline,

@@ -28,7 +28,7 @@ impl Requirement {
             Self::Sandbox => !shows_live_cluster(view),
             Self::Live => view.live.is_some(),
             Self::Controllers => view.controllers.is_some(),
-            Self::Branches => view.branches.len() > 1,
+            Self::Branches => view.branches.len() > 1 || !view.changes.is_empty(),
             Self::WaitingPods => !view.scheduler.waiting.is_empty(),
             Self::Lesson => features.has_lesson,
             Self::SharedSession => features.is_shared,

@@ -62,7 +62,8 @@ pub fn export_command(request: ExportRequest, theme: Theme) -> SessionCommand {
 
     let exporter = Exporter::new(move |source, out| {
         let range = Range { branch: Some(source.branch), ..range.clone() };
-        let playback = Playback::new(source.recorded, source.registry, range, source.job)?;
+        let playback =
+            Playback::new(source.recorded, source.registry, range, source.job)?.with_changes(source.changes);
         Ok(export.write(&playback, out)?)
     });
     let content = SaveContent::Export(exporter);

@@ -148,6 +148,7 @@ impl Report<'_> {
         for change in playback.earlier_changes() {
             out.push(Block::Aside { label: "Earlier change", paragraph: Paragraph::new(change) });
         }
+        out.append(playback.change_sections());
         self.write(&out)
     }
 

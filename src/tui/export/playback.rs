@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use schedscope_analysis::document::{Detail, Document};
 use schedscope_api::{Duration, Str};
+use schedscope_debugger::changes::ChangeView;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::marks::{MarkGroup, PlacedMark};
 use schedscope_debugger::recorded::scan::ScanResult;
@@ -19,6 +21,7 @@ use schedscope_session::{
 };
 
 use super::{ExportError, Range};
+use crate::change_report;
 use crate::widgets::text::clean;
 
 /// The units of progress for the scan, one for each percent of it, and for playing the range.
@@ -43,6 +46,7 @@ pub struct Playback<'a> {
     operations: Vec<Operation>,
     /// The marks of the whole branch, in order.
     marks: Vec<PlacedMark>,
+    changes: &'a [ChangeView],
 }
 
 /// Where a playback stops, and what the export reads at each stop.
@@ -98,7 +102,19 @@ impl<'a> Playback<'a> {
             first_cycle,
             operations,
             marks,
+            changes: &[],
         })
+    }
+
+    /// Adds the diffs and commands of the branch's changes, which only the session has that made them.
+    #[must_use]
+    pub(super) fn with_changes(self, changes: &'a [ChangeView]) -> Self {
+        Self { changes, ..self }
+    }
+
+    /// Returns a section for each of those changes.
+    pub(super) fn change_sections(&self) -> Document {
+        Document::build(Detail::Full, |out| change_report::write_all(out, self.changes))
     }
 
     pub(super) const fn header(&self) -> &Header {

@@ -2,7 +2,8 @@
 
 /// The name of a command or an action, and its further words.
 const KEYWORDS: &[(&str, &str)] = &[
-    ("undo", "revert rollback restore mistake"),
+    ("undo", "revert rollback restore mistake disable"),
+    ("branch", "changes edits history patch"),
     ("compare", "diff difference effect impact changed"),
     ("permit allow", "approve accept unblock release waiting"),
     ("permit reject", "deny refuse waiting"),

@@ -13,6 +13,7 @@ use ratatui::text::Line;
 use schedscope_analysis::subject::SubjectName;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_debugger::changes::ChangeView;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_recording::SavedPane;
 use schedscope_scheduler::config::Rule;
@@ -205,6 +206,8 @@ pub enum Subject {
     NodeHistory(Str),
     /// A profile with its plugins.
     Profile(Str),
+    /// A change of the current branch, by its number.
+    Change(usize),
 }
 
 impl Subject {
@@ -212,6 +215,12 @@ impl Subject {
     pub(crate) fn rule<'v>(&self, view: &'v SessionView) -> Option<&'v Rule> {
         let (Self::Plugin { plugin, .. } | Self::Cell { plugin, .. }) = self else { return None };
         view.rules.iter().find(|rule| *rule.name == **plugin)
+    }
+
+    /// Returns the change that the subject is, if the current branch has it.
+    pub(crate) fn change<'v>(&self, view: &'v SessionView) -> Option<&'v ChangeView> {
+        let Self::Change(number) = self else { return None };
+        view.changes.get(number.checked_sub(1)?)
     }
 
     /// Returns the display title, such as `pod shop/web-1`. The result is not sanitized.
@@ -238,6 +247,7 @@ impl Subject {
             Self::Explanation(name) => format!("explain {name}"),
             Self::NodeHistory(name) => format!("explain node {name}"),
             Self::Profile(name) => format!("profile {name}"),
+            Self::Change(number) => format!("change {number}"),
         }
     }
 

@@ -9,7 +9,6 @@ pub(super) fn session_command(action: Action) -> Option<SessionCommand> {
     Some(match action {
         Action::Faster => SessionCommand::Run(RunCommand::Faster),
         Action::Slower => SessionCommand::Run(RunCommand::Slower),
-        Action::Undo => SessionCommand::Navigate(NavigateCommand::Undo),
         Action::Redo => SessionCommand::Navigate(NavigateCommand::Redo),
         Action::Fork => SessionCommand::Navigate(NavigateCommand::Fork),
         _ => return None,

@@ -113,6 +113,7 @@ fn words(subject: &Subject) -> Vec<String> {
         Subject::Explanation(name) => &["explain", &name.to_string()],
         Subject::NodeHistory(node) => &["history", node],
         Subject::Profile(name) => &["profile", name],
+        Subject::Change(number) => &["change", &number.to_string()],
     };
     words.iter().copied().map(str::to_owned).collect()
 }
@@ -141,6 +142,7 @@ fn subject(words: &[String]) -> Option<Subject> {
         ["workload", kind, namespace, name] => Subject::Workload(workload_kind(kind), key(namespace, name)),
         ["explain", text] => Subject::Explanation(SubjectName { text: text.to_owned(), namespace: None }),
         ["history", node] => Subject::NodeHistory(node.into()),
+        ["change", number] => Subject::Change(number.parse().ok()?),
         ["profile", name] => Subject::Profile(name.into()),
         _ => return None,
     })

@@ -10,7 +10,6 @@ mod change;
 mod consequence;
 pub mod document;
 mod json;
-mod merge_patch;
 mod ownership;
 mod plan;
 mod pool_edit;

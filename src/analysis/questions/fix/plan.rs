@@ -10,6 +10,7 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use schedscope_sandbox::declared_spec::{declared_spec, unmerge_label_keys};
+use schedscope_sandbox::edit::merge_patch::{self, nested};
 use schedscope_sandbox::edit::patch::{Patch, PatchMode, PatchTarget};
 use schedscope_sandbox::store::requests::patch::PatchKind;
 use schedscope_sandbox::workloads::{WorkloadOrigin, WorkloadRef};
@@ -17,7 +18,6 @@ use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
 use super::change::{Change, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, FixFailure};
-use super::merge_patch::{self, nested};
 use super::ownership::{Access, Ownership};
 use super::profile_edit::ProfileEdit;
 use super::report::Snippet;

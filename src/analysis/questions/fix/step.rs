@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use schedscope_api::backup::{Backup, Dependents};
+use schedscope_api::backup::Backup;
 use schedscope_api::objects::Taint;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
-use schedscope_sandbox::edit::patch::{Patch, PatchMode, PatchTarget};
-use schedscope_sandbox::edit::{Edit, WorkloadSelector};
+use schedscope_sandbox::edit::patch::{Patch, PatchMode, PatchTarget, require_pending};
+use schedscope_sandbox::edit::{Edit, WorkloadSelector, command};
 use schedscope_sandbox::store::requests::patch::PatchKind;
 
 use super::pool_edit::PoolEdit;
@@ -91,39 +91,16 @@ pub enum FixStep {
 impl FixStep {
     /// Returns the step's command, or `None` if the user must do it in another way.
     pub fn command(&self) -> Option<ShellCommand> {
-        let on = |verb, kind: &str, key: &NamespacedName| {
-            ShellCommand::kubectl(verb).object(kind, &key.name).namespace(&key.namespace)
-        };
-        // No file preserves a running pod or a volume, which the object may have by the time that the command runs.
-        let is_pending = |kind: &str, key: &NamespacedName| {
-            on("wait", kind, key).flag("--for", "jsonpath={.status.phase}=Pending").flag("--timeout", "0")
-        };
-
         Some(match self {
-            Self::Patch { kind, patch, .. } => {
-                let command = on("patch", kind, &patch.key);
-                let command = match patch.kind {
-                    PatchKind::Json => command.flag("--type", "json"),
-                    PatchKind::Merge => command.flag("--type", "merge"),
-                    PatchKind::Strategic => command,
-                };
-                let command = command.flag("-p", &patch.document.to_string());
-
-                let dependents = match patch.mode {
-                    PatchMode::Update => return Some(command),
-                    PatchMode::Recreate => Dependents::Deleted,
-                    PatchMode::RecreateOrphaning => Dependents::Orphaned,
-                };
-                let recreate = Backup::new(kind, &patch.key).save_and_recreate(command, dependents);
-                match patch.target {
-                    PatchTarget::Pod | PatchTarget::Claim => is_pending(kind, &patch.key).and_then(recreate),
-                    PatchTarget::Workload(_) => recreate,
-                }
+            Self::Patch { kind, patch, .. } => patch.command(kind),
+            Self::Restart(..)
+            | Self::Uncordon(_)
+            | Self::Label(..)
+            | Self::RemoveTaint(..)
+            | Self::Scale(..)
+            | Self::Evict(_) => {
+                return command::of_edit(self.edits().first()?);
             }
-            Self::Restart(kind, key) => ShellCommand::kubectl("rollout")
-                .arg("restart")
-                .object(kind.as_str(), &key.name)
-                .namespace(&key.namespace),
             Self::Resume(key) => {
                 let resume = ShellCommand::kubectl("rollout").arg("resume");
                 resume.object("deployment", &key.name).namespace(&key.namespace)
@@ -133,40 +110,24 @@ impl FixStep {
                 .object("deployment", &deployment.name)
                 .namespace(&deployment.namespace)
                 .flag("--to-revision", &revision.to_string()),
-            Self::DeletePod(pod, _) => on("delete", "pod", pod),
+            Self::DeletePod(pod, _) => {
+                ShellCommand::kubectl("delete").object("pod", &pod.name).namespace(&pod.namespace)
+            }
             Self::DeleteJob(job) => Backup::new("Job", job).save_and_delete(),
             Self::DeleteClaim(claim) => {
                 let kind = PatchTarget::Claim.as_str();
-                is_pending(kind, claim).and_then(Backup::new(kind, claim).save_and_delete())
+                require_pending(kind, claim).and_then(Backup::new(kind, claim).save_and_delete())
             }
             Self::ReleaseClaim { claim, volume, pod } => {
                 let policy = json!({"spec": {"persistentVolumeReclaimPolicy": "Retain"}}).to_string();
                 let retain =
                     ShellCommand::kubectl("patch").object("persistentvolume", volume).flag("-p", &policy);
                 let delete = Backup::new(PatchTarget::Claim.as_str(), claim).save_and_delete();
-                is_pending("pod", pod).and_then(retain).and_then(delete)
-            }
-            Self::Uncordon(node) => ShellCommand::kubectl("uncordon").name(node),
-            Self::Label(node, key, value) => {
-                ShellCommand::kubectl("label").object("node", node).arg(&format!("{key}={value}"))
-            }
-            Self::RemoveTaint(node, taint) => {
-                ShellCommand::kubectl("taint").object("node", node).arg(&removal(taint))
+                require_pending("pod", pod).and_then(retain).and_then(delete)
             }
             Self::CreatePriorityClass(name, value) => ShellCommand::kubectl("create")
                 .object("priorityclass", name)
                 .flag("--value", &value.to_string()),
-            Self::Scale(kind, key, replicas) => {
-                on("scale", kind.as_str(), key).flag("--replicas", &replicas.to_string())
-            }
-            // `kubectl delete pod` would bypass the pod's disruption budget.
-            Self::Evict(NamespacedName { namespace, name }) => {
-                let metadata = json!({"name": &**name, "namespace": &**namespace});
-                let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": metadata});
-                let path = format!("/api/v1/namespaces/{namespace}/pods/{name}/eviction");
-                let create = ShellCommand::kubectl("create").flag("--raw", &path).flag("-f", "-");
-                ShellCommand::new("printf").arg("%s").arg(&eviction.to_string()).pipe(create)
-            }
             Self::EditPool(edit) => return edit.command(),
             Self::AddNodes { .. } | Self::Reconfigure(_) | Self::EditManually { .. } => return None,
         })

@@ -47,6 +47,7 @@ pub(super) fn page(playback: &Playback<'_>, options: &PageOptions) -> Result<Str
         include_str!("page.html"),
         title = text(&playback.title()),
         about = text(&about.join(" ")),
+        changes = changes(playback),
         buttons = Move::ALL.map(button).join("\n"),
         timeline = frames.timeline().iter().map(timeline_item).collect::<String>(),
         frames = BASE64.encode(encoder.finish()?),
@@ -74,6 +75,14 @@ pub fn index(entries: &[IndexEntry<'_>], render: &RenderOptions) -> String {
     };
     let body = format!(include_str!("index.html"), items = entries.iter().map(item).collect::<String>());
     document("recordings", render, "", &body, "")
+}
+
+fn changes(playback: &Playback<'_>) -> String {
+    let lines: Vec<String> = playback.change_sections().to_text(None).lines().map(text).collect();
+    if lines.is_empty() {
+        return String::new();
+    }
+    format!("<details><summary>Changes</summary><pre>{}</pre></details>\n", lines.join("\n"))
 }
 
 fn button(step: Move) -> String {

@@ -5,6 +5,7 @@
 
 mod attempt;
 mod blocked_pods;
+mod change;
 mod cycle;
 mod cycle_state;
 mod devices;
@@ -464,7 +465,7 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
         | Subject::Explanation(_)
         | Subject::NodeHistory(_)
         | Subject::Profile(_) => Some(subject.clone()),
-        Subject::Plugin { .. } | Subject::Phase(_) | Subject::Event(_) => None,
+        Subject::Plugin { .. } | Subject::Phase(_) | Subject::Event(_) | Subject::Change(_) => None,
     }
 }
 
@@ -510,6 +511,7 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
             pod::controller_events(&mut page, kind.as_str(), key, cx);
         }
         Subject::Profile(name) => object::profile(&mut page, name, cx),
+        Subject::Change(_) => change::change(&mut page, subject.change(cx.view), cx),
     }
     page
 }

@@ -20,7 +20,7 @@ use crate::controllers::event_log::EventMessage;
 use crate::store::SandboxApi;
 
 /// Annotation with the rollout revision, on a Deployment and its ReplicaSets.
-pub(super) const REVISION: &str = "deployment.kubernetes.io/revision";
+pub(crate) const REVISION: &str = "deployment.kubernetes.io/revision";
 const HISTORY_LIMIT: i32 = 10;
 
 /// `maxSurge` and `maxUnavailable` as numbers of pods.

@@ -9,7 +9,7 @@ mod cron_jobs;
 mod daemon_nodes;
 mod daemon_sets;
 mod deletion_order;
-mod deployments;
+pub(crate) mod deployments;
 mod inference;
 mod injected;
 pub(crate) mod job_failure;

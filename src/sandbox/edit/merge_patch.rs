@@ -1,16 +1,17 @@
-//! Computes the strategic merge patch between two pod specs.
+//! Computes the strategic merge patch between two pod specs or manifests.
 //!
-//! The specs contain only the fields that affect scheduling. A list is therefore written in full only if its
+//! They contain only the fields that affect scheduling. A list is therefore written in full only if its
 //! elements have no other fields.
 
 use serde_json::{Map, Value, json};
 
 use schedscope_api::objects::PodSpec;
-use schedscope_sandbox::store::requests::patch::merge_keys;
+
+use crate::store::requests::patch::merge_keys;
 
 /// A list whose elements cannot be addressed, because two have the same merge key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct AmbiguousList(pub String);
+pub struct AmbiguousList(pub String);
 
 /// Returns the `patchMergeKey` of a list in a pod spec. Other lists are atomic.
 fn merge_key(list: &str) -> Option<&'static str> {
@@ -18,18 +19,25 @@ fn merge_key(list: &str) -> Option<&'static str> {
 }
 
 /// Returns the patch that turns `old` into `new`.
-pub(super) fn between(old: &PodSpec, new: &PodSpec) -> Result<Value, AmbiguousList> {
-    object_patch(&json!(old), &json!(new)).map(Value::Object)
+///
+/// # Errors
+/// Returns an error if a changed element of a list cannot be addressed.
+pub fn between(old: &PodSpec, new: &PodSpec) -> Result<Value, AmbiguousList> {
+    between_documents(&json!(old), &json!(new))
+}
+
+pub(super) fn between_documents(old: &Value, new: &Value) -> Result<Value, AmbiguousList> {
+    object_patch(old, new).map(Value::Object)
 }
 
 /// Whether a patch has the same effect as a JSON merge patch, which is the only kind that custom resources support.
-pub(super) fn is_plain(patch: &Value) -> bool {
+pub fn is_plain(patch: &Value) -> bool {
     let mut fields = patch.as_object().into_iter().flatten();
     fields.all(|(name, value)| !(value.is_array() && merge_key(name).is_some()) && is_plain(value))
 }
 
 /// Returns a document that has `value` at a path of field names.
-pub(super) fn nested(path: &[&str], value: Value) -> Value {
+pub fn nested(path: &[&str], value: Value) -> Value {
     path.iter().rev().fold(value, |value, name| json!({*name: value}))
 }
 
