@@ -296,7 +296,9 @@ impl Shell {
     pub fn on_view(&mut self, view: Arc<SessionView>) {
         let old = self.model.replace_view(view);
         let had_overlay = self.has_overlay();
-        self.overlays.on_view(&old, &self.model.view);
+        if self.overlays.on_view(&old, &self.model.view) {
+            self.model.drop_repeated_notice();
+        }
         if let Some(lesson) = &mut self.lesson {
             lesson.set_n_operations(self.model.view.position.end);
         }

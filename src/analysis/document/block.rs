@@ -52,6 +52,26 @@ pub enum Block {
     Gap,
 }
 
+impl Block {
+    /// Returns the block with each of its sentences and cells rewritten. Commands and code stay as they are.
+    #[must_use]
+    pub fn rewritten(mut self, rewrite: impl Fn(&str) -> String) -> Self {
+        let texts: Vec<&mut String> = match &mut self {
+            Self::Heading { text, .. } => vec![text],
+            Self::Paragraph(paragraph) | Self::Aside { paragraph, .. } => vec![&mut paragraph.text],
+            Self::Table(Table { columns, rows, .. }) => {
+                columns.iter_mut().map(|column| &mut column.title).chain(rows.iter_mut().flatten()).collect()
+            }
+            Self::Counts(counts) => counts.iter_mut().flat_map(|it| [&mut it.reason, &mut it.note]).collect(),
+            Self::Distribution(_) | Self::Plot(_) | Self::Command { .. } | Self::Code { .. } | Self::Gap => {
+                Vec::new()
+            }
+        };
+        texts.into_iter().for_each(|text| *text = rewrite(text));
+        self
+    }
+}
+
 /// How a paragraph stands out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tone {

@@ -128,14 +128,34 @@ impl Grid {
             return self.wrap_last_column(&short, offset, available);
         }
 
+        // Parts of one or two columns would scatter each row over the page.
+        let parts = self.parts(&short, available);
+        if parts.len() > 1 && 2 * parts.len() >= short.len() {
+            return self.records(available);
+        }
+
         let mut lines = Vec::new();
-        for (position, part) in self.parts(&short, available).iter().enumerate() {
+        for (position, part) in parts.iter().enumerate() {
             if position == 0 {
                 lines.extend(self.with_sentences_below(part, &long, available));
             } else {
                 lines.push(String::new());
                 lines.extend(self.rows.iter().map(|row| self.line(row, part)));
             }
+        }
+        lines
+    }
+
+    /// Returns each row as its first cell, with the others below it, each after its title.
+    fn records(&self, available: usize) -> Vec<String> {
+        let mut lines = Vec::new();
+        for row in &self.rows[1..] {
+            let cells = self.rows[0].iter().zip(row).skip(1).filter(|(_, cell)| !cell.is_empty());
+            let fields: Vec<String> = cells.map(|(title, cell)| format!("{title}: {cell}")).collect();
+
+            lines.extend(wrap(&row[0], available));
+            let rest = wrap(&fields.join(", "), available.saturating_sub(GAP));
+            lines.extend(rest.into_iter().map(|part| " ".repeat(GAP) + &part));
         }
         lines
     }

@@ -39,7 +39,7 @@ const NO_TOTALS: &str =
 pub struct CompareOverlay {
     table: Table<NamespacedName>,
     opened: Option<OpenedCycle>,
-    /// The number of a comparison, with its first paragraphs. Finding them takes a pass over both runs.
+    /// The number of a comparison, with the paragraphs about its totals. Finding them takes a pass over both runs.
     headlines: Option<(u64, Vec<String>)>,
 }
 
@@ -185,7 +185,10 @@ impl CompareOverlay {
         let width = screen.width.saturating_sub(6);
         let headlines = self.headlines.iter().flat_map(|(_, lines)| lines).cloned().collect();
         let summary =
-            [headlines, summary(comparison), workload_lines(comparison, MAX_WORKLOADS)].concat().join("\n");
+            [summary(comparison, &cx.view.changes), workload_lines(comparison, MAX_WORKLOADS), headlines]
+                .concat()
+                .join("\n");
+        let summary = cx.shorten_names(&summary);
         let max_summary = screen.height / if rows.n_all() == 0 { 2 } else { 3 };
         let n_summary = text::length(text::wrap(&summary, usize::from(width)).len()).min(max_summary);
 
@@ -227,7 +230,7 @@ impl CompareOverlay {
             lines.insert(0, format!("{}{attempt}", difference.pod));
 
             let area = Rect { y: table.bottom() + 1, height: n_reasons, ..inner };
-            put_wrapped(area, buf, &lines.join("\n"), 0, Role::Text, cx);
+            put_wrapped(area, buf, &cx.shorten_names(&lines.join("\n")), 0, Role::Text, cx);
         }
     }
 }
@@ -245,7 +248,14 @@ fn render_docked(area: Rect, buf: &mut Buffer, pod: &ComparedPod<'_>, side: usiz
     }
 
     let lines = Rect::new(inner.x + 1, inner.y, inner.width.saturating_sub(2), inner.height - 1);
-    put_wrapped(lines, buf, &explanation(pod.difference, &names).join("\n"), 0, Role::Text, cx);
+    put_wrapped(
+        lines,
+        buf,
+        &cx.shorten_names(&explanation(pod.difference, &names).join("\n")),
+        0,
+        Role::Text,
+        cx,
+    );
 
     let other = format!("show {}", names[1 - side]);
     let hints = [(Action::Accept, &*other), (Action::Close, "back to the list"), (Action::Stay, "stay here")];
@@ -293,17 +303,18 @@ impl Overlay for CompareOverlay {
         let [a, b] = labels(comparison);
 
         Contents::new(title(comparison), |out| {
+            for paragraph in summary(comparison, &cx.view.changes) {
+                out.paragraph(paragraph);
+            }
+            out.items(1, workload_lines(comparison, usize::MAX));
+
+            out.gap();
             match report(comparison) {
                 Some(report) => report.write_totals(out),
                 None => out.paragraph(NO_TOTALS),
             }
 
             out.gap();
-            for paragraph in summary(comparison) {
-                out.paragraph(paragraph);
-            }
-            out.items(1, workload_lines(comparison, usize::MAX));
-
             for compared in pods(comparison) {
                 let row = cx.with_pane_cx(|cx| compared.row(cx));
                 let cells: Vec<String> = row.cells.iter().map(|cell| cell.line.to_string()).collect();

@@ -26,6 +26,7 @@ use crate::widgets::frame::{self, below};
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::grid::GridColumn;
 use crate::widgets::line_editor::LineEditor;
+use crate::widgets::sentence_names::SentenceNames;
 use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::{document, text};
 
@@ -84,6 +85,11 @@ impl OverlayCx<'_> {
         self.caret.set(editor.render(area, buf, self.theme, self.glyphs));
     }
 
+    /// Returns a text with the short names of its nodes and pods.
+    fn shorten_names(&self, text: &str) -> String {
+        SentenceNames::new(Some(&self.view.scheduler), self.glyphs).shorten(text).into_owned()
+    }
+
     /// Calls `f` with the context for a pane that is part of an overlay.
     fn with_pane_cx<T>(&self, f: impl FnOnce(&Cx<'_>) -> T) -> T {
         f(&Cx {
@@ -99,6 +105,7 @@ impl OverlayCx<'_> {
             shown: &[],
             keymap: self.keymap,
             jobs: self.jobs,
+            is_text: false,
         })
     }
 
@@ -403,7 +410,7 @@ fn put_wrapped(
 
 /// Returns the lines of a document in a dialog.
 fn document_lines(body: &Document, width: u16, cx: &OverlayCx<'_>) -> Vec<Line<'static>> {
-    cx.with_pane_cx(|cx| document::lines(body, usize::from(width), cx))
+    cx.with_pane_cx(|cx| document::lines(body, usize::from(width), &cx.sentence_names(), cx))
 }
 
 /// Draws lines, starting at the one with the index `offset`.

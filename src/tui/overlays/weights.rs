@@ -154,7 +154,7 @@ impl Overlay for WeightsOverlay {
         let changes = self.changes(cx.view);
         let rows = cx.with_pane_cx(|cx| self.table.arrange(changes, cx));
         let width = WIDTH.min(screen.width.saturating_sub(6));
-        let headline = self.headline(!rows.is_empty(), cx.view);
+        let headline = cx.shorten_names(&self.headline(!rows.is_empty(), cx.view));
         let n_headline = text::length(text::wrap(&text::clean(&headline), usize::from(width)).len());
         let n_rows = if rows.is_empty() { 0 } else { text::length(rows.len() + 2) };
 

@@ -167,7 +167,7 @@ impl WhatIfOverlay {
     ) {
         let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
         let width = WIDTH.min(screen.width.saturating_sub(4));
-        let headline = headline(report);
+        let headline = cx.shorten_names(&headline(report));
         let totals = changed_totals(report).unwrap_or_default();
         let message = self
             .table

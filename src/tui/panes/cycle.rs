@@ -289,7 +289,8 @@ impl Pane for CyclePane {
             // While the session runs, each verdict would move the panes below.
             let n_verdict = match self.tally.get() {
                 Some(tally) if cx.view.run_state == RunState::Paused => {
-                    text::wrap(&tally.rows.verdict, usize::from(width.saturating_sub(2))).len()
+                    let verdict = cx.sentence_names().shorten(&tally.rows.verdict);
+                    text::wrap(&verdict, usize::from(width.saturating_sub(2))).len()
                 }
                 _ => 0,
             };
@@ -587,13 +588,13 @@ fn render_verdict(area: &mut Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>)
 
     let available = area.width.saturating_sub(2);
     let next_width = text::length(text::width(&next));
-    if !next.is_empty() && usize::from(next_width) + text::width(&tally.rows.verdict) < usize::from(available)
-    {
+    let verdict = cx.sentence_names().shorten(&tally.rows.verdict);
+    if !next.is_empty() && usize::from(next_width) + text::width(&verdict) < usize::from(available) {
         let x = area.right() - 1 - next_width;
         cx.put(buf, x, area.y, next_width, &next, Role::Accent);
     }
 
-    let verdict = Line::from(text::span(&tally.rows.verdict, cx.theme.style(role)));
+    let verdict = Line::from(text::span(&verdict, cx.theme.style(role)));
     for line in text::wrap_line(&verdict, usize::from(available), usize::from(area.height)) {
         let Rect { x, y, .. } = take_line(area);
         text::put_line(buf, x + 1, y, available, &line, cx.glyphs);
@@ -708,7 +709,7 @@ impl TreeDrawer<'_> {
         let summary = match row.result {
             RowResult::Next => format!("{} next", self.cx.glyphs.next),
             _ if phase == Phase::Pop && is_reevaluation => String::from("not observable"),
-            _ => row.text.clone(),
+            _ => self.cx.sentence_names().shorten(&row.text).into_owned(),
         };
         if !summary.is_empty() {
             spans.push(Span::raw(" ".repeat(PHASE_WIDTH.saturating_sub(name.len()).max(1))));

@@ -31,6 +31,7 @@ use crate::prepared::{Freshness, JobRequest, Jobs, ViewStamp};
 use crate::resource_list::ResourceList;
 use crate::theme::{Role, Theme};
 use crate::widgets::glyphs::Glyphs;
+use crate::widgets::sentence_names::SentenceNames;
 use crate::widgets::text;
 
 pub mod agreement;
@@ -406,9 +407,16 @@ pub struct Cx<'a> {
     pub keymap: &'a Keymap,
     /// The job queue for work that is too slow for a frame, or `None` to run it inline.
     pub jobs: Option<&'a Jobs>,
+    /// Whether the result is copied or printed, so that its sentences keep long names whole.
+    pub is_text: bool,
 }
 
-impl Cx<'_> {
+impl<'a> Cx<'a> {
+    /// Returns what shortens the names in sentences.
+    pub(crate) fn sentence_names(&self) -> SentenceNames<'a> {
+        SentenceNames::new((!self.is_text).then_some(&*self.view.scheduler), self.glyphs)
+    }
+
     /// Writes text in the style of a role, and returns the column after it. See [`text::put`].
     pub(crate) fn put(&self, buf: &mut Buffer, x: u16, y: u16, width: u16, text: &str, role: Role) -> u16 {
         text::put(buf, x, y, width, text, self.theme.style(role), self.glyphs)
@@ -435,6 +443,7 @@ impl Cx<'_> {
         let glyphs = *self.glyphs;
         let focused = self.focused;
         let now = self.now;
+        let is_text = self.is_text;
 
         move || {
             job(&Cx {
@@ -450,6 +459,7 @@ impl Cx<'_> {
                 shown: &[],
                 keymap: &keymap,
                 jobs: None,
+                is_text,
             })
         }
     }

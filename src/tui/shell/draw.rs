@@ -69,7 +69,9 @@ pub(super) fn draw(
     let contexts = contexts.map_or_else(|| workspace.contexts(), <[_]>::to_vec);
     let job = model.job_progress.as_ref();
     let job = job.map(|job| footer::job_line(job, &appearance.keymap, &contexts, &appearance.glyphs));
-    let notice = footer::notice_lines(job, model.notice(), main, &model.chrome_cx());
+    let notice = model.notice();
+    let notice = notice.as_ref().map(|(level, text)| (*level, &**text));
+    let notice = footer::notice_lines(job, notice, main, &model.chrome_cx());
     // On a very small screen, the notice covers the panes.
     let n_notices = u16::try_from(notice.len()).unwrap_or(0).min(main.height.saturating_sub(MIN_HEIGHT));
     let main = Rect { height: main.height - n_notices, ..main };

@@ -1,5 +1,6 @@
 //! The state that panes, overlays and the renderer read but do not change.
 
+use std::borrow::Cow;
 use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,6 +21,7 @@ use crate::log_lines::LogLines;
 use crate::panes::{Cx, PaneId, Subject, pending};
 use crate::prepared::{JobPriority, Jobs};
 use crate::settings::Appearance;
+use crate::widgets::sentence_names::SentenceNames;
 use crate::widgets::text;
 
 const NOTICE_TIME: Duration = Duration::from_secs(8);
@@ -69,11 +71,13 @@ struct FooterNotice {
     is_protected: bool,
     /// Whether the user has pressed a key since, so that the notice stays only long enough to be read.
     is_dismissed: bool,
+    /// Whether this reports a result of the session, whose names the screen has too.
+    is_result: bool,
 }
 
 impl FooterNotice {
     const fn new(level: NoticeLevel, text: String, since: Duration) -> Self {
-        Self { level, text, since, is_protected: false, is_dismissed: false }
+        Self { level, text, since, is_protected: false, is_dismissed: false, is_result: false }
     }
 }
 
@@ -205,14 +209,27 @@ impl Model {
         }
     }
 
-    pub(super) fn notice(&self) -> Option<(NoticeLevel, &str)> {
-        self.notice.as_ref().map(|notice| (notice.level, notice.text.as_str()))
+    pub(super) fn notice(&self) -> Option<(NoticeLevel, Cow<'_, str>)> {
+        let notice = self.notice.as_ref()?;
+        let names =
+            SentenceNames::new(notice.is_result.then_some(&*self.view.scheduler), &self.appearance.glyphs);
+        Some((notice.level, names.shorten(&notice.text)))
+    }
+
+    /// Removes the session's latest notice, because an overlay says the same.
+    pub(super) fn drop_repeated_notice(&mut self) {
+        if self.deferred_notice.take().is_none() {
+            self.notice = None;
+        }
     }
 
     /// Removes the notice, and shows the deferred one, if any.
     pub(super) fn take_notice(&mut self) -> Option<String> {
         let deferred = self.deferred_notice.take();
-        let next = deferred.map(|(level, text)| FooterNotice::new(level, text, self.now));
+        let next = deferred.map(|(level, text)| FooterNotice {
+            is_result: level != NoticeLevel::Error,
+            ..FooterNotice::new(level, text, self.now)
+        });
         std::mem::replace(&mut self.notice, next).map(|notice| notice.text)
     }
 
@@ -257,6 +274,7 @@ impl Model {
             log: &self.log,
             shown: visible,
             jobs: self.jobs(),
+            is_text: false,
             keymap: &self.appearance.keymap,
         }
     }

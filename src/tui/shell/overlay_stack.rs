@@ -123,14 +123,19 @@ impl OverlayStack {
         self.stack.len() < n_before
     }
 
+    /// Draws the top overlay, and those that have their own rows below the panes.
     pub(super) fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        for overlay in &mut self.stack {
-            overlay.render(area, buf, cx);
+        let Some((top, covered)) = self.stack.split_last_mut() else { return };
+        for docked in covered.iter_mut().filter(|overlay| overlay.docked_height(area, cx.view) > 0) {
+            docked.render(area, buf, cx);
         }
+        top.render(area, buf, cx);
     }
 
-    /// Opens an overlay for each result or failure that is new in a view, and closes the obsolete ones.
-    pub(super) fn on_view(&mut self, old: &SessionView, new: &SessionView) {
+    /// Opens an overlay for each result or failure that is new in a view, and closes the obsolete ones. Returns
+    /// whether one of them says all that the view's notice does.
+    pub(super) fn on_view(&mut self, old: &SessionView, new: &SessionView) -> bool {
+        let mut has_notice = false;
         let comparison = |view: &SessionView| view.comparison.as_ref().map(|(number, _)| *number);
         if comparison(new) > comparison(old) {
             self.open(CompareOverlay::default());
@@ -140,7 +145,11 @@ impl OverlayStack {
         if analysis(new) > analysis(old)
             && let Some((_, result)) = &new.analysis
         {
+            let n_before = self.stack.len();
             self.open_analysis(result, new);
+            let is_canceled =
+                matches!(&**result, AnalysisResult::Fix(report) if report.stopped_early.is_some());
+            has_notice = self.stack.len() > n_before && !is_canceled;
         }
 
         let what_if = |view: &SessionView| view.what_if.as_ref().map(|what_if| what_if.number);
@@ -157,6 +166,7 @@ impl OverlayStack {
             && notice.text.trim_end().contains('\n')
         {
             self.open_message("command failed", &notice.text);
+            has_notice = true;
         }
 
         self.stack.retain(|overlay| !overlay.is_obsolete(new));
@@ -166,6 +176,7 @@ impl OverlayStack {
             let body = format!("{failure}\n\nThe session cannot continue. The screen shows its last state.");
             self.open_message("the session has ended", &body);
         }
+        has_notice && new_notice(old, new).is_some()
     }
 
     fn open_analysis(&mut self, result: &AnalysisResult, view: &SessionView) {

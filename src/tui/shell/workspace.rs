@@ -419,6 +419,7 @@ impl Workspace {
         let cx = Cx {
             view: self.choice.view_for(id, &model.view),
             jobs: None,
+            is_text: true,
             pod: self.shown.pod.as_ref(),
             ..model.pane_cx(self.shown.subject_of(id), &self.visible, true)
         };

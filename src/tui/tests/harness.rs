@@ -113,6 +113,7 @@ impl Screen {
             shown: &self.shown,
             keymap: &self.keymap,
             jobs: None,
+            is_text: false,
         };
         (self.pane.as_mut(), cx)
     }

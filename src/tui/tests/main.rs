@@ -4,6 +4,7 @@
 mod analysis;
 mod answers;
 mod calls;
+mod calm;
 mod console;
 mod driver;
 mod experiments;

@@ -4,6 +4,7 @@ use ratatui::text::{Line, Span};
 
 use schedscope_analysis::document::{BAR, Block, Count, Document, Tone, display_rows};
 
+use super::sentence_names::SentenceNames;
 use super::{bar, plot, text};
 use crate::panes::Cx;
 use crate::theme::Role;
@@ -17,9 +18,15 @@ const PROMPT: &str = "$ ";
 const WARNING_MARK: &str = "! ";
 
 /// Returns the lines of a document, none of which is wider than `width`.
-pub(crate) fn lines(document: &Document, width: usize, cx: &Cx<'_>) -> Vec<Line<'static>> {
+pub(crate) fn lines(
+    document: &Document,
+    width: usize,
+    names: &SentenceNames<'_>,
+    cx: &Cx<'_>,
+) -> Vec<Line<'static>> {
     let mut lines = Vec::new();
     for block in document.blocks() {
+        let block = &block.clone().rewritten(|text| names.shorten(text).into_owned());
         let (mark, role) = match block {
             Block::Counts(counts) => {
                 lines.extend(counts_lines(counts, width, cx));

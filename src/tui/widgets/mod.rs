@@ -8,6 +8,7 @@ pub mod glyphs;
 pub mod grid;
 pub mod line_editor;
 mod plot;
+pub(crate) mod sentence_names;
 pub mod share;
 pub(crate) mod short_names;
 pub mod table;

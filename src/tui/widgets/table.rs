@@ -406,6 +406,7 @@ mod tests {
             pod: None,
             log: &LogLines::default(),
             jobs: None,
+            is_text: false,
             shown: &[],
             keymap: &built_in(),
         })

@@ -1,8 +1,13 @@
 //! The texts of a comparison.
 
+use schedscope_api::Str;
+use schedscope_api::distribution::Distribution;
 use schedscope_api::summary::counted;
+use schedscope_debugger::changes::{ChangeState, ChangeView};
 use schedscope_debugger::comparison::{BranchComparison, CYCLES_MAX, Sides};
 use schedscope_recording::comparison::{DifferenceCause, PodDifference, WorkloadDifference};
+
+use crate::change_report;
 
 pub(super) fn title(comparison: &BranchComparison) -> String {
     match &comparison.sides {
@@ -31,23 +36,40 @@ pub(super) const fn labels(comparison: &BranchComparison) -> [&'static str; 2] {
 }
 
 /// Returns the paragraphs above the table.
-pub(super) fn summary(comparison: &BranchComparison) -> Vec<String> {
-    let mut paragraphs = Vec::from_iter(comparison.first.as_ref().map(|it| first_difference(comparison, it)));
-    paragraphs.push(totals(comparison));
-    paragraphs.extend(not_counted(comparison));
+pub(super) fn summary(comparison: &BranchComparison, listed: &[ChangeView]) -> Vec<String> {
+    let mut paragraphs = vec![totals(comparison)];
+    paragraphs.extend(comparison.first.as_ref().map(|it| first_difference(comparison, it)));
 
-    // The title has no room for them.
-    if let Sides::Experiment { changes, .. } = &comparison.sides
-        && changes.len() > 1
-    {
-        paragraphs.push(format!("Changes: {}.", changes.join("; ")));
+    if let Sides::Experiment { changes, .. } = &comparison.sides {
+        paragraphs.extend(about_changes(changes, listed));
     }
+    paragraphs.extend(not_counted(comparison));
     if comparison.beyond.contains(&CYCLES_MAX) {
         paragraphs.push(format!("Incomplete: scheduling had not settled after {CYCLES_MAX} more cycles."));
     }
     if matches!(comparison.sides, Sides::Experiment { is_recorded: true, .. }) {
         paragraphs
             .push("The baseline is simulated, and lacks what others did later in the recording.".to_owned());
+    }
+    paragraphs
+}
+
+/// Returns what the title has no room for: several changes, the field that one has changed, and its verdict.
+fn about_changes(descriptions: &[Str], listed: &[ChangeView]) -> Vec<String> {
+    let view_of = |description: &Str| {
+        listed.iter().rfind(|change| change.state == ChangeState::On && change.description == *description)
+    };
+    let with_field = |description: &Str| match view_of(description).and_then(change_report::first_field) {
+        Some(field) => format!("{description} ({field})"),
+        None => description.to_string(),
+    };
+
+    let verdicts = descriptions.iter().filter_map(|it| view_of(it)?.details.verdict.as_ref());
+    let mut paragraphs: Vec<String> =
+        verdicts.map(|verdict| format!("In the end: {}", verdict.summary)).collect();
+    let changes: Vec<String> = descriptions.iter().map(with_field).collect();
+    if !matches!((descriptions, &changes[..]), ([title], [only]) if **title == **only) {
+        paragraphs.push(format!("Changes: {}.", changes.join("; ")));
     }
     paragraphs
 }
@@ -108,8 +130,10 @@ pub(super) fn workload_lines(comparison: &BranchComparison, limit: usize) -> Vec
     for WorkloadDifference { workload, distributions } in workloads.iter().take(limit) {
         if let [first, second] = &distributions[..] {
             lines.push(format!(
-                "{workload} in {}, by node: {a} {first}, {b} {second}",
-                workload.key.namespace
+                "{workload} in {}: {a} {}; {b} {}",
+                workload.key.namespace,
+                spread(first),
+                spread(second),
             ));
         }
     }
@@ -118,4 +142,9 @@ pub(super) fn workload_lines(comparison: &BranchComparison, limit: usize) -> Vec
         lines.push(format!("and {}", counted(workloads.len() - limit, "more workload")));
     }
     lines
+}
+
+fn spread(distribution: &Distribution) -> String {
+    let counts = || distribution.pods.values().filter(|n_pods| **n_pods > 0);
+    format!("on {}, up to {} on one", counted(counts().count(), "node"), counts().max().unwrap_or(&0))
 }

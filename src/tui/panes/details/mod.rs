@@ -96,6 +96,7 @@ struct PageKey {
     theme: Theme,
     keymap: Keymap,
     is_ascii: bool,
+    is_text: bool,
     is_focused: bool,
     /// Whether the cycle pane is visible, which has the verdict of the cycle.
     is_beside_cycle: bool,
@@ -108,7 +109,7 @@ struct RenderedPage {
 
 impl RenderedPage {
     fn new(PageKey { subject, mode, width, .. }: &PageKey, cx: &Cx<'_>) -> Self {
-        let page = match (mode, subject) {
+        let mut page = match (mode, subject) {
             (Mode::Yaml, _) => objects::yaml(subject, cx),
             (Mode::Rules, Subject::Pod(key)) => topology::rules(key, cx),
             (Mode::Page | Mode::Rules, _) => page_of(subject, cx),
@@ -162,6 +163,7 @@ impl DetailsPane {
             theme: cx.theme.clone(),
             keymap: cx.keymap.clone(),
             is_ascii: cx.glyphs.is_ascii,
+            is_text: cx.is_text,
             is_focused: cx.focused,
             is_beside_cycle: cx.shown.contains(&PaneId::Cycle),
         };

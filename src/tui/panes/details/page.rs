@@ -10,6 +10,7 @@ use schedscope_api::hidden::one_line;
 
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
+use crate::widgets::sentence_names::{SentenceNames, Shortened};
 use crate::widgets::{bar, document, text};
 
 /// Minimum and maximum width of the label column.
@@ -146,13 +147,19 @@ impl Page {
         result
     }
 
-    /// Renders the page at `width` columns.
-    pub(super) fn lines(&self, width: usize, cx: &Cx<'_>) -> Vec<Line<'static>> {
+    /// Renders the page at `width` columns. Each name that is shortened on the way becomes a link.
+    pub(super) fn lines(&mut self, width: usize, cx: &Cx<'_>) -> Vec<Line<'static>> {
+        let names = cx.sentence_names();
         let mut lines = Vec::new();
         for section in self.blocks.chunk_by(|_, next| !matches!(next, Block::Heading(_))) {
-            let drawer = PageDrawer { width, label_width: label_width(section, width), cx };
+            let drawer = PageDrawer { width, label_width: label_width(section, width), names: &names, cx };
             section.iter().for_each(|block| drawer.draw(block, &mut lines));
         }
+
+        self.names.extend(names.into_used().into_iter().map(|(short, object)| match object {
+            Shortened::Node(node) => (short, Subject::Node(node)),
+            Shortened::Pod(pod) => (short, Subject::Pod(pod)),
+        }));
         lines
     }
 }
@@ -170,6 +177,7 @@ fn label_width(section: &[Block], width: usize) -> usize {
 struct PageDrawer<'a> {
     width: usize,
     label_width: usize,
+    names: &'a SentenceNames<'a>,
     cx: &'a Cx<'a>,
 }
 
@@ -188,8 +196,10 @@ impl PageDrawer<'_> {
                 lines.push(parts.iter().map(|(part, role)| self.span(part, *role)).collect())
             }
             Block::Text(paragraph, _) if paragraph.is_empty() && lines.is_empty() => {}
-            Block::Text(paragraph, role) => self.indented(0, paragraph, *role, lines),
-            Block::Note(paragraph, role) => self.indented(NOTE_INDENT, paragraph, *role, lines),
+            Block::Text(paragraph, role) => self.indented(0, &self.names.shorten(paragraph), *role, lines),
+            Block::Note(paragraph, role) => {
+                self.indented(NOTE_INDENT, &self.names.shorten(paragraph), *role, lines)
+            }
             Block::Heading(heading) => lines.push(self.span(heading, Role::Heading).into()),
             Block::Item(label, value, role) => self.item(label, value, *role, lines),
             Block::Use(used) => self.used(used, lines),
@@ -201,7 +211,7 @@ impl PageDrawer<'_> {
                 if report.starts_section() && !lines.is_empty() {
                     lines.push(Line::default());
                 }
-                lines.extend(document::lines(report, self.width, self.cx));
+                lines.extend(document::lines(report, self.width, self.names, self.cx));
             }
         }
     }

@@ -1,5 +1,6 @@
 //! The map of a few nodes: a bar for each, with its pods as blocks, all on one scale.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use ratatui::buffer::Buffer;
@@ -83,6 +84,25 @@ impl<'a> Bars<'a> {
         Some(bars)
     }
 
+    /// Puts the highest score or the highest share of the resource first, among the nodes of each kind.
+    pub(super) fn sort(&mut self) {
+        let Picture { layer, is_match, .. } = self.picture;
+        let resource = self.resource;
+        let number = |node: usize| {
+            let info = layer.loaded(node);
+            let share = amount::percent(
+                amount_of(info.requested(), resource),
+                amount_of(info.allocatable(), resource),
+            );
+            (layer.scores.get(&node).copied(), share)
+        };
+        let is_load = layer.classes.iter().all(|class| class.sign == Sign::Load);
+
+        self.nodes.sort_by_cached_key(|(node, _)| {
+            (!is_match[*node], (!is_load).then_some(layer.marks[*node].class), Reverse(number(*node)))
+        });
+    }
+
     pub(super) fn can_show(n_nodes: usize, width: u16, height: u16) -> bool {
         Self::preferred_height(n_nodes, width).is_some() && length(n_nodes) <= height
     }
@@ -92,7 +112,14 @@ impl<'a> Bars<'a> {
         // The axis and the Pending pod have a line each.
         let n_bars = usize::from(height.saturating_sub(2));
         (n_bars > FEW_NODES && width >= MIN_WIDTH).then(|| {
-            Self::new(picture, picture.most_notable.iter().copied().take(n_bars).collect(), width, height)
+            let mut bars = Self::new(
+                picture,
+                picture.most_notable.iter().copied().take(n_bars).collect(),
+                width,
+                height,
+            );
+            bars.sort();
+            bars
         })
     }
 
@@ -235,7 +262,12 @@ impl<'a> Bars<'a> {
 
                 let width = area.right().saturating_sub(notes);
                 let shown: &[&str] = if self.group_widths == [0, 0] { &[] } else { &group_names };
-                let note = phrase_line(&self.picture.node_note(node, shown), 0, width, cx);
+                let note = phrase_line(
+                    &self.picture.node_note(node, shown, (!self.has_scores()).then_some(self.resource)),
+                    0,
+                    width,
+                    cx,
+                );
                 let n_lines = usize::from(self.pitch.min(area.bottom() - y));
                 for (line, y) in text::wrap_line(&note, usize::from(width), n_lines).iter().zip(y..) {
                     text::put_line(buf, notes, y, width, line, cx.glyphs);
@@ -295,7 +327,8 @@ impl<'a> Bars<'a> {
         let step = steps.find(|step| self.columns(*step) >= TICK_DISTANCE).unwrap_or(i64::MAX);
         let name = self.resource.rsplit('/').next().unwrap_or_default();
 
-        if self.scale < step {
+        // On a short axis, the label of 0 would overwrite this one.
+        if self.scale < step && area.width >= 2 * TICK_DISTANCE {
             let largest =
                 text::right(&amount::short(self.resource, self.scale), area.width.into(), cx.glyphs);
             cx.put(buf, area.x, area.y, area.width, &largest, Role::Muted);

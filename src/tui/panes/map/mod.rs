@@ -126,7 +126,7 @@ impl NodeMap {
         let mut lines = picture.legend(remarks, area.width, area.height - u16::from(selected.is_some()), cx);
         if let Some(node) = selected {
             let mut phrases = vec![(picture.layer.nodes[node].name().to_string(), Role::Accent)];
-            phrases.extend(picture.node_note(node, &[]));
+            phrases.extend(picture.node_note(node, &[], None));
             lines.push(phrase_line(&phrases, 0, area.width, cx));
         }
 
@@ -280,7 +280,10 @@ impl Pane for NodeMap {
         }
 
         // Bars have their notes, so they can do without the legend.
-        let (spots, height) = if let Some(bars) = Bars::fit(&picture, area.width, area.height) {
+        let (spots, height) = if let Some(mut bars) = Bars::fit(&picture, area.width, area.height) {
+            if self.is_ranked {
+                bars.sort();
+            }
             self.caption = Some(bars.caption());
             remarks.extend(picture.layer.pools.remarks(false));
             (bars.draw(area, buf, cursor, cx), bars.height())

@@ -104,7 +104,8 @@ impl Picture {
     }
 
     /// Returns the phrases about a node, most important first, without labels whose values are among `groups`.
-    pub(super) fn node_note(&self, node: usize, groups: &[&str]) -> Vec<Phrase> {
+    /// `bar` is the resource of the bar beside them, if any.
+    pub(super) fn node_note(&self, node: usize, groups: &[&str], bar: Option<&str>) -> Vec<Phrase> {
         let info = self.layer.loaded(node);
         let role = self.layer.class_of(node).map_or(Role::Text, |class| class.sign.role());
         let words = self.layer.describe(node);
@@ -130,7 +131,13 @@ impl Picture {
             .zip(info.node())
             .flat_map(|(pod, node)| relevant_labels(&pod.pod, node, groups));
         phrases.extend(labels.map(|label| (label, Role::Text)));
-        phrases.extend(load([info]));
+
+        // The bar's number comes first, unless a reason for a rejection does.
+        let mut numbers = load([info], bar);
+        if bar.is_some() && words.is_none() && !numbers.is_empty() {
+            phrases.insert(0, numbers.remove(0));
+        }
+        phrases.extend(numbers);
         phrases
     }
 
@@ -182,7 +189,7 @@ impl Picture {
             });
         let matching = (0..self.is_match.len()).filter(|node| self.is_match[*node]).take(max_nodes);
         let nodes = matching
-            .map(|at| format!("{}: {}", self.layer.nodes[at].name(), words(&self.node_note(at, &[]))));
+            .map(|at| format!("{}: {}", self.layer.nodes[at].name(), words(&self.node_note(at, &[], None))));
         classes.map(|class| class.legend()).chain(rows).chain(nodes).collect()
     }
 }
@@ -261,11 +268,12 @@ fn row_note(layer: &Layer, nodes: &[usize]) -> Vec<Phrase> {
             let is_counted = class.count.is_some() && (class.is_result || classes.len() > 1);
             (if is_counted { format!("{n} {}", class.brief) } else { class.brief.clone() }, class.sign.role())
         });
-    phrases.chain(load(nodes.iter().map(|node| layer.loaded(*node)))).collect()
+    phrases.chain(load(nodes.iter().map(|node| layer.loaded(*node)), None)).collect()
 }
 
-/// Returns the total requests of CPU and memory. Another resource comes first if it is the fullest.
-fn load(nodes: impl IntoIterator<Item = Arc<NodeInfo>>) -> Vec<Phrase> {
+/// Returns the total requests of CPU and memory, after those of another resource if it is the fullest. The resource
+/// `first` precedes all.
+fn load(nodes: impl IntoIterator<Item = Arc<NodeInfo>>, first: Option<&str>) -> Vec<Phrase> {
     let mut sums: Vec<ResourceUse> = Vec::new();
     for used in nodes.into_iter().flat_map(|node| traces::resource_uses(&node)) {
         match sums.iter_mut().find(|sum| sum.resource == used.resource) {
@@ -279,7 +287,10 @@ fn load(nodes: impl IntoIterator<Item = Arc<NodeInfo>>) -> Vec<Phrase> {
 
     let is_main = |used: &&ResourceUse| matches!(&*used.resource, resources::CPU | resources::MEMORY);
     let fullest = sums.iter().min_by_key(|used| Reverse(used.percent())).filter(|used| !is_main(used));
-    let phrases = fullest.into_iter().chain(sums.iter().filter(is_main)).filter_map(|used| {
+    let is_first = |used: &&ResourceUse| first == Some(&*used.resource);
+    let others = fullest.into_iter().chain(sums.iter().filter(is_main)).filter(|used| !is_first(used));
+
+    let phrases = sums.iter().filter(is_first).chain(others).filter_map(|used| {
         let name = match &*used.resource {
             resources::MEMORY => "mem",
             resource => resource.rsplit('/').next().unwrap_or(resource),
