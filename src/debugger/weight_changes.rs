@@ -1,5 +1,7 @@
 //! Finds the smallest changes of one plugin's weight with which a cycle would select another node.
 
+use std::cmp::Reverse;
+
 use schedscope_api::Str;
 use schedscope_scheduler::trace::CycleTrace;
 
@@ -19,11 +21,20 @@ pub struct WeightChange {
     pub nodes: Vec<Str>,
 }
 
+/// Returns the node that a cycle has selected, or before that the first with the highest total.
+pub fn favorite(trace: &CycleTrace) -> Option<&Str> {
+    trace.selected_node().or_else(|| {
+        let score = trace.score.as_ref()?;
+        let best = score.nodes.iter().zip(&score.scores.totals).min_by_key(|(_, total)| Reverse(**total))?;
+        Some(best.0)
+    })
+}
+
 impl WeightChange {
     /// Returns the nearest lower and higher weight of each plugin that has one, the smallest change first.
     pub fn all_of(trace: &CycleTrace) -> Vec<Self> {
         let Some(score) = &trace.score else { return Vec::new() };
-        let Some(selected) = score.nodes.iter().position(|node| Some(node) == trace.selected_node()) else {
+        let Some(selected) = favorite(trace).and_then(|node| score.position(node)) else {
             return Vec::new();
         };
 

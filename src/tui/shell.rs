@@ -1031,6 +1031,10 @@ impl Shell {
             ParsedCommand::Note(text) => self.add_note(text),
             ParsedCommand::Open(subject) => self.open_details(subject),
             ParsedCommand::Show(id) => self.go_to_pane(id),
+            ParsedCommand::Nodes(filter) => {
+                self.go_to_pane(PaneId::Nodes);
+                self.workspace.set_filter(Some(filter), &self.model);
+            }
             ParsedCommand::Group(grouping) => {
                 for id in [PaneId::Nodes, PaneId::Matrix] {
                     self.workspace.with_pane(id, &self.model, |pane, _| pane.set_grouping(grouping.clone()));

@@ -358,18 +358,31 @@ pub fn victims(candidate: &Candidate) -> String {
     format!("{} ({}){pdb}", counted(pods.len(), "pod"), listed(&named, N_VICTIMS_NAMED))
 }
 
-/// Returns each plugin's weighted score difference between the selected node and the runner-up, largest
-/// first. Empty unless a node won by its total score.
-pub fn margins(trace: &CycleTrace) -> Vec<(&'static str, i64)> {
-    let Some(score) = &trace.score else { return Vec::new() };
-    let Some(selection) = &trace.selection else { return Vec::new() };
-    if selection.reason != SelectionReason::HighestTotal {
-        return Vec::new();
-    }
+/// Returns the positions in Score of the node that wins or leads by its total alone, and of the runner-up.
+fn first_and_second(trace: &CycleTrace) -> Option<(usize, usize)> {
+    let score = trace.score.as_ref()?;
+    let Some(selection) = &trace.selection else {
+        let totals = &score.scores.totals;
+        let best_without = |other: Option<usize>| {
+            (0..totals.len()).filter(|at| Some(*at) != other).min_by_key(|at| std::cmp::Reverse(totals[*at]))
+        };
+        let first = best_without(None)?;
+        let second = best_without(Some(first))?;
+        return (totals[first] > totals[second]).then_some((first, second));
+    };
 
-    let Some((runner_up, _)) = &selection.runner_up else { return Vec::new() };
-    let Some(winner) = score.position(&selection.host) else { return Vec::new() };
-    let Some(second) = score.position(runner_up) else { return Vec::new() };
+    if selection.reason != SelectionReason::HighestTotal {
+        return None;
+    }
+    score.position(&selection.host).zip(score.position(&selection.runner_up.as_ref()?.0))
+}
+
+/// Returns each plugin's weighted score difference between the best node and the runner-up, largest first. Empty
+/// unless a node wins or leads by its total score.
+pub fn margins(trace: &CycleTrace) -> Vec<(&'static str, i64)> {
+    let Some((score, (winner, second))) = trace.score.as_ref().zip(first_and_second(trace)) else {
+        return Vec::new();
+    };
 
     let mut margins: Vec<(&'static str, i64)> = score
         .scores

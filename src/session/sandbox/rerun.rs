@@ -42,6 +42,11 @@ impl Reruns {
         if !changes_scheduler(edit) || self.is_in_lesson || debugger.is_on_live_branch() {
             return None;
         }
+        // The rest of a cycle that has its scores reads no weight.
+        if let (Edit::Weight { .. }, None, Some(pod)) = (edit, &self.explained, paused_after_score(debugger))
+        {
+            return Some(pod);
+        }
         if self.explained.is_some() || self.is_stepped_back {
             return self.explained.clone();
         }
@@ -98,6 +103,13 @@ fn just_finished(debugger: &Debugger) -> Option<NamespacedName> {
     (is_over && last.op.is_step() && !debugger.is_mid_cycle()).then(|| trace.pod_key())
 }
 
+/// Returns the pod of the cycle that is paused, if Score has run.
+fn paused_after_score(debugger: &Debugger) -> Option<NamespacedName> {
+    let scheduler = debugger.target().scheduler();
+    let trace = scheduler.newest_trace()?;
+    (scheduler.is_in_cycle() && trace.score.is_some()).then(|| trace.pod_key())
+}
+
 /// Returns the node that the latest cycle has selected for a pod.
 fn selected_node(debugger: &Debugger, pod: &NamespacedName) -> Option<Str> {
     debugger.target().scheduler().trace_of(pod)?.selected_node().cloned()
@@ -118,7 +130,9 @@ pub(super) fn run(
 
     playback.pause();
     let origin = debugger.bookmark();
-    if just_finished(debugger).as_ref() != Some(&pod) {
+    if paused_after_score(debugger).as_ref() == Some(&pod) {
+        debugger.step_unchecked(StepSize::Cycle);
+    } else if just_finished(debugger).as_ref() != Some(&pod) {
         playback.step_pod(debugger, &pod, StepSize::Phase)?;
         debugger.step_unchecked(StepSize::Cycle);
     }

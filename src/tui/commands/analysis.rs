@@ -194,9 +194,12 @@ pub(super) fn describe(call: &Invocation<'_>) -> ParseResult {
             let hint = nearest(name, plugin_names(&call.view.scheduler).iter().map(String::as_str));
             CommandLineError::UnknownPlugin { name: name.to_owned(), hint }
         })?,
-        (Some((kind, name)), _) if let Some(wanted) = Wanted::of_kind(kind) => object(call, wanted, name)?,
-        (_, [word]) => match call.resolver().find(word, Wanted::ANY)?.and_then(Named::into_subject) {
-            Some(subject) => subject,
+        (Some((kind, name)), _) if let Some(wanted) = Wanted::of_kind(kind) => {
+            return object(call, wanted, name);
+        }
+        (Some(("zone" | "pool", name)), _) => return object(call, Wanted::Group, name),
+        (_, [word]) => match call.resolver().find(word, &[Wanted::ANY, &[Wanted::Group]].concat())? {
+            Some(named) => return Ok(named.into_opening(call.view)),
             None => plugin(call, word)?.ok_or_else(|| CommandLineError::NameNotFound((*word).to_owned()))?,
         },
         (Some((kind, _)), _) => {
@@ -208,10 +211,14 @@ pub(super) fn describe(call: &Invocation<'_>) -> ParseResult {
 }
 
 /// Resolves the name of an object of a kind. If nothing fits, the page says that the object does not exist.
-fn object(call: &Invocation<'_>, wanted: Wanted, name: &str) -> ParseResult<Subject> {
-    let found = call.resolver().find(name, &[wanted])?.and_then(Named::into_subject);
-    Ok(found.unwrap_or_else(|| match wanted {
-        Wanted::Node | Wanted::Group => Subject::Node(name.into()),
+fn object(call: &Invocation<'_>, wanted: Wanted, name: &str) -> ParseResult {
+    if let Some(named) = call.resolver().find(name, &[wanted])? {
+        return Ok(named.into_opening(call.view));
+    }
+
+    Ok(ParsedCommand::Open(match wanted {
+        Wanted::Group => return Err(CommandLineError::NameNotFound(name.to_owned())),
+        Wanted::Node => Subject::Node(name.into()),
         Wanted::Pod | Wanted::Workload(None) => Subject::Pod(namespaced_name(name)),
         Wanted::Workload(Some(kind)) => Subject::Workload(kind, namespaced_name(name)),
         Wanted::Object(kind) => Subject::Object(kind, object_key(kind, name)),

@@ -1,5 +1,6 @@
 //! The commands that change the cluster, and `:whatif`. Both have the syntax of `schedscope whatif`.
 
+use schedscope_api::Kind;
 use schedscope_api::summary::counted;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::edit::parse::ParsedChanges;
@@ -115,9 +116,10 @@ fn deletion(call: &Invocation<'_>, edit: &Edit) -> ParseResult<Option<(String, S
         Edit::DeleteWorkload { kind, key } => {
             (kind.as_str(), key.to_string(), "Its pods are also deleted.".to_owned())
         }
-        Edit::Delete { kind, key } => {
+        Edit::Delete { kind: kind @ (Kind::PersistentVolumeClaim | Kind::ResourceClaim), key } => {
             (kind.as_str(), key.to_string(), "A claim is not removed while scheduled pods use it.".to_owned())
         }
+        Edit::Delete { kind, key } => (kind.as_str(), key.to_string(), "Revert it with :undo.".to_owned()),
         _ => return Ok(None),
     };
 

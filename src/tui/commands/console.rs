@@ -8,6 +8,7 @@ use schedscope_session::SessionView;
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult};
 use super::parsed::{LessonCommand, ParsedCommand, Setting};
+use super::resolver::Wanted;
 use crate::action::Action;
 use crate::console_view::ConsoleView;
 use crate::panes::PaneId;
@@ -77,7 +78,14 @@ pub(super) fn node_labels(view: &SessionView) -> BTreeSet<&str> {
 }
 
 pub(super) fn nodes(call: &Invocation<'_>) -> ParseResult {
-    if call.args.is_empty() { Ok(ParsedCommand::Show(PaneId::Nodes)) } else { Err(call.usage()) }
+    match call.args {
+        [] => Ok(ParsedCommand::Show(PaneId::Nodes)),
+        [word] => {
+            let named = call.resolver().find(word, &[Wanted::Node, Wanted::Group])?;
+            Ok(named.ok_or_else(|| call.usage())?.into_opening(call.view))
+        }
+        _ => Err(call.usage()),
+    }
 }
 
 /// Lists the resources of a kind. The namespace can also be given with kubectl's flags.

@@ -9,7 +9,7 @@ use schedscope_session::SessionView;
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, invalid, kind_and_name};
 use super::parsed::ParsedCommand;
-use super::resolver::{Named, Wanted};
+use super::resolver::Wanted;
 use crate::panes::Subject;
 
 pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
@@ -22,7 +22,7 @@ pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
         ["rule", name] => EditTarget::Rule(Str::from(*name)),
         ["workload", pod @ ..] => EditTarget::WorkloadOf(call.pod_or_selected(call.resolver(), pod)?),
         [word] if word.split_once('/').is_none_or(|(kind, _)| Wanted::of_kind(kind).is_none()) => {
-            let found = call.resolver().find(word, Wanted::ANY)?.and_then(Named::into_subject);
+            let found = call.resolver().find(word, Wanted::ANY)?.and_then(|it| it.into_subject().ok());
             let target = found.and_then(|subject| target_of(&subject, call));
             target.ok_or_else(|| CommandLineError::NameNotFound((*word).to_owned()))?
         }

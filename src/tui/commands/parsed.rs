@@ -49,6 +49,8 @@ pub enum ParsedCommand {
     Weights(NamespacedName),
     /// Opens the user's editor.
     Edit(EditTarget),
+    /// Shows the nodes with this filter.
+    Nodes(String),
     /// Groups the nodes of the map.
     Group(Grouping),
     /// Saves the screen as an SVG image, at this path or under an unused name.

@@ -16,6 +16,7 @@ use schedscope_session::SessionView;
 
 use super::error::CommandLineError;
 use super::node_group::NodeGroup;
+use super::parsed::ParsedCommand;
 use super::typed_name::{Fit, TypedName};
 use crate::panes::{Subject, names};
 
@@ -69,15 +70,26 @@ impl Named {
         }
     }
 
-    /// Returns what the details show for the object. A group has no page.
-    pub fn into_subject(self) -> Option<Subject> {
-        Some(match self {
+    /// Returns what the details show for the object, or the group, which has no page.
+    pub fn into_subject(self) -> Result<Subject, NodeGroup> {
+        Ok(match self {
             Self::Pod(key) => Subject::Pod(key),
             Self::Node(name) => Subject::Node(name),
             Self::Workload(kind, key) => Subject::Workload(kind, key),
             Self::Object(kind, key) => Subject::Object(kind, key),
-            Self::Group(_) => return None,
+            Self::Group(group) => return Err(group),
         })
+    }
+
+    /// Returns the command that opens the object's page, or shows the nodes of a group.
+    pub fn into_opening(self, view: &SessionView) -> ParsedCommand {
+        match self.into_subject() {
+            Ok(subject) => ParsedCommand::Open(subject),
+            Err(group) => {
+                let selector = group.selector(&view.scheduler);
+                ParsedCommand::Nodes(selector.map_or(group.name, |selector| format!("-l {selector}")))
+            }
+        }
     }
 
     pub fn key(&self) -> NamespacedName {

@@ -76,8 +76,6 @@ pub struct Help {
     /// The title of the selection, and what can be done with it.
     selection: Option<(String, Vec<&'static Offer>)>,
     query: LineEditor,
-    /// Whether the overlay was opened for a query, so that there is no overview to return to.
-    is_lookup: bool,
     /// The search results, cached by query and width.
     results: Prepared<(String, usize), Vec<HelpLine>>,
     offset: usize,
@@ -93,11 +91,11 @@ impl Help {
 
     /// Starts with the results for a query.
     pub(crate) fn searching(self, query: String) -> Self {
-        Self { query: LineEditor::new(query), is_lookup: true, ..self }
+        Self { query: LineEditor::new(query), ..self }
     }
 
     fn search(&mut self, width: usize, cx: &OverlayCx<'_>) -> Arc<Vec<HelpLine>> {
-        let query = self.query.text().trim().to_owned();
+        let query = self.query.text().trim().trim_start_matches(':').to_owned();
         let lines = self.results.update(&(query.clone(), width), cx.job_request(Freshness::Any), |_| {
             let index = HelpIndex::new(cx.keymap, cx.glyphs);
             let view = Arc::clone(&cx.view.scheduler);
@@ -231,11 +229,7 @@ impl Overlay for Help {
             Action::Accept if self.query.is_empty() => return OverlayOutcome::Close,
             // Users end a query with this key, and then expect its results.
             Action::Accept => self.offset,
-            Action::Cancel if self.query.is_empty() || self.is_lookup => return OverlayOutcome::Close,
-            Action::Cancel => {
-                self.query.set("");
-                0
-            }
+            Action::Cancel => return OverlayOutcome::Close,
             Action::HistoryPrevious => self.offset.saturating_sub(1),
             Action::HistoryNext => self.offset + 1,
             Action::PageDown => self.offset + self.height,

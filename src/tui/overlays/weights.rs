@@ -6,7 +6,7 @@ use ratatui::text::Line;
 
 use schedscope_analysis::traces;
 use schedscope_api::NamespacedName;
-use schedscope_debugger::weight_changes::WeightChange;
+use schedscope_debugger::weight_changes::{WeightChange, favorite};
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::trace::CycleTrace;
 use schedscope_session::{AnalysisCommand, SessionView};
@@ -54,16 +54,16 @@ impl Item for (usize, WeightChange) {
             styled(plugin, Role::Text),
             styled(&format!("{from} to {to}"), Role::Number),
             styled(nodes.first().map_or("", |node| node), Role::Name),
-            styled(&equal_nodes(&self.1), Role::Muted),
+            styled(&cx.sentence_names().shorten(&equal_nodes(&self.1)), Role::Muted),
         ])
     }
 }
 
 fn equal_nodes(change: &WeightChange) -> String {
-    match change.nodes.len() {
-        0 | 1 => String::new(),
-        2 => "or 1 equal node".to_owned(),
-        n => format!("or {} equal nodes", n - 1),
+    match change.nodes.as_slice() {
+        [] | [_] => String::new(),
+        [_, other] => format!("or {other}, at random"),
+        [_, others @ ..] => format!("or one of {} more, at random", others.len()),
     }
 }
 
@@ -97,18 +97,17 @@ impl WeightsOverlay {
         let Some(trace) = self.cycle(view) else {
             return "The pod has no scheduling cycle to show.".to_owned();
         };
-        match (trace.selected_node(), &trace.score) {
-            (_, None) => format!("No weight matters: {}", traces::no_scores(trace)),
-            (None, Some(_)) => "The cycle has not selected a node yet.".to_owned(),
-            (Some(node), Some(_)) if has_changes => {
-                format!("The cycle selects {node}. Each of these selects another node:")
-            }
-            (Some(node), Some(_)) => {
-                format!(
-                    "The cycle selects {node}. No single weight from 0 to 100 gives another node a higher total."
-                )
-            }
-        }
+        let Some(node) = trace.score.as_ref().and(favorite(trace)) else {
+            return format!("No weight matters: {}", traces::no_scores(trace));
+        };
+
+        let verb = if trace.selected_node().is_some() { "selects" } else { "is led by" };
+        let changes = if has_changes {
+            "Each of these selects another node:"
+        } else {
+            "No single weight from 0 to 100 gives another node a higher total."
+        };
+        format!("The cycle {verb} {node}. {changes}")
     }
 
     fn try_change(&self, index: usize, view: &SessionView) -> OverlayOutcome {

@@ -87,7 +87,7 @@ impl QuitGuard {
             }
             None if lost.is_empty() || view.failure.is_some() => return None,
             None => {
-                format!("{} would be lost. To keep the session, enter :save-last FILE.", lost.join(" and "))
+                format!("{} would be lost. To keep the session, enter :save FILE.", lost.join(" and "))
             }
         };
         let question = self.running.unwrap_or(Work::Change).question();

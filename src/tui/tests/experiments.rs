@@ -48,3 +48,17 @@ fn history_lists_the_changes_and_a_key_switches_one_off_and_on() {
     );
     assert_shows(&console.keys("U"), &["change 1: cordoned c-2", "change 1 is on"], &["(off)"]);
 }
+
+#[test]
+fn a_cycle_that_is_paused_after_score_is_explained_and_runs_again_with_a_weight() {
+    let after_score = || {
+        let mut console = Console::sample((120, 100));
+        assert_shows(&console.keys("s s s s s"), &["c-2 leads with 641"], &[]);
+        console
+    };
+
+    assert_shows(&after_score().keys("x"), &["In cycle 1: c-2 leads", "+200 NodeAffinity"], &[]);
+    for keys in ["w 1", ":weight_NodeAffinity_0"] {
+        assert_shows(&after_score().keys(keys), &["search-3 now goes to", "not to c-2"], &[]);
+    }
+}

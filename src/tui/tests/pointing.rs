@@ -236,3 +236,14 @@ fn an_unknown_command_is_looked_up_in_the_help() {
         );
     }
 }
+
+#[test]
+fn describing_a_zone_shows_its_nodes() {
+    for line in [":describe_europe-west1-b", ":describe_zone_west1-b", ":nodes_europe-west1-b"] {
+        let mut console = gke();
+        let screen = console.keys(line);
+
+        assert_eq!(console.shell.focused(), schedscope_tui::panes::PaneId::Nodes, "{screen}");
+        assert!(screen.contains("zone=europe-west1-b") && screen.contains("2 of 6"), "{screen}");
+    }
+}

@@ -84,7 +84,7 @@ fn first_difference(comparison: &BranchComparison, first: &PodDifference) -> Str
         DifferenceCause::NodeAbsent => "because only one side has its node".to_owned(),
         _ if first.decisions.iter().any(Option::is_none) => {
             let side = usize::from(first.decisions[0].is_none());
-            format!("which is scheduled only in {}", names(comparison)[side])
+            format!("which has a cycle only in {}", names(comparison)[side])
         }
         DifferenceCause::TieBreak => "decided by a random tie-break".to_owned(),
         DifferenceCause::EarlierCycles => "although its plugin results are the same".to_owned(),

@@ -11,8 +11,9 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::inspect::{Inspect, InspectResult, Inspected};
 use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::full_evaluation::{PairScores, PodEvaluation};
+use schedscope_scheduler::trace::CycleOutcome;
 
-use super::attempt::code_parts;
+use super::attempt::{self, code_parts};
 use super::history::Shown;
 use super::input;
 use super::page::Page;
@@ -102,6 +103,9 @@ pub(super) fn evaluation(
         return staleness_notice(page, inspected, cx);
     }
 
+    if node.is_none() {
+        paused_scores(page, pod, cx);
+    }
     if has_chart.is_some() {
         page.gap();
     }
@@ -134,6 +138,20 @@ pub(super) fn evaluation(
     if let Some(pod) = unexplained {
         input::agreeing_verdict(page, pod, cx);
     }
+}
+
+/// Adds which node leads and why, if the pod's cycle is paused after Score.
+fn paused_scores(page: &mut Page, pod: &NamespacedName, cx: &Cx<'_>) {
+    let Some(trace) = cx.view.scheduler.cycle.as_deref() else { return };
+    if trace.pod_key() != *pod || trace.score.is_none() || trace.outcome != CycleOutcome::InProgress {
+        return;
+    }
+
+    page.gap();
+    let standing = traces::selection(trace).unwrap_or_else(|| traces::leader(trace));
+    page.text(format!("In cycle {}: {standing}.", trace.number), Role::Strong);
+    attempt::margins(page, trace);
+    attempt::weight_changes(page, trace, cx);
 }
 
 fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
