@@ -89,6 +89,17 @@ pub enum SubjectNotice {
         /// The numbers of the workload's Pending pods and of all, or `None` if the pod is terminating.
         counts: Option<(usize, usize)>,
     },
+    /// This pod stands for a workload whose Pending pods all have a node.
+    NotStarted {
+        /// The workload, as it was named.
+        workload: String,
+        /// The pod.
+        pod: NamespacedName,
+        /// The number of Pending pods.
+        n_waiting: usize,
+        /// The number of pods that are not terminating.
+        n_pods: usize,
+    },
     /// The workload has no other pod than this one, which has finished.
     LastPod(String, NamespacedName),
     /// The workload has failed for this reason, and has no pod.
@@ -338,6 +349,9 @@ impl fmt::Display for SubjectNotice {
             Self::Completed(prefix, pod) => write!(f, "{prefix}: using pod {pod}"),
             Self::Representative { workload, pod, counts: Some((n_pending, n_pods)) } => {
                 write!(f, "{workload}: using pod {pod} ({n_pending} of {n_pods} pending)")
+            }
+            Self::NotStarted { workload, pod, n_waiting, n_pods } => {
+                write!(f, "{workload}: using pod {pod} ({n_waiting} of {n_pods} scheduled but not started)")
             }
             Self::Representative { workload, pod, counts: None } => {
                 write!(f, "{workload}: using pod {pod} (terminating)")
@@ -603,8 +617,12 @@ fn representative<'p>(
         if n_pending == 0 { pods.iter().find(|pod| delays_replacement(cluster, pod)) } else { None };
     let pod = awaited.or_else(|| most_urgent(cluster, &active))?;
 
-    let counts = (!pod.is_terminating()).then_some((n_pending, active.len()));
-    Some((pod, SubjectNotice::Representative { workload: workload.to_owned(), pod: pod.key(), counts }))
+    let (workload, key, n_pods) = (workload.to_owned(), pod.key(), active.len());
+    if n_pending > 0 && pod.is_assigned() {
+        return Some((pod, SubjectNotice::NotStarted { workload, pod: key, n_waiting: n_pending, n_pods }));
+    }
+    let counts = (!pod.is_terminating()).then_some((n_pending, n_pods));
+    Some((pod, SubjectNotice::Representative { workload, pod: key, counts }))
 }
 
 fn most_urgent<'p>(cluster: ClusterState<'_>, pods: &[&'p Arc<Pod>]) -> Option<&'p Arc<Pod>> {

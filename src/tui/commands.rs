@@ -27,6 +27,7 @@ mod history;
 mod invocation;
 mod live;
 pub(crate) mod manifest;
+mod namespace_flag;
 mod node_group;
 mod parsed;
 mod requirement;
@@ -205,7 +206,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "weight" of "set" "[[PLUGIN] N]" [ScorePlugin Weight] if Sandbox "Change the weight of a Score plugin, or list those that move the pod" => edit::weight;
     "rule" "[POINT NAME CEL | delete NAME]" [RulePoint Rule] if Sandbox
         "Add a plugin written in CEL, or list the rules" => rule::rule;
-    "config" of "set" "FILE" [File] if Sandbox "Restart the scheduler with another configuration"
+    "config" of "set" "FILE" [File] if Sandbox "Restart the scheduler with another configuration, as :edit config does"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Config, call.text()?));
     "permit" "allow | reject [POD]" [Word WaitingPod] if WaitingPods "Allow or reject a pod that waits at Permit"
         => edit::permit;
@@ -344,7 +345,12 @@ pub fn parse(line: &str, cx: &CommandCx<'_>) -> Result<ParsedCommand, CommandLin
     let call = |name, synopsis, args| Invocation { name, synopsis, args, view, selected, pod, is_script };
     match &resolve(line)? {
         Resolved::Action(action) => Ok(ParsedCommand::Action(*action)),
-        Resolved::Command(info, args) => (info.parse)(&call(info.name, info.arguments, args)),
+        Resolved::Command(info, args) => {
+            let folded = namespace_flag::fold(info.name, args);
+            let folded: Option<Vec<&str>> = folded.as_ref().map(|it| it.iter().map(String::as_str).collect());
+            let args = folded.as_deref().unwrap_or(args);
+            (info.parse)(&Invocation { args, ..call(info.name, info.arguments, &[]) })
+        }
         Resolved::Change(name, args) => change::change(&call(name, "", args)),
     }
 }

@@ -58,8 +58,21 @@ fn named(call: &Invocation<'_>, text: &str) -> ParseResult<Option<Named>> {
 
     match call.resolver().find_with_kind(text, Wanted::ANY) {
         Err(_) if !TypedName::new(text).is_shortened() && starts_a_pod() => Ok(None),
+        // An input can have the ReplicaSet of a Deployment that it lacks, which `scale` accepts too.
+        Ok(None) if let Some(name) = deployment_name(text) => {
+            let found = call.resolver().find(name, &[Wanted::Workload(Some(WorkloadKind::ReplicaSet))]);
+            let is_its_set = |it: &Named| {
+                it.key().name.rsplit_once('-').is_some_and(|(base, _)| name.rsplit('/').next() == Some(base))
+            };
+            Ok(found.ok().flatten().filter(is_its_set))
+        }
         result => result,
     }
+}
+
+fn deployment_name(text: &str) -> Option<&str> {
+    let (kind, name) = text.split_once('/')?;
+    (workload_kind(kind) == Some(WorkloadKind::Deployment)).then_some(name)
 }
 
 pub(super) fn fix(call: &Invocation<'_>) -> ParseResult {

@@ -32,6 +32,7 @@ impl ChangeWords {
 
         let added_node = add_node(call, &mut words)?;
         add_object(strict, &mut words)?;
+        add_like(call.resolver(), &mut words);
 
         let edits = parse(&words)?.edits;
         let mut line = Line { words, has_one_change: edits.len() == 1, description: None };
@@ -121,6 +122,21 @@ fn add_object(resolver: Resolver<'_>, words: &mut Vec<String>) -> ParseResult<()
         }
     }
     Ok(())
+}
+
+/// Completes `add [N] [node] [like] NAME` for the whole name of a node or a pool. Any other word after `add` is a file.
+fn add_like(resolver: Resolver<'_>, words: &mut Vec<String>) {
+    let [verb, between @ .., name] = words.as_slice() else { return };
+    let count = between.iter().find(|word| word.parse::<usize>().is_ok());
+    let is_filler = |word: &String| Some(word) == count || matches!(word.as_str(), "node" | "nodes" | "like");
+    if verb != "add" || !between.iter().all(is_filler) {
+        return;
+    }
+
+    let resolver = Resolver { is_strict: between.is_empty(), ..resolver };
+    if let Ok(Some(_)) = resolver.find(name, &[Wanted::Node, Wanted::Group]) {
+        *words = ["add", count.map_or("1", String::as_str), "like", name].map(str::to_owned).into();
+    }
 }
 
 /// The words of a line, while its names are written out.

@@ -34,7 +34,7 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("mode", "switch raw normalized weighted verdicts map table"),
     ("describe", "profile plugins weights"),
     ("weight", "tune scoring"),
-    ("config", "profile KubeSchedulerConfiguration"),
+    ("config", "profile KubeSchedulerConfiguration disable enable plugin strategy"),
     ("set", "color dark light ascii mouse"),
     ("fault", "fail crash break outage delay"),
     ("rule", "status custom expression"),

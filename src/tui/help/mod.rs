@@ -250,6 +250,8 @@ mod tests {
             ("add pod", "create "),
             ("how do I save the session", "save-last"),
             ("share", "export "),
+            ("disable", ":edit config"),
+            ("disable plugin", ":edit config"),
             ("GAP", "best total"),
             ("PDB", "PodDisruptionBudget:"),
             ("NoExecute", "evicts"),

@@ -617,6 +617,10 @@ pub(crate) fn is_first_screen(view: &SessionView) -> bool {
 /// Returns the lines below the table: what it lacks, or else what was loaded.
 fn footnote(view: &SessionView, width: u16) -> Vec<String> {
     let Some(live) = &view.live else {
+        // Its counts would contradict the table.
+        if view.scheduler.counts.cycles > 0 || !view.changes.is_empty() {
+            return Vec::new();
+        }
         let summary = view.loaded.iter().map(|loaded| loaded.headline());
         return summary.flat_map(|summary| text::wrap(&summary, usize::from(width))).collect();
     };

@@ -178,6 +178,16 @@ fn a_part_a_zone_and_a_pool_give_the_command_of_the_whole_name() {
         ),
         ("drain zone=europe-west1-c", "drain --zone europe-west1-c".to_owned()),
         ("drain memory", "drain -l cloud.google.com/gke-nodepool=prod-memory-optimized-20261102".to_owned()),
+        ("whatif add prod-memory-optimized-20261102", "whatif add 1 like memory".to_owned()),
+        ("whatif add 3 nodes general", format!("whatif add 3 like {node}")),
+        (
+            "describe deploy checkout-api-gateway -n payments",
+            "describe deploy/payments/checkout-api-gateway".to_owned(),
+        ),
+        (
+            "fix --namespace=payments deploy/checkout-api-gateway",
+            "fix deploy/payments/checkout-api-gateway".to_owned(),
+        ),
         ("scale kafka 5", "scale sts/data-platform/strimzi-kafka-cluster-broker 5".to_owned()),
         (
             "rollout restart deploy/operator",
@@ -245,5 +255,13 @@ fn describing_a_zone_shows_its_nodes() {
 
         assert_eq!(console.shell.focused(), schedscope_tui::panes::PaneId::Nodes, "{screen}");
         assert!(screen.contains("zone=europe-west1-b") && screen.contains("2 of 6"), "{screen}");
+    }
+}
+
+#[test]
+fn a_deployment_that_the_input_lacks_is_explained_by_its_replica_set() {
+    for line in [":explain_deploy/web", ":explain_deploy/web_-n_shop"] {
+        let screen = Console::sample((120, 36)).keys(line);
+        assert!(screen.contains("shop/web-5 would be placed"), "{screen}");
     }
 }
