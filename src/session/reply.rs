@@ -197,7 +197,7 @@ impl fmt::Display for Reply {
             Self::EditedForLater(reply) => {
                 write!(f, "{reply}; this applies to later cycles (after :explain POD, it repeats that pod's)")
             }
-            Self::Judged(reply, verdict) => write!(f, "{reply}. In the end: {}", verdict.summary),
+            Self::Judged(reply, verdict) => write!(f, "{reply}. Verdict {}", verdict.summary),
             Self::Switched { number, is_on, branch, switched: Switched { change, failures } } => {
                 let (state, reverse) = if *is_on { ("on", "undo") } else { ("off", "redo") };
                 write!(

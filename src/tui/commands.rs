@@ -116,7 +116,7 @@ impl CommandInfo {
     pub(crate) fn of_line(line: &str) -> Option<(&'static Self, &str)> {
         let line = without_parent(line).trim_start();
         let (name, rest) = line.split_at(line.find(char::is_whitespace).unwrap_or(line.len()));
-        Some((Self::find(name)?, rest))
+        Some((Self::find(completed_name(name))?, rest))
     }
 
     /// Returns the name after that of the parent.
@@ -206,7 +206,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "weight" of "set" "[[PLUGIN] N]" [ScorePlugin Weight] if Sandbox "Change the weight of a Score plugin, or list those that move the pod" => edit::weight;
     "rule" "[POINT NAME CEL | delete NAME]" [RulePoint Rule] if Sandbox
         "Add a plugin written in CEL, or list the rules" => rule::rule;
-    "config" of "set" "FILE" [File] if Sandbox "Restart the scheduler with another configuration, as :edit config does"
+    "config" of "set" "FILE" [File] if Sandbox "Restart with another configuration; :edit config can disable a plugin"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Config, call.text()?));
     "permit" "allow | reject [POD]" [Word WaitingPod] if WaitingPods "Allow or reject a pod that waits at Permit"
         => edit::permit;

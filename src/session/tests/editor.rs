@@ -210,7 +210,7 @@ fn job_that_is_inferred_from_its_pod_can_be_edited() {
     assert_eq!(
         notice(&session),
         format!(
-            "{retried} is bound to node-1; branch 1 (:compare): job/train recreated. In the end: ROLLS OUT: job/train finishes."
+            "{retried} is bound to node-1; branch 1 (:compare): job/train recreated. Verdict ROLLS OUT: job/train finishes."
         )
     );
 }

@@ -218,14 +218,7 @@ fn a_drain_an_outage_and_a_rollout_end_in_the_verdict_of_their_what_if() {
         let mut session = session();
         step_cycles(&mut session, 3);
         session.command(AnalysisCommand::WhatIf(WhatIfRequest::new(line)));
-        let deadline = std::time::Instant::now() + Duration::from_secs(60);
-        let report = loop {
-            match session.what_if().unwrap().status.clone() {
-                WhatIfStatus::Finished(report) => break report,
-                status => assert!(std::time::Instant::now() < deadline, "{status:?}"),
-            }
-            std::thread::yield_now();
-        };
+        let WhatIfStatus::Finished(report) = crate::what_if::result(&mut session) else { panic!("{line}") };
 
         session.command(edit);
 

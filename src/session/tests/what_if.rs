@@ -236,7 +236,7 @@ fn an_applied_what_if_starts_the_pods_that_its_report_started() {
     assert_eq!(session.target().to_sandbox().api().objects().pods.unassigned().len(), 1);
 }
 
-fn result(session: &mut SandboxBackend) -> WhatIfStatus {
+pub fn result(session: &mut SandboxBackend) -> WhatIfStatus {
     loop {
         match &session.what_if().expect("a query").status {
             WhatIfStatus::Running(_) => std::thread::yield_now(),

@@ -37,6 +37,9 @@ pub(super) fn change(call: &Invocation<'_>) -> ParseResult {
 
 /// Without flags, the rest of the line is a path, which may contain spaces.
 pub(super) fn apply(call: &Invocation<'_>) -> ParseResult {
+    if let ["-f" | "--filename", rest @ ..] = call.args {
+        return apply(&Invocation { args: rest, ..*call });
+    }
     if call.args.iter().any(|word| word.len() > 1 && word.starts_with('-')) {
         return change(call);
     }

@@ -30,6 +30,7 @@ impl ChangeWords {
         let is_harmless = is_what_if || args.iter().any(|word| word.starts_with("--dry-run"));
         let strict = if is_harmless { call.resolver() } else { call.resolver_to_destroy() };
 
+        drop_kubectl_flag(&mut words);
         let added_node = add_node(call, &mut words)?;
         add_object(strict, &mut words)?;
         add_like(call.resolver(), &mut words);
@@ -72,6 +73,20 @@ fn is_destructive(edit: &Edit) -> bool {
         | Edit::NodeUp(_)
         | Edit::AddNodes { .. } => false,
         _ => true,
+    }
+}
+
+/// Removes a flag of kubectl whose value is the first argument here: a file, or `KEY=VALUE` for the nodes with that label.
+fn drop_kubectl_flag(words: &mut Vec<String>) {
+    let [verb, flag, value, ..] = words.as_slice() else { return };
+    let is_one_label = value.matches('=').count() == 1 && !value.contains([',', '!', ' ']);
+    let is_redundant = match (verb.as_str(), flag.as_str()) {
+        ("apply", "-f" | "--filename") => true,
+        ("cordon" | "uncordon" | "taint" | "label", "-l" | "--selector") => is_one_label,
+        _ => false,
+    };
+    if is_redundant {
+        words.remove(1);
     }
 }
 

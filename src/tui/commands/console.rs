@@ -95,6 +95,8 @@ pub(super) fn list(call: &Invocation<'_>) -> ParseResult {
     let (name, args) = call.args.split_first().ok_or_else(usage)?;
     let kind = ResourceKind::parse(name).ok_or_else(usage)?;
 
+    // A list has all of its columns anyway.
+    let args = args.strip_suffix(&["-o", "wide"]).or(args.strip_suffix(&["-owide"])).unwrap_or(args);
     let namespace = match args {
         [] if kind != ResourceKind::Namespaces => return Ok(ParsedCommand::ListInNamespace(kind)),
         [] | ["all" | "-A" | "--all-namespaces"] => None,

@@ -59,10 +59,10 @@ impl NodeGroup {
             nodes().filter(|node| node.label(key) == Some(&self.name)).map(|node| node.name()).eq(&self.nodes)
         };
 
-        let keys =
+        let mut keys =
             first.metadata.labels.iter().filter(|(_, value)| ***value == *self.name).map(|(key, _)| key);
         // Of a label and its deprecated beta form, the current one sorts last.
-        let key = keys.filter(selects_all).last()?;
+        let key = keys.rfind(selects_all)?;
         Some(format!("{key}={}", self.name))
     }
 }

@@ -2,7 +2,7 @@
 
 /// The name of a command or an action, and its further words.
 const KEYWORDS: &[(&str, &str)] = &[
-    ("undo", "revert rollback restore mistake disable"),
+    ("undo", "revert rollback restore mistake"),
     ("branch", "changes edits history patch"),
     ("compare", "diff difference effect impact changed"),
     ("permit allow", "approve accept unblock release waiting"),

@@ -10,6 +10,7 @@ use crate::commands::{
     CommandCx, CommandInfo, CompletionItem, ConsoleFeatures, MAX_COMPLETIONS, check_name, complete,
     is_partial_name,
 };
+use crate::help;
 use crate::prepared::{Freshness, Prepared};
 use crate::selection::Selection;
 use crate::theme::Role;
@@ -130,7 +131,8 @@ impl Palette {
     fn empty_message(&self) -> String {
         let typed = self.editor.text().trim_start();
         let Some((name, _)) = typed.split_once(char::is_whitespace) else {
-            return String::from("no matching command");
+            let hint = help::command_for(typed).map(|usage| format!("; did you mean :{usage}?"));
+            return format!("no matching command{}", hint.unwrap_or_default());
         };
         match CommandInfo::of_line(typed) {
             Some((info, _)) if info.arguments.is_empty() => format!(":{name} takes no arguments"),

@@ -86,5 +86,5 @@ fn a_comparison_starts_with_what_moved_and_has_the_verdict_of_a_drain() {
 
     let first_line = screen.lines().skip_while(|line| !line.contains("without (baseline)")).nth(1).unwrap();
     assert!(first_line.contains("placed differently"), "{screen}");
-    assert_shows(&screen, &["In the end: "], &[]);
+    assert_shows(&screen, &["Verdict "], &[]);
 }

@@ -188,6 +188,12 @@ fn a_part_a_zone_and_a_pool_give_the_command_of_the_whole_name() {
             "fix --namespace=payments deploy/checkout-api-gateway",
             "fix deploy/payments/checkout-api-gateway".to_owned(),
         ),
+        (
+            "taint -l topology.kubernetes.io/zone=europe-west1-b a=b:NoSchedule",
+            "taint topology.kubernetes.io/zone=europe-west1-b a=b:NoSchedule".to_owned(),
+        ),
+        ("apply -f web.yaml", "apply web.yaml".to_owned()),
+        ("get pods -n payments -o wide", "get pods payments".to_owned()),
         ("scale kafka 5", "scale sts/data-platform/strimzi-kafka-cluster-broker 5".to_owned()),
         (
             "rollout restart deploy/operator",

@@ -66,7 +66,7 @@ fn about_changes(descriptions: &[Str], listed: &[ChangeView]) -> Vec<String> {
 
     let verdicts = descriptions.iter().filter_map(|it| view_of(it)?.details.verdict.as_ref());
     let mut paragraphs: Vec<String> =
-        verdicts.map(|verdict| format!("In the end: {}", verdict.summary)).collect();
+        verdicts.map(|verdict| format!("Verdict {}", verdict.summary)).collect();
     let changes: Vec<String> = descriptions.iter().map(with_field).collect();
     if !matches!((descriptions, &changes[..]), ([title], [only]) if **title == **only) {
         paragraphs.push(format!("Changes: {}.", changes.join("; ")));
