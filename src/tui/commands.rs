@@ -177,8 +177,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "branch" "[N]" [Branch] if Branches "List the branches and changes, or go to a branch" => history::branch;
     "compare" of "branch" "[A B]" [Branch Branch] "Show what your last changes did, or how two branches differ"
         => history::compare;
-    "undo" "[N]" [] "Undo the last change, or switch change N off and run the rest again" => |call| history::undo(call, false);
-    "redo" "[N]" [] "Redo the change that was undone, or switch change N on" => |call| history::undo(call, true);
+    "undo" of "branch" "[N]" [] "Undo the last change, or switch change N off and run the rest again" => |call| history::undo(call, false);
+    "redo" of "branch" "[N]" [] "Redo the change that was undone, or switch change N on" => |call| history::undo(call, true);
     "mark" "NAME | --note TEXT" [] "Add a marker or a note at this position" => history::mark;
     "record" "[FILE|stop]" [File] "Start or stop recording, or save the past" => save::record;
     "save-last" of "record" "[FILE] [--redact]" [File] "Save the session with its branches and notes (.rec), or the cluster (.yaml)" => save::save_last;
@@ -237,6 +237,7 @@ fn resolve_alias(alias: &str) -> Option<&'static str> {
         "nodes" | "no" => "node",
         "breakpoints" => "break",
         "learn" => "lesson",
+        "save" => "save-last",
         _ => return None,
     })
 }

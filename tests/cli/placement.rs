@@ -203,7 +203,13 @@ fn replicas_with_other_names_are_compared_between_branches() {
 
     let commands = [restart, "cycle", "goto start", &pack, restart, "compare 0 1"];
     let output = in_console("branches-compared-by-pod-name", &commands);
-    assert_has(&output, &["deploy/web in default, by node: first ", " 6 of "]);
+    assert_has(
+        &output,
+        &[
+            "deploy/web in default: first on 4 nodes, up to 2 on one; second on 1 node, up to 8 on one",
+            " 6 of ",
+        ],
+    );
 }
 
 #[test]

@@ -17,7 +17,7 @@ use super::{checked, records};
 
 /// A note on branch 0, and after a rewind a change and a note on branch 1.
 pub const TWO_BRANCHES: &str =
-    "n n n :mark_before :mark_--note_first-try :goto_1 :weight_NodeResourcesFit_5 n :mark_--note_second-try";
+    "n n n :mark_before :mark_--note_first-try b b :weight_NodeResourcesFit_5 n :mark_--note_second-try";
 
 pub fn authored(keys: &str) -> Vec<u8> {
     Console::record(&sample::source().text, |console| _ = console.press(keys))

@@ -49,7 +49,7 @@ fn branches(backend: &mut SandboxBackend) -> Vec<(u64, Vec<String>)> {
 #[test]
 fn a_saved_session_has_every_branch_and_opens_on_the_current_one() {
     let mut console = console();
-    console.press(":mark_--note_plan :cordon_big n :mark_--note_moved U n n :set_weight_NodeResourcesFit_3");
+    console.press(":mark_--note_plan :cordon_big n :mark_--note_moved U n n :advance_1ms :set_weight_NodeResourcesFit_3");
     console.press(":branch_0 :goto_start");
 
     let mut replay = Console::replay(&saved(&mut console));

@@ -50,11 +50,13 @@ fn sentences_wrap_in_their_column_or_go_below_their_row() {
 }
 
 #[test]
-fn a_wide_table_continues_below_with_its_names() {
-    let columns = [Column::name("NAME"), Column::number("FIRST"), Column::number("SECOND")];
-    let document = table(columns, &[&["a", "1", "2"]]);
+fn a_wide_table_continues_below_with_its_names_but_never_column_by_column() {
+    let [a, b, c, d] = ["AAAA", "BBBB", "CCCC", "DDDD"].map(Column::number);
+    let document = table([Column::name("NAME"), a, b, c, d], &[&["a", "1", "2", "3", "4"]]);
 
-    assert_eq!(document.to_text(Some(14)), "NAME  FIRST\na         1\n\nNAME  SECOND\na          2\n");
+    let halves = "NAME  AAAA  BBBB\na        1     2\n\nNAME  CCCC  DDDD\na        3     4\n";
+    assert_eq!(document.to_text(Some(18)), halves);
+    assert_eq!(document.to_text(Some(12)), "a\n  AAAA: 1,\n  BBBB: 2,\n  CCCC: 3,\n  DDDD: 4\n");
 }
 
 #[test]

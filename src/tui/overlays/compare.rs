@@ -184,10 +184,9 @@ impl CompareOverlay {
         let rows = self.rows(comparison, cx);
         let width = screen.width.saturating_sub(6);
         let headlines = self.headlines.iter().flat_map(|(_, lines)| lines).cloned().collect();
-        let summary =
-            [summary(comparison, &cx.view.changes), workload_lines(comparison, MAX_WORKLOADS), headlines]
-                .concat()
-                .join("\n");
+        let summary = [summary(comparison, cx.view), workload_lines(comparison, MAX_WORKLOADS), headlines]
+            .concat()
+            .join("\n");
         let summary = cx.shorten_names(&summary);
         let max_summary = screen.height / if rows.n_all() == 0 { 2 } else { 3 };
         let n_summary = text::length(text::wrap(&summary, usize::from(width)).len()).min(max_summary);
@@ -303,7 +302,7 @@ impl Overlay for CompareOverlay {
         let [a, b] = labels(comparison);
 
         Contents::new(title(comparison), |out| {
-            for paragraph in summary(comparison, &cx.view.changes) {
+            for paragraph in summary(comparison, cx.view) {
                 out.paragraph(paragraph);
             }
             out.items(1, workload_lines(comparison, usize::MAX));

@@ -378,7 +378,7 @@ fn help_finds_an_entry_by_words_that_are_not_adjacent() {
 #[test]
 fn ctrl_c_and_q_quit_only_without_an_overlay() {
     let mut console = Console::new();
-    console.command("breakpoints").press("q : ctrl-c ? q u e u e ctrl-c ctrl-c");
+    console.command("breakpoints").press("q : ctrl-c ? q u e u e ctrl-c");
     assert_eq!(console.effects, []);
     console.press("ctrl-c");
     assert_eq!(console.effects, [ShellEffect::Quit]);

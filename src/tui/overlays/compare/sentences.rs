@@ -6,6 +6,7 @@ use schedscope_api::summary::counted;
 use schedscope_debugger::changes::{ChangeState, ChangeView};
 use schedscope_debugger::comparison::{BranchComparison, CYCLES_MAX, Sides};
 use schedscope_recording::comparison::{DifferenceCause, PodDifference, WorkloadDifference};
+use schedscope_session::SessionView;
 
 use crate::change_report;
 
@@ -36,12 +37,12 @@ pub(super) const fn labels(comparison: &BranchComparison) -> [&'static str; 2] {
 }
 
 /// Returns the paragraphs above the table.
-pub(super) fn summary(comparison: &BranchComparison, listed: &[ChangeView]) -> Vec<String> {
+pub(super) fn summary(comparison: &BranchComparison, view: &SessionView) -> Vec<String> {
     let mut paragraphs = vec![totals(comparison)];
     paragraphs.extend(comparison.first.as_ref().map(|it| first_difference(comparison, it)));
 
     if let Sides::Experiment { changes, .. } = &comparison.sides {
-        paragraphs.extend(about_changes(changes, listed));
+        paragraphs.extend(about_changes(changes, &view.changes));
     }
     paragraphs.extend(not_counted(comparison));
     if comparison.beyond.contains(&CYCLES_MAX) {
@@ -50,6 +51,9 @@ pub(super) fn summary(comparison: &BranchComparison, listed: &[ChangeView]) -> V
     if matches!(comparison.sides, Sides::Experiment { is_recorded: true, .. }) {
         paragraphs
             .push("The baseline is simulated, and lacks what others did later in the recording.".to_owned());
+    } else if view.replay.is_some() && matches!(comparison.sides, Sides::Experiment { .. }) {
+        paragraphs
+            .push("Both sides are simulated, and lack what happened later in the recording.".to_owned());
     }
     paragraphs
 }

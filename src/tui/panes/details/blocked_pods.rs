@@ -9,9 +9,9 @@ use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::plugins::names::{NODE_AFFINITY, NODE_NAME, NODE_UNSCHEDULABLE, TAINT_TOLERATION};
 use schedscope_scheduler::view::View;
 
-use super::evaluation::open_key;
 use super::page::Page;
 use super::{attempt, input, latency};
+use crate::action::Action;
 use crate::panes::{Cx, names};
 use crate::theme::Role;
 
@@ -39,7 +39,7 @@ pub(super) fn selected_pod(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
             Some(row) => page.text(format!("Rejected by {}: {}.", row.plugin, row.reason), Role::Accent),
             None => page.text("The pod fits now.", Role::StatusSuccess),
         }
-        page.text(format!("{} runs every plugin on this node.", open_key(cx)), Role::Muted);
+        page.text(format!("{} runs every plugin on this node.", cx.key(Action::Explain)), Role::Muted);
     }
 
     let is_occupied = |row: &FunnelRow| {

@@ -73,7 +73,8 @@ impl CycleStats {
                 .filter(|verdict| **verdict == NodeVerdict::NotEvaluated)
                 .count(),
             choice: traces::selection(trace).unwrap_or_else(|| traces::leader(trace)),
-            margins: traces::margins(trace),
+            // The cursor and the columns follow the margins, which they should not do before Select.
+            margins: if trace.selection.is_some() { traces::margins(trace) } else { Vec::new() },
             by_kind: [CellKind::Filter, CellKind::Score].map(|kind| KindStats {
                 width: before
                     .and_then(|before| previous_width(trace, before, kind))
