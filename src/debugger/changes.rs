@@ -34,6 +34,8 @@ pub(crate) struct Change {
     /// In the past tense, such as `cordoned node-1`.
     pub description: Str,
     pub details: Arc<ChangeDetails>,
+    /// Whether it was put before steps that the user had already taken. These separate it from earlier changes.
+    pub is_inserted: bool,
 }
 
 /// Whether a change is in effect.
@@ -78,6 +80,7 @@ impl Change {
         let position = (history.first_of(branch).max(1)..placed.position).rev().take_while(is_part).last()?;
         let description = placed.mark.text.clone();
         Some(Self {
+            is_inserted: false,
             id: ChangeId { branch, position },
             end: placed.position,
             description,
@@ -192,7 +195,8 @@ impl Changes {
         changes.reverse();
 
         let is_step = |position| history.entry(position).is_some_and(|entry| entry.op.is_step());
-        let groups: Vec<&[&Change]> = changes.chunk_by(|a, b| !(a.end..b.id.position).any(is_step)).collect();
+        let groups: Vec<&[&Change]> =
+            changes.chunk_by(|a, b| !b.is_inserted && !(a.end..b.id.position).any(is_step)).collect();
         let n_started = groups.partition_point(|group| group[0].id.position < history.position());
         let (group, later) = groups.get(n_started.saturating_sub(1)..)?.split_first()?;
 

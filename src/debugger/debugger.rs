@@ -470,6 +470,7 @@ impl Debugger {
     /// Like [`Self::change`], for a command that has moved away from `origin` first. An undo returns there.
     pub fn change_from(&mut self, Bookmark(branch, place): Bookmark, op: &Operation) -> OperationResult {
         let origin = (branch, place);
+        let is_inserted = origin != (self.cursor.history.branch(), self.cursor.place());
         if self.next_entry().is_some_and(|entry| entry.op == *op) {
             self.cursor.history.begin_branch();
         }
@@ -492,7 +493,8 @@ impl Debugger {
             _ => None,
         };
 
-        let change = Change { id, end, description: description.into(), details: Arc::new(details) };
+        let change =
+            Change { id, end, description: description.into(), details: Arc::new(details), is_inserted };
         self.changes.push(change, baseline, history);
         result
     }

@@ -42,6 +42,9 @@ impl Reruns {
         if !changes_scheduler(edit) || self.is_in_lesson || debugger.is_on_live_branch() {
             return None;
         }
+        if self.explained.is_none() && was_interrupted(debugger) {
+            return None;
+        }
         // The rest of a cycle that has its scores reads no weight.
         if let (Edit::Weight { .. }, None, Some(pod)) = (edit, &self.explained, paused_after_score(debugger))
         {
@@ -101,6 +104,15 @@ fn just_finished(debugger: &Debugger) -> Option<NamespacedName> {
 
     let is_over = trace.outcome != CycleOutcome::InProgress && !scheduler.is_in_cycle();
     (is_over && last.op.is_step() && !debugger.is_mid_cycle()).then(|| trace.pod_key())
+}
+
+/// Returns whether anything but steps has happened since the latest cycle began. Running it again would drop that.
+fn was_interrupted(debugger: &Debugger) -> bool {
+    let history = debugger.history();
+    let number = debugger.target().scheduler().counts().cycles;
+
+    let entries = (0..history.position()).rev().map_while(|position| history.entry(position));
+    entries.take_while(|entry| entry.summary.cycles >= number).any(|entry| !entry.op.is_step())
 }
 
 /// Returns the pod of the cycle that is paused, if Score has run.

@@ -84,6 +84,16 @@ fn changes_are_one_experiment_until_a_cycle_separates_them() {
 }
 
 #[test]
+fn a_change_that_runs_a_cycle_again_is_compared_without_the_changes_before_that_cycle() {
+    let mut session = session();
+    session.command(cordon("small"));
+    step_cycles(&mut session, 1);
+    session.command(Edit::Weight { plugin: "NodeResourcesFit".into(), weight: 3 });
+
+    assert_eq!(changes(&compared(&mut session)), ["set NodeResourcesFit weight to 3"]);
+}
+
+#[test]
 fn a_fix_has_a_baseline() {
     let mut session = session();
     session.command(cordon("big"));
@@ -185,7 +195,10 @@ proptest! {
             Edit::Apply { source: "test".to_owned(), text: pod("x-0", "1", "", "") + &pod("x-1", "1", "", "") }.into(),
             RunCommand::StepCycle.into(),
         ];
-        for command in earlier.into_iter().chain(separator) {
+        // A weight or a preset would run that cycle again, which would separate it from the changes after it.
+        let has_several = experiment.len() > 1 || deletes_last_pod;
+        let pause = has_several.then(|| RunCommand::Advance(Advance::By(Duration::from_millis(1))).into());
+        for command in earlier.into_iter().chain(separator).chain(pause) {
             changed.command(command.clone());
             fresh.command(command);
         }

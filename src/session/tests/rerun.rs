@@ -146,3 +146,15 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_cycle_is_not_run_again_if_that_would_drop_a_change_made_during_it() {
+    let mut session = session();
+    session.command(RunCommand::StepPhase);
+    session.command(Edit::AddNodes { like: "big".into(), count: 1 });
+    step_cycles(&mut session, 1);
+
+    session.command(no_affinity());
+
+    assert_eq!((session.position().n_branches, session.target().scheduler().view().nodes.len()), (1, 3));
+}

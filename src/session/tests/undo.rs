@@ -179,7 +179,9 @@ proptest! {
         }
 
         changed.command(change);
-        changed.command(undo);
+        // After a change that runs a cycle again, a step back rewinds that cycle.
+        let has_rerun = crate::helpers::notice(&changed).contains("(:compare)");
+        changed.command(if has_rerun { NavigateCommand::Undo.into() } else { undo });
         assert_notice_starts_with(&changed, "undone: ");
 
         for command in later {
